@@ -78,3 +78,13 @@ async def test_a_monitor_has_its_own_pauses_and_silences(api: Api) -> None:
     assert (silence["name"], pause["by"]) == ("s", "anonymous")
     assert pause["until"] == format_instant(NOW + 2 * HOUR)
     assert await bands(api, monitor="other") == []
+
+
+async def test_a_short_outage_concerns_only_monitors_that_say_so(api: Api) -> None:
+    for one in ({"name": "usual"}, {"name": "keen", "outage_after": "10s"}):
+        await api.ask("POST", "/api/v1/monitors", status=201, json=one)
+    for _ in range(2):
+        await api.store.keep_watch(api.clock.now, gap=10_000)
+        api.clock.now += 20_000
+    assert [one["kind"] for one in await bands(api, monitor="keen")] == ["outage"]
+    assert await bands(api, monitor="usual") == await bands(api) == []

@@ -9,10 +9,10 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.change import begin, pause, set_back
 from tocsin.domain.monitors.hear import hear
 from tocsin.domain.monitors.look import look
-from tocsin.domain.monitors.model import Health, Monitor
+from tocsin.domain.monitors.model import REPORTS_KEPT, Health, Monitor
 from tocsin.domain.monitors.watch import Outage, Said
 from tocsin.store.port import Store
-from tocsin.store.port.monitors import REPORTS_KEPT, Changed, MonitorQuery, Watched
+from tocsin.store.port.monitors import Changed, MonitorQuery, Watched
 from tocsin.store.sql.part import Part
 
 HOSTILE = "long " * 2_000 + "\0 \ud83d \U0001f600 ' \" \\ %s :name {}"
@@ -127,10 +127,21 @@ async def test_the_newest_reports_stay(store: Store) -> None:
     kept = await store.list_reports(one.id, limit=2 * total)
     assert REPORTS_KEPT <= len(kept) < REPORTS_KEPT + 100
     assert kept[0].at == NOW + total - 1
-    await store.forget_reports(after=None, before=NOW + total - 5)
+    await store.forget_reports(after=None, now=NOW + total, keep=5)
     assert [one.at - NOW for one in await store.list_reports(one.id)] == [
         total - number for number in range(1, 6)
     ]
+
+
+async def test_a_monitor_says_how_much_of_its_history_stays(store: Store) -> None:
+    few, usual = monitor("few", max_reports=10, retention=90 * DAY), monitor("usual")
+    short, long = monitor("short", retention=DAY), monitor("long", retention=90 * DAY)
+    some = (few, usual, short, long)
+    await add(store, *some)
+    daily = [(one.id, report(Said.LOG, NOW + day * DAY)) for day in range(40) for one in some]
+    await store.hear(daily, hear)
+    await store.forget_reports(after=None, now=NOW + 40 * DAY, keep=30 * DAY)
+    assert [len(await store.list_reports(one.id)) for one in some] == [10, 30, 1, 40]
 
 
 async def test_a_definition_that_cannot_be_read_holds_up_nobody(store: Store) -> None:

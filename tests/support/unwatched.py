@@ -25,7 +25,7 @@ class Unwatched:
     async def next_due(self):
         return None
 
-    async def forget_reports(self, *, after, before, limit=1_000):
+    async def forget_reports(self, *, after, now, keep, limit=1_000):
         return None
 
     async def forget_incidents(self, *, before, limit=1_000):

@@ -231,3 +231,19 @@ def test_a_monitor_has_its_own_times_instead_of_the_defaults() -> None:
     one = Watching(NIGHTLY, outage_wait=3 * HOUR).succeed(NOW).look(DUE + HOUR, out)
     assert one.look(DUE + 4 * HOUR - 1, out).signs == []
     assert one.look(DUE + 4 * HOUR, out).signs == [Sign.DOWN]
+
+
+@pytest.mark.parametrize(
+    ("own", "seconds", "health"),
+    [
+        (None, 30, Health.DOWN),
+        (None, 31, Health.UNKNOWN),
+        (10_000, 11, Health.UNKNOWN),
+        (5 * MINUTE, 299, Health.DOWN),
+    ],
+)
+def test_a_monitor_says_how_long_an_outage_is(
+    own: int | None, seconds: int, health: Health
+) -> None:
+    one = Watching(NIGHTLY, outage_after=own).succeed(NOW)
+    assert one.look(DUE + HOUR, outage(DUE, DUE + seconds * 1_000)).health is health

@@ -84,13 +84,19 @@ class MonitorFields(ScheduleFields, total=False):
     longest_run: Duration
     early: Duration
     clock_change_grace: Duration
+    outage_after: Duration
     outage_wait: Duration
     reopen_within: Duration
     reopen_quiet: Duration
     stale_after: Duration
+    max_reports: int
+    retention: Duration
     failures: int
     misses: int
     resume_on_report: bool
+    post_only: bool
+    ping_id: str
+    slug: str
     owner: str
     mention: str
     links: Iterable[Mapping[str, str]]

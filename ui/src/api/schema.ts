@@ -3535,6 +3535,11 @@ export interface components {
              */
             longest_run?: string | number | null;
             /**
+             * Max Reports
+             * @description How many reports are kept; 1,000.
+             */
+            max_reports?: number | null;
+            /**
              * Mention
              * @description A Slack user id who is mentioned in alerts.
              */
@@ -3557,6 +3562,11 @@ export interface components {
              * @example nightly-import
              */
             name: string;
+            /**
+             * Outage After
+             * @description Longer than this without a node that could store reports is an outage of Tocsin, which excuses its silence. By default 30 s; 10 s at least.
+             */
+            outage_after?: string | number | null;
             /**
              * Outage Wait
              * @description How long it is waited for at least after an outage of Tocsin. By default 5 min.
@@ -3594,6 +3604,11 @@ export interface components {
              * @description Whether a report ends a pause; by default only `resume` does.
              */
             resume_on_report?: boolean | null;
+            /**
+             * Retention
+             * @description How long reports and changes of health are kept; 1 h to 10 years. By default `TOCSIN_MONITOR_RETENTION`, 30 days.
+             */
+            retention?: string | number | null;
             /**
              * Schedule
              * @description When a sign is due; an interval counts from the last one. Without it only failures and overruns count.
@@ -3678,6 +3693,8 @@ export interface components {
             links: components["schemas"]["MonitorLinkOut"][];
             /** Longest Run */
             longest_run: string | null;
+            /** Max Reports */
+            max_reports: number | null;
             /** Mention */
             mention: string | null;
             /** Metadata */
@@ -3688,6 +3705,8 @@ export interface components {
             misses: number;
             /** Name */
             name: string;
+            /** Outage After */
+            outage_after: string | null;
             /** Outage Wait */
             outage_wait: string | null;
             /** Owner */
@@ -3711,6 +3730,8 @@ export interface components {
             reopen_within: string | null;
             /** Resume On Report */
             resume_on_report: boolean;
+            /** Retention */
+            retention: string | null;
             /**
              * Runs
              * @description Live ones.
@@ -3796,6 +3817,11 @@ export interface components {
              */
             longest_run?: string | number | null;
             /**
+             * Max Reports
+             * @description How many reports are kept; 1,000.
+             */
+            max_reports?: number | null;
+            /**
              * Mention
              * @description A Slack user id who is mentioned in alerts.
              */
@@ -3814,6 +3840,11 @@ export interface components {
             misses?: number | null;
             /** Name */
             name?: string;
+            /**
+             * Outage After
+             * @description Longer than this without a node that could store reports is an outage of Tocsin, which excuses its silence. By default 30 s; 10 s at least.
+             */
+            outage_after?: string | number | null;
             /**
              * Outage Wait
              * @description How long it is waited for at least after an outage of Tocsin. By default 5 min.
@@ -3851,6 +3882,11 @@ export interface components {
              * @description Whether a report ends a pause; by default only `resume` does.
              */
             resume_on_report?: boolean | null;
+            /**
+             * Retention
+             * @description How long reports and changes of health are kept; 1 h to 10 years. By default `TOCSIN_MONITOR_RETENTION`, 30 days.
+             */
+            retention?: string | number | null;
             /**
              * Schedule
              * @description When a sign is due; an interval counts from the last one. Without it only failures and overruns count.
@@ -4441,6 +4477,11 @@ export interface components {
              */
             longest_run?: string | number | null;
             /**
+             * Max Reports
+             * @description How many reports are kept; 1,000.
+             */
+            max_reports?: number | null;
+            /**
              * Mention
              * @description A Slack user id who is mentioned in alerts.
              */
@@ -4459,6 +4500,11 @@ export interface components {
             misses?: number | null;
             /** Name */
             name?: string;
+            /**
+             * Outage After
+             * @description Longer than this without a node that could store reports is an outage of Tocsin, which excuses its silence. By default 30 s; 10 s at least.
+             */
+            outage_after?: string | number | null;
             /**
              * Outage Wait
              * @description How long it is waited for at least after an outage of Tocsin. By default 5 min.
@@ -4496,6 +4542,11 @@ export interface components {
              * @description Whether a report ends a pause; by default only `resume` does.
              */
             resume_on_report?: boolean | null;
+            /**
+             * Retention
+             * @description How long reports and changes of health are kept; 1 h to 10 years. By default `TOCSIN_MONITOR_RETENTION`, 30 days.
+             */
+            retention?: string | number | null;
             /**
              * Schedule
              * @description When a sign is due; an interval counts from the last one. Without it only failures and overruns count.

@@ -22,10 +22,10 @@ from tocsin.api.monitors.check_render import View, badges_json, check_json, flip
 from tocsin.domain.access import Action
 from tocsin.domain.errors import CapacityExceeded, Forbidden, InvalidInput, NotFound
 from tocsin.domain.instant import SECOND
-from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.model import REPORTS_KEPT, Health
 from tocsin.services.monitors.checks import CheckService
 from tocsin.services.monitors.service import MonitorService
-from tocsin.store.port.monitors import REPORTS_KEPT, Watched
+from tocsin.store.port.monitors import Watched
 
 _ALL = "/api/v{version}/checks"
 _ONE = f"{_ALL}/{{check}}"

@@ -38,10 +38,13 @@ class MonitorOut(TypedDict):
     longest_run: str | None
     early: str | None
     clock_change_grace: str | None
+    outage_after: str | None
     outage_wait: str | None
     reopen_within: str | None
     reopen_quiet: str | None
     stale_after: str | None
+    max_reports: int | None
+    retention: str | None
     failures: int
     misses: int
     resume_on_report: bool

@@ -31,8 +31,8 @@ def look(monitor: Monitor, watch: Watch, now: Millis, outages: Sequence[Outage] 
     ``outages`` are the last times in which Tocsin could not hear: what was due in one of them may
     well have happened.
     """
-    first = _look_once(monitor, watch, now, outages)
-    looked = first
+    outages = [one for one in outages if one.counts(monitor.spec)]
+    looked = _look_once(monitor, watch, now, outages)
     # Each step moves the instant of the next one, or ends in a state without any.
     while looked.watch.look_at is not None and looked.watch.look_at <= now:
         following = _look_once(monitor, looked.watch, now, outages)

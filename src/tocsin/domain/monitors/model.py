@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from tocsin.domain.alerts.incident import Link
-from tocsin.domain.instant import HOUR, MINUTE, Millis
+from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.job import Json
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value
@@ -19,6 +19,15 @@ LONGEST_RUN: Millis = 24 * HOUR
 
 STALE_AFTER: Millis = 10 * MINUTE
 """How long a run that sends heartbeats may be silent."""
+
+OUTAGE: Millis = 30 * SECOND
+"""So long without a node that could hear reports is an outage; so is a clock that jumps by it."""
+
+SHORTEST_OUTAGE: Millis = 10 * SECOND
+"""The least that a monitor may ask for instead: shorter gaps are not stored."""
+
+REPORTS_KEPT = 1_000
+"""Reports, and changes of health, that are kept of a monitor."""
 
 
 class Health(StrEnum):
@@ -59,12 +68,18 @@ class MonitorSpec:
     """How long before a fire time a success counts for it."""
     clock_change_grace: Millis | None = None
     """More grace where the clocks skip or repeat an hour."""
+    outage_after: Millis | None = None
+    """How long Tocsin must have been unable to hear it for its silence to be excused."""
     outage_wait: Millis | None = None
     """How long it is waited for at least after an outage of Tocsin."""
     reopen_within: Millis | None = None
     """Down again within this after a recovery reopens the incident."""
     reopen_quiet: Millis | None = None
     """Least time between two messages that it is down again."""
+    max_reports: int | None = None
+    """How many of its reports are kept."""
+    retention: Millis | None = None
+    """How long its history is kept; ``None``: as the server says."""
     failures: int = 1
     """How many in a row bring it down."""
     misses: int = 1

@@ -6,7 +6,7 @@ from enum import StrEnum
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.model import OUTAGE, Health, MonitorSpec
 from tocsin.domain.value import Value
 
 RUNS_KEPT = 20
@@ -158,3 +158,8 @@ class Outage:
 
     start: Millis
     end: Millis
+
+    def counts(self, spec: MonitorSpec | None = None) -> bool:
+        """Whether it is long enough to matter: to a monitor, or by default."""
+        own = None if spec is None else spec.outage_after
+        return self.end - self.start > (own or OUTAGE)

@@ -58,7 +58,7 @@ class WatchRetention:
             return 0
         before = now - self._keep
         self._after = await self._store.forget_reports(
-            after=self._after, before=before, limit=BATCH
+            after=self._after, now=now, keep=self._keep, limit=BATCH
         )
         await self._forget_silences(before)
         count = 0

@@ -6,14 +6,12 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.change import set_back
 from tocsin.domain.monitors.look import look
+from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.engine.clock import Clock
 from tocsin.store.port import Store
 from tocsin.store.port.monitors import HEARD_AT
 
 log = structlog.stdlib.get_logger("tocsin.engine")
-
-OUTAGE: Millis = 30 * SECOND
-"""So long without a node that could hear reports is an outage; so is a clock that jumps by it."""
 
 NOTED_EVERY: Millis = 5 * SECOND
 """How often it is noted that reports can be heard, at most."""
@@ -66,9 +64,9 @@ class Silence:
                 return
 
     async def _note(self, now: Millis) -> None:
-        outage = await self._store.keep_watch(now, gap=OUTAGE)
+        outage = await self._store.keep_watch(now, gap=SHORTEST_OUTAGE)
         self._noted = now
-        if outage is not None:
+        if outage is not None and outage.counts():
             log.warning(
                 "reports.not_heard",
                 since=outage.start,

@@ -45,9 +45,11 @@ class BandService(Scoped):
     async def _beside(
         self, paused: Sequence[Band], since: Millis, until: Millis, of: Job | Monitor | None
     ) -> Sequence[Band]:
+        spec = of.spec if isinstance(of, Monitor) else None
         found = [
             Band(kind=BandKind.OUTAGE, since=one.start, until=one.end)
             for one in await self._store.outages(since)
+            if one.counts(spec)
         ]
         found += paused
         found += await self._silences(since, min(until, self._now()), of)

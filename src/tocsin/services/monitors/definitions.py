@@ -9,8 +9,8 @@ from uuid import UUID
 from tocsin.domain.alerts.incident import Link
 from tocsin.domain.duration import MAX_DURATION
 from tocsin.domain.errors import FieldProblem, InvalidInput
-from tocsin.domain.instant import DAY, SECOND, Millis
-from tocsin.domain.monitors.model import MonitorSpec
+from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
+from tocsin.domain.monitors.model import SHORTEST_OUTAGE, MonitorSpec
 from tocsin.domain.schedule import Schedule, parse_schedule
 from tocsin.services.common.checking import check
 from tocsin.services.common.durations import read_duration
@@ -62,9 +62,11 @@ def read_monitor(
             ("stale_after", 10 * SECOND, LONGEST),
             ("early", 0, LONGEST),
             ("clock_change_grace", 0, DAY),
+            ("outage_after", SHORTEST_OUTAGE, LONGEST),
             ("outage_wait", 0, LONGEST),
             ("reopen_within", 0, DAY),
             ("reopen_quiet", 0, DAY),
+            ("retention", HOUR, 10 * LONGEST),
         )
     }
     links = []
@@ -89,9 +91,12 @@ def read_monitor(
             stale_after=durations["stale_after"],
             early=durations["early"],
             clock_change_grace=durations["clock_change_grace"],
+            outage_after=durations["outage_after"],
             outage_wait=durations["outage_wait"],
             reopen_within=durations["reopen_within"],
             reopen_quiet=durations["reopen_quiet"],
+            max_reports=monitor.get("max_reports"),
+            retention=durations["retention"],
             failures=monitor.get("failures") or 1,
             misses=monitor.get("misses") or 1,
             resume_on_report=monitor.get("resume_on_report") or False,

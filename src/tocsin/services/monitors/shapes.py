@@ -76,6 +76,13 @@ class MonitorIn(TypedDict, total=False):
         Duration,
         Field(description="More grace where the clocks skip or repeat an hour. By default 1 h."),
     ]
+    outage_after: Annotated[
+        Duration,
+        Field(
+            description="Longer than this without a node that could store reports is an outage of "
+            "Tocsin, which excuses its silence. By default 30 s; 10 s at least."
+        ),
+    ]
     outage_wait: Annotated[
         Duration,
         Field(
@@ -94,6 +101,16 @@ class MonitorIn(TypedDict, total=False):
         Duration,
         Field(
             description="Least time between two messages that it is down again. By default 30 min."
+        ),
+    ]
+    max_reports: Annotated[
+        int | None, Field(ge=10, le=100_000, description="How many reports are kept; 1,000.")
+    ]
+    retention: Annotated[
+        Duration,
+        Field(
+            description="How long reports and changes of health are kept; 1 h to 10 years. By "
+            "default `TOCSIN_MONITOR_RETENTION`, 30 days."
         ),
     ]
     failures: Annotated[

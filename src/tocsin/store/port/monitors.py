@@ -20,9 +20,6 @@ Looker: TypeAlias = Callable[[Monitor, Watch, Millis, Sequence[Outage]], Step]
 HEARD_AT = "heard_at"
 """The fact that says when reports could be heard last."""
 
-REPORTS_KEPT = 1_000
-"""Reports, and changes of health, that are kept of each monitor."""
-
 
 class Watched(Value, frozen=True, kw_only=True):
     """A monitor and how it is."""
@@ -30,7 +27,7 @@ class Watched(Value, frozen=True, kw_only=True):
     monitor: Monitor
     watch: Watch
     reports: int = 0
-    """How many there were in all; the newest ``REPORTS_KEPT`` are kept."""
+    """How many there were in all; only the newest are kept."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -135,7 +132,7 @@ class MonitorStore(Protocol):
 
         Returns each monitor as it stood after its report, ``None`` where there is none. From a
         report on a monitor that cannot be read nothing follows. All of them are stored, or none.
-        Of each monitor the newest ``REPORTS_KEPT`` stay.
+        Of each monitor the newest ``max_reports`` stay, and up to a tenth more.
         """
 
     async def look(
@@ -186,9 +183,10 @@ class MonitorStore(Protocol):
         """The newest changes of health (``before`` an id), each with its id."""
 
     async def forget_reports(
-        self, *, after: str | None, before: Millis, limit: int = 1_000
+        self, *, after: str | None, now: Millis, keep: Millis, limit: int = 1_000
     ) -> str | None:
-        """Delete what is older than an instant of some monitors: the next ones by id.
+        """Delete the old history of some monitors: the next ones by id.
 
+        ``keep`` is the retention of those without one of their own.
         Returns where to go on, ``None`` at the end.
         """

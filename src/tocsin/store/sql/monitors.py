@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 import structlog
-from sqlalchemy import Connection, bindparam, delete, func, select, text, update
+from sqlalchemy import Connection, Executable, bindparam, delete, func, select, text, update
 from typing_extensions import override
 
 from tocsin.domain.alerts.incident import SubjectKind
@@ -40,11 +40,12 @@ from tocsin.store.sql.reports import (
     forget_older,
     list_reports,
     list_transitions,
+    make_room,
     report_body,
 )
 from tocsin.store.sql.rows import storable
 from tocsin.store.sql.signals import add_signals, in_trouble
-from tocsin.store.sql.watch_rows import WATCH, monitor_of
+from tocsin.store.sql.watch_rows import WATCH, monitor_of, retention_of
 from tocsin.store.sql.watch_tables import (
     EXPECTED,
     monitor_tags,
@@ -231,9 +232,11 @@ class SqlMonitors(Part, MonitorStore):
         for key, total in add_reports(conn, self._statements, stored, counts).items():
             watched = known[key]
             if isinstance(watched, Watched):
+                make_room(conn, key, counts[key], total, watched.monitor.spec.max_reports)
                 of = watched.watch
                 rows.append((key, of.health._value_, of.due_at, of.look_at, total, WATCH.dump(of)))
             else:
+                make_room(conn, key, counts[key], total, None)
                 conn.execute(_COUNT, {"key": key, "count": total})
         if rows:
             self._statements.update_watches(conn, rows)
@@ -309,7 +312,7 @@ class SqlMonitors(Part, MonitorStore):
     @override
     @reading
     def outages(self, conn: Connection, since: Millis) -> Sequence[Outage]:
-        return [one for one in reversed(_outages(conn)) if one.end >= since]
+        return _outages(conn, _OUTAGES.where(outages.c.ended_at >= since).limit(10_000))[::-1]
 
     @override
     @reading
@@ -333,14 +336,18 @@ class SqlMonitors(Part, MonitorStore):
     @override
     @writing
     def forget_reports(
-        self, conn: Connection, *, after: str | None, before: Millis, limit: int = 1_000
+        self, conn: Connection, *, after: str | None, now: Millis, keep: Millis, limit: int = 1_000
     ) -> str | None:
-        page = select(monitors.c.id).order_by(monitors.c.id).limit(limit)
+        page = select(monitors.c.id, monitors.c.spec).order_by(monitors.c.id).limit(limit)
         if after is not None:
             page = page.where(monitors.c.id > after)
-        ids = list(conn.scalars(page))
-        forget_older(conn, ids, before)
-        return ids[-1] if len(ids) == limit else None
+        rows = conn.execute(page).all()
+        alike: dict[Millis, list[str]] = {}
+        for row in rows:
+            alike.setdefault(retention_of(row.spec) or keep, []).append(row.id)
+        for retention, ids in alike.items():
+            forget_older(conn, ids, now - retention)
+        return rows[-1].id if len(rows) == limit else None
 
 
 def _first(conn: Connection, *conditions: Any) -> Watched | None:
@@ -390,6 +397,6 @@ def _row_of(watch: Watch) -> dict[str, Any]:
     }
 
 
-def _outages(conn: Connection) -> list[Outage]:
+def _outages(conn: Connection, which: Executable = _OUTAGES) -> list[Outage]:
     """The last ones, the newest first."""
-    return [Outage(start=row.started_at, end=row.ended_at) for row in conn.execute(_OUTAGES)]
+    return [Outage(start=row.started_at, end=row.ended_at) for row in conn.execute(which)]

@@ -9,15 +9,12 @@ from sqlalchemy import Connection, Table, delete, select
 from sqlalchemy.dialects import postgresql, sqlite
 
 from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.monitors.model import REPORTS_KEPT
 from tocsin.domain.monitors.watch import Report, Said, Transition
-from tocsin.store.port.monitors import REPORTS_KEPT
 from tocsin.store.sql.ids import CHUNK, first_id, is_id
 from tocsin.store.sql.report_statements import ReportStatements
 from tocsin.store.sql.watch_rows import REPORT, TRANSITION
 from tocsin.store.sql.watch_tables import report_bodies, reports, transitions
-
-ROOM_EACH = 100
-"""Each time that so many reports have come, the oldest of a monitor go."""
 
 # Both dialects know the clause, but SQLAlchemy has it on each one's own insert only.
 _ADD_TRANSITION = {
@@ -48,11 +45,21 @@ def add_reports(
     if bodies:
         conn.execute(report_bodies.insert(), bodies)
     added = Counter(monitor_id for monitor_id, _ in new)
-    totals = {key: counts[key] + more for key, more in added.items()}
-    for key, total in totals.items():
-        if total > REPORTS_KEPT and total // ROOM_EACH > counts[key] // ROOM_EACH:
-            _make_room(conn, key)
-    return totals
+    return {key: counts[key] + more for key, more in added.items()}
+
+
+def make_room(conn: Connection, monitor_id: str, before: int, total: int, most: int | None) -> None:
+    """Delete the oldest reports of a monitor, each time that a tenth of its ``most`` has come."""
+    most = most or REPORTS_KEPT
+    each = most // 10 or 1
+    if total <= most or total // each == before // each:
+        return
+    for table, kept in ((reports, most), (transitions, max(most, REPORTS_KEPT))):
+        newest = select(table.c.id).where(table.c.monitor_id == monitor_id)
+        last = conn.scalar(newest.order_by(table.c.id.desc()).offset(kept).limit(1))
+        if last is not None:
+            for part in (table, report_bodies) if table is reports else (table,):
+                conn.execute(delete(part).where(part.c.monitor_id == monitor_id, part.c.id <= last))
 
 
 def add_transitions(conn: Connection, new: Sequence[tuple[str, Transition]]) -> None:
@@ -130,22 +137,6 @@ def _newest(
             return []
         page = page.where(table.c.id < before)
     return conn.execute(page.order_by(table.c.id.desc()).limit(limit)).all()
-
-
-def _make_room(conn: Connection, monitor_id: str) -> None:
-    for table in (reports, transitions):
-        oldest = (
-            select(table.c.id)
-            .where(table.c.monitor_id == monitor_id)
-            .order_by(table.c.id.desc())
-            .offset(REPORTS_KEPT)
-            .limit(1)
-        )
-        last = conn.execute(oldest).scalar()
-        if last is not None:
-            for each in (table, report_bodies) if table is reports else (table,):
-                of_it = each.c.monitor_id == monitor_id
-                conn.execute(delete(each).where(of_it, each.c.id <= last))
 
 
 def _id_of(change: Transition, number: int, data: str) -> str:

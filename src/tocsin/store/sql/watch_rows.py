@@ -16,7 +16,9 @@ from pydantic_core import PydanticSerializationError
 from tocsin.domain.alerts.case import Case
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_from_json, monitor_spec_to_json
 from tocsin.domain.monitors.model import Monitor, MonitorSpec, Origin
 from tocsin.domain.monitors.watch import Report, Transition, Watch
@@ -114,6 +116,14 @@ def monitor_of(row: Any) -> Monitor:
         )
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise StoreCorrupt(f"the stored monitor {row.name!r} cannot be read: {error}") from error
+
+
+def retention_of(text: str) -> Millis | None:
+    """The retention that a stored definition names, without reading the rest of it."""
+    try:
+        return parse_duration(own) if (own := load_json(text).get("retention")) else None
+    except (ValueError, TypeError, AttributeError):
+        return None
 
 
 @lru_cache(maxsize=10_000)

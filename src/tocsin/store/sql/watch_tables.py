@@ -70,7 +70,7 @@ watches = Table(
     Column("health", Text, nullable=False),
     Column("due_at", BigInteger),
     Column("look_at", BigInteger),
-    # How many reports there were; each hundredth makes room.
+    # How many reports there were, which says when to make room.
     Column("reports", BigInteger, nullable=False),
     Column("data", Text, nullable=False),
     sqlite_with_rowid=False,
