@@ -72,17 +72,17 @@ RESOURCES = (
     audit,
     compat,
 )
-"""Where a path of one could be read as that of another, the first one has it."""
+"""In routing order: the first matching path wins."""
 
-_DESCRIPTION = """Tocsin calls HTTP endpoints on time, and keeps what happened.
+_DESCRIPTION = """Tocsin calls HTTP endpoints on time and monitors cron jobs.
 
 Errors are problem details (RFC 9457) with a stable `code`, and one entry in `errors` per offending
 field. Instants are RFC 3339 in UTC. Durations are written `30s`, `1h30m`, `PT30S` or as a number of
-seconds, and answered as `30s`. Fields and query parameters that are not known are refused. Lists
+seconds, and returned as `30s`. Unknown fields and query parameters are rejected. Lists
 are `{"items": [...], "next_cursor": ...}`. Accept fields and states that you do not know.
 
 Requests carry a key (`Authorization: Bearer KEY` or `X-API-Key: KEY`) or the cookie of a session.
-What is in another namespace, or has none of the tags that a key is limited to, does not exist.
+Resources outside the key's namespace or tags return 404.
 """
 
 
@@ -97,14 +97,14 @@ def create_api(context: ApiContext) -> FastAPI:
         redoc_url=None,
         redirect_slashes=False,
         openapi_tags=[
-            {"name": "jobs", "description": "Definitions: what is called, and when."},
-            {"name": "executions", "description": "What happened, one per fire time."},
-            {"name": "schedules", "description": "What a schedule calls for."},
-            {"name": "monitors", "description": "What runs elsewhere, and reports."},
-            {"name": "alerts", "description": "Incidents, and who is told of them."},
+            {"name": "jobs", "description": "Scheduled HTTP calls."},
+            {"name": "executions", "description": "Job history, one execution per fire time."},
+            {"name": "schedules", "description": "Schedule previews."},
+            {"name": "monitors", "description": "Monitoring of jobs that run elsewhere."},
+            {"name": "alerts", "description": "Incidents, rules, silences and channels."},
             {"name": "access", "description": "Keys, sessions, namespaces and the audit log."},
-            {"name": "secrets", "description": "What calls use, and nobody can read."},
-            {"name": "system", "description": "Health, figures, nodes and events."},
+            {"name": "secrets", "description": "Write-only secrets and signing keys."},
+            {"name": "system", "description": "Health, statistics, nodes and events."},
         ],
     )
     app.router.route_class = Route

@@ -43,8 +43,8 @@ EPILOG = (
     "7 apply --check: something differs · 130 interrupted by Ctrl-C"
 )
 
-_NODE = "On the machine that runs it"
-_CLIENT = "Against a running server"
+_NODE = "Server commands"
+_CLIENT = "Client commands"
 
 
 class _Root(Group):
@@ -60,7 +60,7 @@ class _Root(Group):
 
 app = typer.Typer(
     cls=_Root,
-    help="Tocsin calls HTTP endpoints on time and keeps what happened.",
+    help="Tocsin calls HTTP endpoints on time and monitors cron jobs.",
     epilog=EPILOG,
     no_args_is_help=True,
     pretty_exceptions_enable=False,
@@ -85,7 +85,7 @@ def _root(
     ] = False,
     server: Annotated[
         str | None,
-        typer.Option("--server", help="Address of the server; also after the command."),
+        typer.Option("--server", help="Address of the server. Also accepted after the command."),
     ] = None,
     key: Key = None,
     namespace: Namespace = None,

@@ -17,7 +17,7 @@ RECURRENCES = 100
 
 
 class BandKind(StrEnum):
-    """What held."""
+    """The kind of period."""
 
     OUTAGE = "outage"
     """No node ran."""
@@ -27,7 +27,7 @@ class BandKind(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Band:
-    """A stretch of time in which something held."""
+    """The period of an outage, a pause or a silence."""
 
     kind: BandKind
     since: Millis
@@ -40,7 +40,7 @@ class Band:
     name: str | None = None
     """Of the silence."""
     scope: Scope | None = None
-    """What was silent."""
+    """The scope of the silence."""
     reason: str = ""
 
     def touches(self, since: Millis, until: Millis) -> bool:

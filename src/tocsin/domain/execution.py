@@ -16,7 +16,7 @@ LOST_IN_A_ROW = 5
 
 
 class State(StrEnum):
-    """Where an execution is; the last four are final."""
+    """The state of an execution; the last four are final."""
 
     PENDING = "pending"
     CLAIMED = "claimed"
@@ -37,7 +37,7 @@ _CLAIMED = State.CLAIMED
 
 
 class TriggerKind(StrEnum):
-    """What asked for the execution."""
+    """The origin of an execution."""
 
     SCHEDULE = "schedule"
     MANUAL = "manual"
@@ -86,7 +86,7 @@ class Timings(Value, frozen=True, kw_only=True):
 
 
 class ResponseExcerpt(Value, frozen=True, kw_only=True):
-    """The beginning of an answer's body."""
+    """The beginning of a response body."""
 
     excerpt: str
     truncated: bool

@@ -1,5 +1,7 @@
 """Checks of settings; each raises ``ValueError`` with what would be accepted."""
 
+import ipaddress
+import re
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -7,6 +9,8 @@ from tocsin.cluster.addresses import NAME, Address, Seeds
 from tocsin.domain.compat import NAMES as DIALECTS
 from tocsin.domain.egress import EgressRules
 from tocsin.domain.proxy import ProxyRules
+
+_ORIGIN = re.compile(r"https?://[A-Za-z0-9.\-\[\]:]+", re.ASCII)
 
 
 def proxy(text: str | None) -> str | None:
@@ -156,3 +160,33 @@ def replicated(given: dict[str, Any]) -> None:
         raise ValueError("--etcd needs cluster_address: where the other nodes reach this one")
     if (given["etcd_cert"] is None) != (given["etcd_key"] is None):
         raise ValueError("etcd_cert and etcd_key go together; give both or none")
+
+
+def networks(text: str) -> str:
+    """Addresses and networks."""
+    for word in words_of(text):
+        try:
+            ipaddress.ip_network(word)
+        except ValueError:
+            raise ValueError(
+                f"{word!r} is neither an address nor a network such as 10.0.0.0/8"
+            ) from None
+    return text
+
+
+def origins(text: str) -> str:
+    """Web origins."""
+    for word in words_of(text):
+        if not _ORIGIN.fullmatch(word):
+            raise ValueError(f"{word!r} is not an origin such as https://tools.example.com")
+    return text
+
+
+def is_loopback(host: str) -> bool:
+    """Whether only this machine can reach the host."""
+    if host == "localhost":
+        return True
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return False

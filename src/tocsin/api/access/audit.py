@@ -32,10 +32,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/audit",
         tags=["access"],
-        summary="Who did what to what, when and from where",
-        description="It is only ever added to. With `Accept: application/x-ndjson` the answer is "
-        "all entries that match, one per line. A key that holds in all namespaces sees all of "
-        "them, unless the request names one.",
+        summary="List audit log entries",
+        description="The log is append-only. With `Accept: application/x-ndjson` the response has "
+        "all matching entries, one per line. A key for all namespaces sees every namespace, "
+        "unless the request names one.",
         operation_id="listAudit",
         responses=documented,
     )

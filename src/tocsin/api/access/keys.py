@@ -35,9 +35,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         PREFIX,
         status_code=201,
         tags=["access"],
-        summary="Make a key",
-        description="The answer holds its secret, which nobody can be shown again. A key cannot "
-        "grant more than the one that makes it, nor work longer or more often.",
+        summary="Create a key",
+        description="The secret is returned only once. A key cannot have more permissions, a "
+        "later expiry or a higher rate limit than the key that creates it.",
         operation_id="createKey",
         responses=answers(201, KeyCreatedOut, "The new key, with its secret", *_BODY, 507),
         openapi_extra=takes(KeyIn, KEY),
@@ -50,7 +50,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         PREFIX,
         tags=["access"],
         summary="List keys",
-        description="Those of the key's own namespace; of all where it holds in all. By creation.",
+        description="Keys in the caller's namespaces, in order of creation.",
         operation_id="listKeys",
         responses=answers(200, KeyPage, "A page of keys"),
     )
@@ -78,7 +78,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}/{{ref}}/rotate",
         tags=["access"],
-        summary="Give a key a new secret; the old one works for a while",
+        summary="Rotate a key",
         operation_id="rotateKey",
         responses=answers(
             200, KeyCreatedOut, "The key, with its new secret", *_BODY, 404, 409, 507
@@ -94,11 +94,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{PREFIX}/{{ref}}",
         status_code=204,
         tags=["access"],
-        summary="Revoke a key; it stays in the list",
-        description="At once on the node that answers, within seconds on all others. Sessions "
-        "that were opened with it end too.",
+        summary="Revoke a key",
+        description="Takes effect immediately on this node and within seconds on the others. The "
+        "key's sessions end, and the key stays in the list.",
         operation_id="revokeKey",
-        responses=answers(204, None, "It works no more", 404, 409, 507),
+        responses=answers(204, None, "The key is revoked", 404, 409, 507),
     )
     @needs(Action.ADMIN)
     async def revoke_key(ref: KeyRef, request: Request) -> Response:

@@ -35,7 +35,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         description="Sets a cookie that scripts cannot read and other sites cannot send. The "
         "session ends with its key, or when it is signed out.",
         operation_id="signIn",
-        responses=answers(200, SessionOut, "Who one is now", 400, 401, 403, 413, 415, 429),
+        responses=answers(200, SessionOut, "The new session", 400, 401, 403, 413, 415, 429),
         openapi_extra=takes(SignInIn, SIGN_IN_EXAMPLE),
     )
     @public()
@@ -58,7 +58,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         PATH,
         tags=["access"],
-        summary="Who one is, and what one may do",
+        summary="Get the current identity and permissions",
         operation_id="getSession",
         responses=answers(200, SessionOut, "The session, or the key"),
     )
@@ -90,11 +90,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/namespaces",
         tags=["access"],
-        summary="The namespaces that one reaches",
-        description="Those that have jobs or keys, and `default`. One begins to exist with its "
-        "first job or key.",
+        summary="List accessible namespaces",
+        description="Namespaces that have jobs or keys, and `default`. The first job or key "
+        "creates a namespace.",
         operation_id="listNamespaces",
-        responses=answers(200, NamespacePage, "All of them, by name"),
+        responses=answers(200, NamespacePage, "Namespaces, by name"),
     )
     @needs(Action.READ)
     async def list_namespaces(request: Request) -> Response:

@@ -21,12 +21,12 @@ class KeyOut(TypedDict):
 
     id: str
     name: str
-    prefix: Annotated[str, Field(description="`tcs_<prefix>_…`: how to tell it from others.")]
+    prefix: Annotated[str, Field(description="Identifies the key: `tcs_<prefix>_…`.")]
     role: RoleOut
     namespace: Annotated[str, Field(description="`*`: all.")]
-    tags: Annotated[list[str] | None, Field(description="null: not limited to any.")]
-    actions: Annotated[list[str] | None, Field(description="null: whatever the role allows.")]
-    rate_limit: Annotated[str | None, Field(description="null: as the server is set.")]
+    tags: Annotated[list[str] | None, Field(description="null: no tag restriction.")]
+    actions: Annotated[list[str] | None, Field(description="null: all actions of the role.")]
+    rate_limit: Annotated[str | None, Field(description="null: the server's limit.")]
     status: Literal["active", "expired", "revoked"]
     created_at: Instant
     created_by: str
@@ -34,12 +34,12 @@ class KeyOut(TypedDict):
     last_used_at: Annotated[Instant | None, Field(description="Up to a minute behind.")]
     revoked_at: Instant | None
     old_secret_until: Annotated[
-        Instant | None, Field(description="Until when the secret before the rotation works.")
+        Instant | None, Field(description="When the previous secret expires.")
     ]
 
 
 class KeyCreatedOut(KeyOut):
-    """A key with its secret, which is shown this once."""
+    """A key with its secret, which is shown only once."""
 
     key: str
 
@@ -52,7 +52,7 @@ class KeyPage(TypedDict):
 
 
 class SessionKeyOut(TypedDict):
-    """The key that somebody is signed in with."""
+    """The key of a session."""
 
     id: str
     name: str
@@ -60,23 +60,23 @@ class SessionKeyOut(TypedDict):
 
 
 class SessionOut(TypedDict):
-    """Who is asking, and what they may do."""
+    """The caller's identity and permissions."""
 
     auth: Annotated[
         Literal["on", "off"],
-        Field(description="`off`: everybody who reaches this server may do everything."),
+        Field(description="`off`: authentication is disabled."),
     ]
     role: RoleOut
-    namespace: Annotated[str, Field(description="That of the key; `*`: all.")]
-    namespaces: Annotated[list[str], Field(description="Those that it reaches.")]
+    namespace: Annotated[str, Field(description="The key's namespace; `*`: all.")]
+    namespaces: Annotated[list[str], Field(description="Accessible namespaces.")]
     tags: list[str] | None
     actions: list[str]
-    key: Annotated[SessionKeyOut | None, Field(description="null where `auth` is `off`.")]
+    key: Annotated[SessionKeyOut | None, Field(description="null if `auth` is `off`.")]
     csrf_token: Annotated[
         str | None,
         Field(
-            description="What changes must send as `Tocsin-CSRF` that are made with a session; "
-            "null without one."
+            description="Send as `Tocsin-CSRF` with each write in a session; null without a "
+            "session."
         ),
     ]
     expires_at: Annotated[Instant | None, Field(description="The end of the session.")]
@@ -89,14 +89,14 @@ class NamespaceOut(TypedDict):
 
 
 class NamespacePage(TypedDict):
-    """All namespaces that a key reaches."""
+    """All namespaces that a key can access."""
 
     items: list[NamespaceOut]
     next_cursor: str | None
 
 
 class PartyOut(TypedDict):
-    """Who did something, or what it was done to."""
+    """The actor or the subject of an audit entry."""
 
     type: str
     id: str | None
@@ -104,16 +104,16 @@ class PartyOut(TypedDict):
 
 
 class AuditEntryOut(TypedDict):
-    """Who did what to what, when, from where."""
+    """An audit log entry."""
 
     id: str
     at: Instant
     actor: PartyOut
     action: Annotated[str, Field(examples=["job.create"])]
     subject: PartyOut
-    namespace: Annotated[str, Field(description="`*`: of all, as some keys are.")]
+    namespace: Annotated[str, Field(description="`*`: all namespaces.")]
     address: str | None
-    before: Annotated[Any, Field(description="What was changed; secrets are masked.")]
+    before: Annotated[Any, Field(description="Previous values; secrets are masked.")]
     after: Any
 
 

@@ -39,7 +39,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/channel-kinds",
         tags=["alerts"],
-        summary="What kinds of channels there are, and their settings",
+        summary="List channel kinds and their settings",
         operation_id="listChannelKinds",
         responses=answers(200, ChannelKindList, "All kinds"),
     )
@@ -80,7 +80,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         responses=answers(
             200,
             ChannelOut,
-            "The channel as it is now",
+            "The updated channel",
             *_BODY,
             409,
             507,
@@ -103,7 +103,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         tags=["alerts"],
         summary="Delete a channel",
         operation_id="deleteChannel",
-        responses=answers(204, None, "The channel is gone", 404),
+        responses=answers(204, None, "The channel is deleted", 404),
     )
     @needs(Action.DEFINE, whole=True)
     async def delete_channel(name: DocumentRef, request: Request) -> Response:
@@ -115,7 +115,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         tags=["alerts"],
         summary="Send a test through a channel",
         operation_id="testChannel",
-        responses=answers(200, TestOut, "What became of it", 404),
+        responses=answers(200, TestOut, "The test result", 404),
     )
     @needs(Action.DEFINE, whole=True)
     async def test_channel(name: DocumentRef, request: Request) -> Response:
@@ -125,7 +125,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         f"{_ONE}/deliveries",
         tags=["alerts"],
-        summary="What a channel was told",
+        summary="List a channel's deliveries",
         operation_id="listDeliveries",
         responses=answers(200, DeliveryPage, "Newest first", 404),
     )

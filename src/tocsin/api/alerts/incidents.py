@@ -28,19 +28,15 @@ IncidentRef: TypeAlias = Annotated[
 class IncidentFilter(BaseModel):
     """Which incidents."""
 
-    open: Annotated[
-        bool | None, Field(description="Only those that still last, or only the others.")
-    ] = None
-    severity: Annotated[Severity | None, Field(description="Only those that matter so much.")] = (
-        None
-    )
+    open: Annotated[bool | None, Field(description="Only open, or only closed incidents.")] = None
+    severity: Annotated[Severity | None, Field(description="Filter by severity.")] = None
     subject: Annotated[
         str | None,
         Field(
             min_length=1,
             max_length=100,
             pattern="^[A-Za-z0-9._-]+$",
-            description="Only those with this job or monitor, by id or name.",
+            description="Filter by job or monitor, by id or name.",
         ),
     ] = None
     limit: Limit = DEFAULT_LIMIT
@@ -90,7 +86,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         f"{PREFIX}/{{ref}}/deliveries",
         tags=["alerts"],
-        summary="Who was told of an incident",
+        summary="List an incident's deliveries",
         operation_id="listIncidentDeliveries",
         responses=answers(200, DeliveryPage, "The last 100, newest first", 404),
     )
@@ -102,10 +98,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}/{{ref}}/acknowledge",
         tags=["alerts"],
-        summary="Take care of an incident",
-        description="Reminders and escalations rest for 24 hours.",
+        summary="Acknowledge an incident",
+        description="Suspends reminders and escalations for 24 hours.",
         operation_id="acknowledgeIncident",
-        responses=answers(200, IncidentOut, "The incident as it is now", 404, 409),
+        responses=answers(200, IncidentOut, "The updated incident", 404, 409),
     )
     @needs(Action.ACKNOWLEDGE)
     async def acknowledge_incident(ref: IncidentRef, request: Request) -> Response:
@@ -114,10 +110,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}/{{ref}}/close",
         tags=["alerts"],
-        summary="Close an incident by hand",
-        description="What fails again opens another one.",
+        summary="Close an incident",
+        description="Another failure opens a new incident.",
         operation_id="closeIncident",
-        responses=answers(200, IncidentOut, "The incident as it is now", 404, 409),
+        responses=answers(200, IncidentOut, "The updated incident", 404, 409),
     )
     @needs(Action.ACKNOWLEDGE)
     async def close_incident(ref: IncidentRef, request: Request) -> Response:

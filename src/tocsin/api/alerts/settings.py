@@ -29,11 +29,14 @@ from tocsin.services.alerts.shapes import BoardIn, OwnerIn, RuleIn, SilenceIn
 from tocsin.services.together import Services
 from tocsin.store.port.documents import Document
 
-DocumentRef: TypeAlias = Annotated[str, Path(description="Its name.", min_length=1, max_length=100)]
+DocumentRef: TypeAlias = Annotated[
+    str, Path(description="Name of the resource.", min_length=1, max_length=100)
+]
 DryRunQuery: TypeAlias = Annotated[
     bool,
     Query(
-        description="Only check, and answer what would be. What would change has its next version."
+        description="Validate and return the result without saving. A resource that would change "
+        "has its next version."
     ),
 ]
 _BODY = (400, 413, 415)
@@ -148,7 +151,7 @@ def _add(
         tags=["alerts"],
         summary=f"Delete a {word}",
         operation_id=f"delete{title}",
-        responses=answers(204, None, "It is gone", 404),
+        responses=answers(204, None, "Deleted", 404),
     )
     @needs(Action.DEFINE, whole=True)
     async def delete_one(name: DocumentRef, request: Request) -> Response:

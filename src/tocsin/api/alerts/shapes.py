@@ -21,7 +21,7 @@ class SubjectOut(TypedDict):
     trouble: Trouble
     since: Instant
     last_at: Instant
-    count: Annotated[int, Field(description="How many failures or misses in a row.")]
+    count: Annotated[int, Field(description="Consecutive failures or misses.")]
     error: str | None
     owner: str | None
     links: list[dict[str, str]]
@@ -29,12 +29,13 @@ class SubjectOut(TypedDict):
     changed: Annotated[str | None, Field(description="When it was edited last, and by whom.")]
     recovered_at: Instant | None
     set_aside: Annotated[
-        bool, Field(description="It left the incident then by a pause, a correction or deletion.")
+        bool,
+        Field(description="Whether a pause, correction or deletion removed it from the incident."),
     ]
 
 
 class IncidentOut(TypedDict):
-    """Something that is, or was, down."""
+    """An open or closed incident."""
 
     id: str
     number: int
@@ -45,10 +46,10 @@ class IncidentOut(TypedDict):
     closing: Annotated[Closing | None, Field(description="Why it closed.")]
     acknowledged_at: Instant | None
     acknowledged_by: str | None
-    channels: Annotated[list[str], Field(description="Those that are told of it.")]
+    channels: Annotated[list[str], Field(description="Channels that are notified.")]
     told_at: Annotated[
         Instant | None,
-        Field(description="When people were sent a message of it last; null: nobody was."),
+        Field(description="When the last notification was sent; null: never."),
     ]
     subject_count: int
     down_count: int
@@ -65,7 +66,7 @@ class IncidentPage(TypedDict):
 
 
 class DocumentOut(TypedDict):
-    """A rule, a silence, a channel or a board: its fields, and these."""
+    """Common fields of rules, silences, channels and boards."""
 
     name: str
     enabled: bool
@@ -75,7 +76,7 @@ class DocumentOut(TypedDict):
 
 
 class ScopeOut(TypedDict):
-    """Which jobs and monitors are meant: those that fit whatever is not empty."""
+    """Selects the jobs and monitors that match every non-empty field."""
 
     kinds: list[SubjectKind]
     names: list[str]
@@ -83,14 +84,14 @@ class ScopeOut(TypedDict):
 
 
 class EscalationOut(TypedDict):
-    """Who is told where nobody acknowledges."""
+    """Whom to notify if nobody acknowledges."""
 
     after: DurationText
     channels: list[str]
 
 
 class RuleOut(DocumentOut):
-    """What follows when a job or a monitor goes down."""
+    """An alert rule."""
 
     when: ScopeOut
     on: list[Trouble]
@@ -107,7 +108,7 @@ class RuleOut(DocumentOut):
 
 
 class SilenceOut(DocumentOut):
-    """What is not told meanwhile."""
+    """A period in which alerts are suppressed."""
 
     when: ScopeOut
     starts_at: Instant | None
@@ -116,16 +117,16 @@ class SilenceOut(DocumentOut):
     duration: DurationText | None
     passes: Severity | None
     reason: str
-    active: Annotated[bool, Field(description="Whether it holds now.")]
+    active: Annotated[bool, Field(description="Whether it is in effect.")]
     until: Annotated[
         Instant | None,
-        Field(description="Until when it holds now; null: it does not, or for ever."),
+        Field(description="End of the current period; null if inactive or unlimited."),
     ]
     next_at: Annotated[Instant | None, Field(description="When it begins next.")]
 
 
 class DeliveryOut(TypedDict):
-    """What a channel was told."""
+    """A message sent to a channel."""
 
     id: str
     channel: str
@@ -137,16 +138,14 @@ class DeliveryOut(TypedDict):
 
 
 class ChannelOut(DocumentOut):
-    """A place where alerts go; credentials are `***`."""
+    """An alert destination. Credentials are shown as `***`."""
 
     kind: str
     default: bool
     settings: dict[str, Any]
-    error: Annotated[
-        str | None, Field(description="Why it could not be told something that is still due.")
-    ]
+    error: Annotated[str | None, Field(description="Why a pending message could not be delivered.")]
     last_delivery: Annotated[
-        DeliveryOut | None, Field(description="What it was told last, arrived or not.")
+        DeliveryOut | None, Field(description="The last delivery, successful or not.")
     ]
 
 
@@ -158,11 +157,11 @@ class ChannelList(TypedDict):
 
 
 class OwnerOut(DocumentOut):
-    """What the files of an owner define."""
+    """The resources that an owner's files define."""
 
     owns: Annotated[
         dict[str, dict[str, str]],
-        Field(description="By kind: names with the ids, or else `created_at`, that they had."),
+        Field(description="By kind: each name with its id, or else its `created_at`."),
     ]
 
 
@@ -184,7 +183,7 @@ class SettingOut(TypedDict):
     """One setting of a kind of channel."""
 
     name: str
-    about: Annotated[str, Field(description="What it is, and where people find it.")]
+    about: Annotated[str, Field(description="What the setting is and where to find its value.")]
     form: Annotated[
         Literal["text", "id", "url", "number", "switch", "choice", "texts", "headers"],
         Field(
@@ -193,7 +192,7 @@ class SettingOut(TypedDict):
         ),
     ]
     required: bool
-    secret: Annotated[bool, Field(description="A credential: answered as `***`.")]
+    secret: Annotated[bool, Field(description="A credential: returned as `***`.")]
     default: Any
     example: str | None
     choices: NotRequired[list[str]]
@@ -202,7 +201,7 @@ class SettingOut(TypedDict):
 
 
 class RuleList(TypedDict):
-    """All rules, by name; they are gone through by `position` first."""
+    """All rules, by name. They are evaluated in order of `position`."""
 
     items: list[RuleOut]
     next_cursor: str | None
@@ -216,11 +215,13 @@ class SilenceList(TypedDict):
 
 
 class ChannelKindOut(TypedDict):
-    """A kind of channel, with all that a form needs to ask for its settings."""
+    """A channel kind and its settings."""
 
     kind: str
     title: str
-    unavailable: Annotated[str | None, Field(description="Why this server cannot have any.")]
+    unavailable: Annotated[
+        str | None, Field(description="Why this kind is unavailable on this server.")
+    ]
     settings: list[SettingOut]
 
 
@@ -232,14 +233,14 @@ class ChannelKindList(TypedDict):
 
 
 class TestOut(TypedDict):
-    """What became of a test."""
+    """The result of a test."""
 
     arrived: bool
     error: str | None
 
 
 class DeliveryPage(TypedDict):
-    """What a channel was told, newest first."""
+    """A channel's deliveries, newest first."""
 
     items: list[DeliveryOut]
     next_cursor: str | None

@@ -122,13 +122,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         "/api/v1/events",
         status_code=200,
         tags=["system"],
-        summary="Changes of jobs and executions as they happen (server-sent events)",
-        description="Goes on after `Last-Event-ID`. Where that event is not known any more, the "
-        "first event is `reset`: read again what you show, and go on from here.\n\n"
+        summary="Stream job and execution events (server-sent events)",
+        description="Resumes after `Last-Event-ID`. If that event is unknown, the "
+        "first event is `reset`: reload your data and continue.\n\n"
         f"Types: {', '.join(f'`{one}`' for one in TYPES)}, `reset`.",
         operation_id="streamEvents",
         response_class=EventStream,
-        responses=answers(200, None, "The stream; it does not end"),
+        responses=answers(200, None, "An endless event stream"),
         openapi_extra=takes(headers=[LAST_EVENT_ID]),
     )
     @needs(Action.READ)

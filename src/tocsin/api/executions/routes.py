@@ -73,7 +73,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{_JOB}/trigger",
         status_code=202,
         tags=["executions"],
-        summary="Run a job now, whatever its schedule says",
+        summary="Run a job now",
         operation_id="triggerJob",
         responses=answers(
             202, ExecutionOut, "The new execution", 400, 404, 409, 413, 415, 507, headers=REPLAYED
@@ -89,9 +89,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         f"{_JOB}/status",
         tags=["jobs"],
-        summary="How a job is doing right now",
+        summary="Get a job's status",
         operation_id="getJobStatus",
-        responses=answers(200, JobStatusOut, "Its status and what is live", 404),
+        responses=answers(200, JobStatusOut, "Its status and live executions", 404),
     )
     @needs(Action.READ)
     async def get_job_status(ref: JobRef, request: Request) -> Response:
@@ -113,7 +113,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         f"{_JOB}/stats",
         tags=["jobs"],
-        summary="How a job did over a window",
+        summary="Get a job's statistics",
         operation_id="getJobStats",
         responses=answers(200, JobStatsOut, "Counts and percentiles", 404),
     )
@@ -139,11 +139,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}:retry",
         tags=["executions"],
-        summary="Run again what failed within a stretch of time",
-        description="At most 1,000 executions, oldest first; `more` says whether others are left. "
-        "What was run again within the last 24 hours is left out: a repeated request does no harm.",
+        summary="Retry failed executions in a time range",
+        description="At most 1,000 executions, oldest first; `more` says whether others remain. "
+        "Executions retried in the last 24 hours are excluded, so the request is safe to repeat.",
         operation_id="retryExecutions",
-        responses=answers(200, RetriesOut, "How many", 400, 404, 413, 415),
+        responses=answers(200, RetriesOut, "Counts of executions", 400, 404, 413, 415),
         openapi_extra=takes(RetriesIn, {"since": "2026-12-24T02:00:00Z", "dry_run": True}),
     )
     @needs(Action.RETRY)
@@ -175,9 +175,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}/{{ref}}/cancel",
         tags=["executions"],
-        summary="End an execution",
+        summary="Cancel an execution",
         operation_id="cancelExecution",
-        responses=answers(200, ExecutionOut, "The execution as it is now", 404, 409, 507),
+        responses=answers(200, ExecutionOut, "The updated execution", 404, 409, 507),
     )
     @needs(Action.CANCEL)
     async def cancel_execution(ref: ExecutionRef, request: Request) -> Response:
@@ -187,7 +187,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{PREFIX}/{{ref}}/retry",
         status_code=202,
         tags=["executions"],
-        summary="Run an execution that has ended again, as a new one",
+        summary="Retry a finished execution as a new one",
         operation_id="retryExecution",
         responses=answers(202, ExecutionOut, "The new execution", 404, 409, 507, headers=REPLAYED),
         openapi_extra=takes(headers=[IDEMPOTENCY_KEY]),

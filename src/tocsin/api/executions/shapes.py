@@ -10,9 +10,9 @@ from tocsin.domain.execution import ErrorKind, Reason, State, TriggerKind
 
 
 class AttemptTimings(TypedDict):
-    """Phases of a call in milliseconds; null where the phase did not happen.
+    """Phases of a call in milliseconds; null if the phase did not happen.
 
-    `proxy_ms`, the wait for a proxy to connect, is there only where a call went through one.
+    `proxy_ms`, the wait for a proxy to connect, is present only for calls through a proxy.
     """
 
     dns_ms: float | None
@@ -24,7 +24,7 @@ class AttemptTimings(TypedDict):
 
 
 class AttemptResponse(TypedDict):
-    """The beginning of an answer's body."""
+    """The beginning of a response body."""
 
     excerpt: str
     truncated: bool
@@ -34,14 +34,14 @@ class AttemptStep(TypedDict):
     """One request of a call that was redirected."""
 
     method: str
-    url: Annotated[str, Field(description="Without what its query says.")]
-    status: Annotated[int | None, Field(description="Null where there was no answer.")]
+    url: Annotated[str, Field(description="The query is omitted.")]
+    status: Annotated[int | None, Field(description="Null if there was no response.")]
 
 
 class AttemptOut(TypedDict):
     """One call of an execution.
 
-    `steps`, its requests in their order, is there only where a redirect was followed.
+    `steps` lists its requests in order, and is present only if a redirect was followed.
     """
 
     number: int
@@ -64,7 +64,7 @@ class ExecutionSummary(TypedDict):
     job_name: str
     job_version: int
     fire_time: Instant
-    due: Annotated[Instant, Field(description="When it was to leave; lateness counts from it.")]
+    due: Annotated[Instant, Field(description="When the call was due; lateness counts from here.")]
     trigger: TriggerKind
     state: State
     reason: Reason | None
@@ -73,14 +73,14 @@ class ExecutionSummary(TypedDict):
         Instant | None, Field(description="While pending: when it may be claimed.")
     ]
     skipped_until: Annotated[
-        Instant | None, Field(description="The last fire time that a skipped one stands for.")
+        Instant | None, Field(description="The last fire time of a skipped range.")
     ]
     skipped_count: Annotated[
-        int | None, Field(description="How many fire times, where more than one.")
+        int | None, Field(description="Number of fire times, if more than one.")
     ]
     retry_of: str | None
     attempt_count: int
-    started_at: Annotated[Instant | None, Field(description="When the first call left.")]
+    started_at: Annotated[Instant | None, Field(description="When the first call started.")]
     finished_at: Instant | None
     duration_ms: Annotated[
         float | None, Field(description="From the first call's start to the last one's end.")
@@ -99,23 +99,25 @@ class ExecutionOut(ExecutionSummary):
 
 
 class ExecutionPage(TypedDict):
-    """A part of a list of executions."""
+    """A page of executions."""
 
     items: list[ExecutionOut]
-    next_cursor: Annotated[str | None, Field(description="Continues the list; null at its end.")]
+    next_cursor: Annotated[
+        str | None, Field(description="Cursor of the next page; null on the last.")
+    ]
 
 
 class RetriesOut(TypedDict):
-    """Failed executions that run again, or would."""
+    """The result of a bulk retry or its dry run."""
 
-    found: Annotated[int, Field(description="Those that were not run again yet; 1,000 at most.")]
+    found: Annotated[int, Field(description="Executions not yet retried; at most 1,000.")]
     more: Annotated[bool, Field(description="Whether there are others.")]
-    jobs: Annotated[int, Field(description="Of so many jobs.")]
+    jobs: Annotated[int, Field(description="Number of jobs affected.")]
     at_most_once: Annotated[
-        int, Field(description="Those whose job is delivered at most once: a repeat may do harm.")
+        int, Field(description="Executions of at-most-once jobs, which may be unsafe to repeat.")
     ]
     started: int
     left_out: Annotated[
         int,
-        Field(description="Those that did not run: the overlap policy of their job forbade it."),
+        Field(description="Retries that an overlap policy prevented."),
     ]

@@ -13,21 +13,21 @@ from tocsin.domain.instant import format_instant, format_optional
 
 
 class BandOut(TypedDict):
-    """A stretch of time in which something held."""
+    """The period of an outage, a pause or a silence."""
 
     kind: BandKind
     since: Instant
-    until: Annotated[Instant | None, Field(description="Null: it still holds.")]
+    until: Annotated[Instant | None, Field(description="Null: ongoing.")]
     job_id: Annotated[str | None, Field(description="The job that was paused.")]
     job_name: str | None
     by: Annotated[str | None, Field(description="Who paused it.")]
     name: Annotated[str | None, Field(description="Of the silence.")]
-    when: Annotated[ScopeOut | None, Field(description="What was silent.")]
+    when: Annotated[ScopeOut | None, Field(description="The scope of the silence.")]
     reason: str
 
 
 class BandList(TypedDict):
-    """What held, oldest first."""
+    """Outages, pauses and silences, oldest first."""
 
     items: list[BandOut]
     next_cursor: str | None

@@ -16,7 +16,7 @@ from tocsin.services.figures.insights import CalendarDay, Recent
 
 
 class GlanceOut(TypedDict):
-    """An execution at a glance."""
+    """An execution summary."""
 
     id: str
     fire_time: Instant
@@ -31,7 +31,7 @@ class GlanceOut(TypedDict):
 
 
 class JobRecentOut(TypedDict):
-    """The newest executions of a job, and what follows from them."""
+    """A job's recent executions and their statistics."""
 
     job_id: str
     executions: Annotated[list[GlanceOut], Field(description="Newest first.")]
@@ -42,13 +42,13 @@ class JobRecentOut(TypedDict):
 
 
 class RecentOut(TypedDict):
-    """Several jobs at a glance, in the order asked for."""
+    """Job summaries, in request order."""
 
     items: list[JobRecentOut]
 
 
 class CalendarDayOut(TypedDict):
-    """What became of the fire times of a local day."""
+    """The results of one local day."""
 
     date: Annotated[str, Field(examples=["2026-12-24"])]
     succeeded: int
@@ -65,7 +65,7 @@ class CalendarOut(TypedDict):
 
     timezone: str
     history_since: Annotated[
-        Instant, Field(description="What ended before is deleted, and missing from the counts.")
+        Instant, Field(description="Earlier history is deleted and not counted.")
     ]
     items: list[CalendarDayOut]
 

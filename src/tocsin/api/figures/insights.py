@@ -25,11 +25,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/jobs:recent",
         tags=["jobs"],
-        summary="The newest executions of several jobs at a glance",
+        summary="List recent executions of several jobs",
         description="For the rows of a list: results, success ratio and durations of the newest "
         "`count` executions of each job.",
         operation_id="listRecent",
-        responses=answers(200, RecentOut, "One entry per job, in the order asked for"),
+        responses=answers(200, RecentOut, "One entry per job, in request order"),
     )
     @needs(Action.READ)
     async def list_recent(asked: RecentParameters, request: Request) -> Response:
@@ -43,7 +43,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/jobs/{ref}/calendar",
         tags=["jobs"],
-        summary="The results of a job day by day",
+        summary="Get a job's results by day",
         description="By fire time, in local days. Of each day the newest 100 executions are "
         "counted; `any_failed` looks at all.",
         operation_id="getJobCalendar",

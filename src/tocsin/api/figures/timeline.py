@@ -35,12 +35,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/timeline",
         tags=["system"],
-        summary="What ended and what is to fire, on one axis of time",
-        description="The past in the minutes in which executions ended; the future from the "
-        "schedules of all jobs. Of more than 10,000 jobs those that fire next are looked at: "
-        "`complete_until` says how far that reaches. For a key that is limited by tags the same "
-        "of its own jobs, with the past by fire time from their newest 5,000 executions: "
-        "`complete_since` says how far that reaches.",
+        summary="Get past results and upcoming fires",
+        description="Past executions count in the minute they ended; future fires come from the "
+        "schedules. Only the 10,000 jobs that fire next are included: see `complete_until`. A key "
+        "limited by tags gets its own jobs, with their newest 5,000 executions by fire time: see "
+        "`complete_since`.",
         operation_id="getTimeline",
         responses=answers(200, TimelineOut, "Counts by step, and the next fires by name"),
     )
@@ -54,12 +53,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/timeline/lanes",
         tags=["system"],
-        summary="What each job did and is going to do, on one axis of time",
-        description="Jobs with nothing in the stretch of time are left out. A fire that is alone "
-        "in its step is told with its instant; where one step after the other has some, they are "
-        "told as one span with their count. The past is by fire time.",
+        summary="Get the timeline of each job",
+        description="Jobs with no fires in the range are omitted. A single fire in a step has its "
+        "instant; consecutive steps with fires form one span with a count. Past executions count "
+        "by fire time.",
         operation_id="listLanes",
-        responses=answers(200, LanesOut, "Those that failed there first, then by name"),
+        responses=answers(200, LanesOut, "Jobs with failures first, then by name"),
     )
     @needs(Action.READ)
     async def list_lanes(asked: LanesParameters, request: Request) -> Response:
@@ -72,7 +71,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/timeline/bands",
         tags=["system"],
-        summary="What explains a history: outages of Tocsin, pauses of jobs, silences",
+        summary="List outages, pauses and silences",
         operation_id="listBands",
         responses=answers(200, BandList, "The newest 500, oldest first", 404),
     )

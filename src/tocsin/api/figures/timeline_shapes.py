@@ -15,7 +15,7 @@ from tocsin.services.figures.timeline import Timeline
 
 
 class PastStepOut(TypedDict):
-    """What ended within a step."""
+    """Executions that ended in a step."""
 
     start: Instant
     succeeded: int
@@ -25,14 +25,14 @@ class PastStepOut(TypedDict):
 
 
 class AheadStepOut(TypedDict):
-    """How many fires are to come within a step."""
+    """The number of upcoming fires in a step."""
 
     start: Instant
     fires: int
 
 
 class FireAheadOut(TypedDict):
-    """A fire to come."""
+    """An upcoming fire."""
 
     job_id: str
     job_name: str
@@ -40,7 +40,7 @@ class FireAheadOut(TypedDict):
 
 
 class TimelineOut(TypedDict):
-    """Past and future on one axis; steps without anything are left out."""
+    """Past and future on one axis. Empty steps are omitted."""
 
     since: Instant
     until: Instant
@@ -55,9 +55,8 @@ class TimelineOut(TypedDict):
     complete_since: Annotated[
         Instant,
         Field(
-            description="All that ended from here on is counted; of what was before, some may be "
-            "missing. That is only where a key is limited by tags: its past is counted from the "
-            "newest 5,000 executions."
+            description="Counts are complete from here on. Earlier ones can be incomplete for a "
+            "key limited by tags, which gets the newest 5,000 executions."
         ),
     ]
     complete_until: Annotated[
@@ -66,10 +65,10 @@ class TimelineOut(TypedDict):
 
 
 class PastSpanOut(TypedDict):
-    """One execution, or some whose fire times lie close to each other."""
+    """One execution, or several with adjacent fire times."""
 
     since: Annotated[Instant, Field(description="The first fire time.")]
-    until: Annotated[Instant, Field(description="The same where `count` is 1.")]
+    until: Annotated[Instant, Field(description="Equals `since` if `count` is 1.")]
     count: int
     at_least: Annotated[bool, Field(description="There may be more than were counted.")]
     succeeded: int
@@ -78,20 +77,20 @@ class PastSpanOut(TypedDict):
     skipped: int
     live: int
     execution_id: Annotated[
-        str | None, Field(description="The one, or of several the first of those that ended worst.")
+        str | None, Field(description="The first execution with the worst result.")
     ]
 
 
 class AheadSpanOut(TypedDict):
-    """A fire to come, or some that lie close to each other."""
+    """One upcoming fire, or several adjacent ones."""
 
     since: Annotated[Instant, Field(description="The first fire time.")]
-    until: Annotated[Instant, Field(description="The same where `count` is 1.")]
+    until: Annotated[Instant, Field(description="Equals `since` if `count` is 1.")]
     count: int
 
 
 class LaneOut(TypedDict):
-    """What a job did and is going to do."""
+    """The timeline of one job."""
 
     job_id: str
     job_name: str
@@ -100,17 +99,17 @@ class LaneOut(TypedDict):
 
 
 class LanesOut(TypedDict):
-    """The jobs that have something in a stretch of time: those that failed in it, then by name."""
+    """Jobs with fires in a time range: those with failures first, then by name."""
 
     since: Instant
     until: Instant
     now: Instant
     step: DurationText
     items: list[LaneOut]
-    total: Annotated[int, Field(description="Jobs that have something there, shown or not.")]
+    total: Annotated[int, Field(description="Jobs with fires in the range, returned or not.")]
     left_out: Annotated[
         int,
-        Field(description="Jobs that were not looked at, because there are more than 10,000."),
+        Field(description="Jobs omitted beyond the limit of 10,000."),
     ]
 
 

@@ -30,12 +30,12 @@ _PROBLEMS = {
     403: "Permission denied",
     404: "Not found",
     409: "Conflict with the current state",
-    412: "The condition of If-Match or If-None-Match does not hold",
+    412: "The If-Match or If-None-Match precondition failed",
     413: "The body is too large",
     415: "Unsupported media type",
     422: "The request is not valid; `errors` names each offending field",
     429: "Too many requests; `Retry-After` says when to try again",
-    503: "The store does not answer; try again",
+    503: "The database is unavailable; retry",
     507: "A limit is reached, or the disk is full",
 }
 
@@ -44,7 +44,8 @@ ETAG: Mapping[str, Any] = {
 }
 REPLAYED: Mapping[str, Any] = {
     "Idempotency-Replayed": {
-        "description": "`true` where an earlier request had this Idempotency-Key: nothing was done",
+        "description": "`true` if this is a replay of an earlier request with the same "
+        "Idempotency-Key",
         "schema": {"type": "string"},
     }
 }
@@ -154,12 +155,13 @@ def lines_of(
 
 IDEMPOTENCY_KEY = header(
     "Idempotency-Key",
-    "The same key with the same body is answered the same and done once, for 24 hours.",
+    "For 24 hours, a request with the same key and body returns the same result and has no "
+    "further effect.",
     {"type": "string", "minLength": 1, "maxLength": 255, "pattern": "^[\\x21-\\x7e]+$"},
 )
 PREFER = header(
     "Prefer",
-    "`return=minimal`: of lines, only those that were refused are answered, and the last line is.",
+    "`return=minimal`: a stream returns only rejected lines and the summary.",
     {"type": "string"},
 )
 IF_MATCH = header(
@@ -168,24 +170,24 @@ IF_MATCH = header(
     {"type": "string", "maxLength": 1_000},
 )
 IF_NONE_MATCH = header(
-    "If-None-Match", "`*`: only if there is no such job.", {"type": "string", "const": "*"}
+    "If-None-Match", "`*`: only if the job does not exist.", {"type": "string", "const": "*"}
 )
 LAST_EVENT_ID = header(
     "Last-Event-ID",
-    "Go on after this event.",
+    "Resume after this event.",
     {"type": "string", "maxLength": 100},
 )
 
 
 CSRF = header(
     "Tocsin-CSRF",
-    "The `csrf_token` of the session; every change that is made with a session needs it.",
+    "The session's `csrf_token`. Required for every write in a session.",
     {"type": "string"},
 )
 NAMESPACE = header(
     "Tocsin-Namespace",
-    "The namespace that the request is about (also as the parameter `namespace`); by default that "
-    "of the key, and `default` for keys that hold in all.",
+    "The namespace of the request (or use the `namespace` parameter). Defaults to the key's "
+    "namespace, or to `default` for a key for all namespaces.",
     {"type": "string", "pattern": "^[a-z0-9][a-z0-9._-]{0,62}$"},
 )
 

@@ -37,10 +37,10 @@ WindowText: TypeAlias = Annotated[
     str, Field(max_length=64, description="1m to 7d, such as `1h`.", examples=["1h"])
 ]
 
-Limit: TypeAlias = Annotated[int, Field(ge=1, le=MAX_LIMIT, description="Entries of a page.")]
+Limit: TypeAlias = Annotated[int, Field(ge=1, le=MAX_LIMIT, description="Page size.")]
 CursorText: TypeAlias = Annotated[
     str | None,
-    Field(max_length=MAX_CURSOR, description="`next_cursor` of the page before; opaque."),
+    Field(max_length=MAX_CURSOR, description="The opaque `next_cursor` of the previous page."),
 ]
 SortWord: TypeAlias = Literal[
     "name",
@@ -60,7 +60,7 @@ _NO_NUL = "^[^\\x00]*$"  # Databases cannot keep U+0000, and SQLite ends a text 
 
 Tags: TypeAlias = Annotated[
     list[Annotated[str, Field(min_length=1, max_length=50, pattern=_NO_NUL)]],
-    Field(max_length=20, description="The job carries each of these."),
+    Field(max_length=20, description="The job must have all of these tags."),
 ]
 SearchText: TypeAlias = Annotated[
     str | None,
@@ -68,7 +68,7 @@ SearchText: TypeAlias = Annotated[
         min_length=1,
         max_length=200,
         pattern=_NO_NUL,
-        description="Is part of the name, the description or the target, whatever the case.",
+        description="Case-insensitive search in name, description and target.",
     ),
 ]
 
@@ -91,9 +91,8 @@ class JobFilter(BaseModel):
     sort: Annotated[
         SortWord,
         Field(
-            description="With a minus: descending. `last_result` puts those that failed last "
-            "first; those that never ran come last in either direction, as those without a next "
-            "fire do."
+            description="Prefix `-` for descending. `last_result` lists failed jobs first. Jobs "
+            "without a result or a next fire come last in either direction."
         ),
     ] = "name"
     limit: Limit = DEFAULT_LIMIT
@@ -129,7 +128,7 @@ class PreviewQuery(BaseModel):
 
     count: Annotated[int, Field(ge=1, le=MAX_COUNT)] = DEFAULT_COUNT
     after: Annotated[
-        InstantText | None, Field(description="Look from this instant on; by default now.")
+        InstantText | None, Field(description="Start of the preview; by default now.")
     ] = None
 
 
@@ -146,7 +145,7 @@ class StatsQuery(WindowQuery):
         str,
         Field(
             max_length=64,
-            description="Minutes are added up to steps of this length, whole minutes up to 1d.",
+            description="Step length, in whole minutes up to 1d.",
             examples=["10m"],
         ),
     ] = "1m"
@@ -159,7 +158,7 @@ class RecentQuery(BaseModel):
         list[Annotated[str, Field(min_length=36, max_length=36)]],
         Field(max_length=100, description="Ids of jobs."),
     ] = []
-    count: Annotated[int, Field(ge=1, le=50, description="Executions of each.")] = 20
+    count: Annotated[int, Field(ge=1, le=50, description="Executions per job.")] = 20
 
 
 class CalendarQuery(BaseModel):
@@ -167,7 +166,7 @@ class CalendarQuery(BaseModel):
 
     days: Annotated[int, Field(ge=1, le=92, description="Today included.")] = 35
     timezone: Annotated[
-        str, Field(max_length=64, pattern=_NO_NUL, description="Whose days: an IANA name.")
+        str, Field(max_length=64, pattern=_NO_NUL, description="IANA time zone of the days.")
     ] = "UTC"
 
 
@@ -196,7 +195,7 @@ class LanesQuery(TimelineQuery):
     """Which jobs, in which stretch of time."""
 
     text: SearchText = None
-    limit: Annotated[int, Field(ge=1, le=500, description="Jobs that are told of.")] = 100
+    limit: Annotated[int, Field(ge=1, le=500, description="Maximum number of jobs.")] = 100
 
 
 class BandQuery(BaseModel):
@@ -208,10 +207,10 @@ class BandQuery(BaseModel):
     until: Annotated[InstantText | None, Field(description="By default now.")] = None
     job: Annotated[
         str | None,
-        Field(min_length=1, max_length=100, description="Id or name: only what concerned it."),
+        Field(min_length=1, max_length=100, description="Filter by job id or name."),
     ] = None
     monitor: Annotated[
-        str | None, Field(min_length=1, max_length=100, description="The same for a monitor.")
+        str | None, Field(min_length=1, max_length=100, description="Filter by monitor id or name.")
     ] = None
 
 
@@ -227,7 +226,7 @@ class EventFilter(BaseModel):
         ),
     ] = None
     job: Annotated[
-        str | None, Field(min_length=1, max_length=100, description="Id or name of the one job.")
+        str | None, Field(min_length=1, max_length=100, description="Filter by job id or name.")
     ] = None
     last_event_id: Annotated[
         str | None,
@@ -254,7 +253,7 @@ class AuditFilter(PageQuery):
             min_length=1,
             max_length=50,
             pattern=_NO_NUL,
-            description="`job.create`, or `job` for whatever was done to jobs.",
+            description="`job.create`, or `job` for all job actions.",
         ),
     ] = None
     subject: Annotated[
@@ -268,11 +267,9 @@ class EchoQuery(BaseModel):
     """How the demo endpoint behaves."""
 
     fail: Annotated[
-        int, Field(ge=0, le=100, description="Answer so many first attempts with 503.")
+        int, Field(ge=0, le=100, description="Respond with 503 to this many attempts first.")
     ] = 0
-    delay: Annotated[str, Field(max_length=64, description="Answer after so long; up to 10 s.")] = (
-        "0s"
-    )
+    delay: Annotated[str, Field(max_length=64, description="Response delay; up to 10 s.")] = "0s"
 
 
 JobFilterQuery: TypeAlias = Annotated[JobFilter, Query()]

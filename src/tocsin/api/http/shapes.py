@@ -10,7 +10,8 @@ class FieldProblemOut(TypedDict):
     """One offending field."""
 
     field: Annotated[
-        str, Field(description="Dotted path; empty where the whole is meant, in a batch by index.")
+        str,
+        Field(description="Dotted path, with the index in a batch; empty for the whole request."),
     ]
     message: str
     code: str
@@ -23,7 +24,7 @@ class Problem(TypedDict):
     title: str
     status: int
     detail: str
-    code: Annotated[str, Field(description="Stable; what programs look at.")]
+    code: Annotated[str, Field(description="Stable, machine-readable code.")]
     errors: list[FieldProblemOut]
 
 

@@ -14,15 +14,15 @@ from tocsin.store.port import JobView
 
 
 class JobLineOut(TypedDict, total=False):
-    """What is said of one line of a stream of jobs, and in the end of all of them."""
+    """The result of one line of a job stream, or the final summary."""
 
-    line: Annotated[int, Field(description="Which line it was, from 1; missing in the summary.")]
-    status: Annotated[int, Field(description="As of a request for this job alone.")]
+    line: Annotated[int, Field(description="Line number, from 1; absent in the summary.")]
+    status: Annotated[int, Field(description="HTTP status for this job.")]
     id: str
     name: str
     next_fire_at: Instant | None
     replayed: Annotated[
-        bool, Field(description="There since an earlier stream with this Idempotency-Key.")
+        bool, Field(description="Created by an earlier stream with this Idempotency-Key.")
     ]
     problem: Annotated[
         Problem, Field(description="Why the line was refused, or the stream ended too early.")

@@ -17,19 +17,19 @@ SLICE = 200
 
 
 class JobPutOut(TypedDict, total=False):
-    """What became of one job, or would."""
+    """The result for one job."""
 
     name: str
-    status: Annotated[int, Field(description="As of a `PUT` of this job alone.")]
+    status: Annotated[int, Field(description="HTTP status for this job.")]
     result: Result
     id: str
     version: int
-    changes: Annotated[list[str], Field(description="The fields that differ from before.")]
+    changes: Annotated[list[str], Field(description="The changed fields.")]
     problem: Annotated[Problem, Field(description="Why the job was refused.")]
 
 
 class JobPutsOut(TypedDict):
-    """What became of each job, in their order."""
+    """The result for each job, in request order."""
 
     items: list[JobPutOut]
 

@@ -17,14 +17,15 @@ from tocsin.services.jobs.puts import BatchPutIn, JobPuts
 from tocsin.services.jobs.shapes import BatchIn
 
 COMPARE = f"{PREFIX}:compare"
-_PUT = """Each job is created or replaced as by a `PUT` under its name, for itself: a job that is
-refused costs the others nothing, and one that is as its definition says is left alone. The answer
-is 200 whatever became of them, and tells it of each, in their order. It is safe to repeat.
-"""
-_COMPARE = """Tells of each job, which has to have a name, what a `PUT` of it would do, and changes
-nothing. Fields that are left out count with the defaults of the server. It takes no more than the
-right to read, and counts as a read.
-"""
+_PUT = (
+    "Creates or replaces each job independently, like a `PUT` to its name. A rejected job does "
+    "not affect the others, and an unchanged job is not written. The response is 200, with a "
+    "result for each job in request order. Safe to repeat.\n"
+)
+_COMPARE = (
+    "Reports what a `PUT` of each named job would do, and changes nothing. Omitted fields take "
+    "the server's defaults. Needs only read permission, and counts as a read.\n"
+)
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -44,11 +45,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.put(
         f"{PREFIX}:batch",
         tags=["jobs"],
-        summary="Create or replace many jobs by name, each for itself",
+        summary="Create or replace many jobs by name",
         description=_PUT,
         operation_id="putJobs",
         responses=answers(
-            200, JobPutsOut, "What became of each job", 400, 413, 415, example=EXAMPLE
+            200, JobPutsOut, "The result for each job", 400, 413, 415, example=EXAMPLE
         ),
         openapi_extra=takes(BatchPutIn, BATCH_PUT),
     )
@@ -59,11 +60,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         COMPARE,
         tags=["jobs"],
-        summary="Tell what putting many jobs would change",
+        summary="Compare definitions with the stored jobs",
         description=_COMPARE,
         operation_id="compareJobs",
         responses=answers(
-            200, JobPutsOut, "What would become of each job", 400, 413, 415, example=EXAMPLE
+            200, JobPutsOut, "The expected result for each job", 400, 413, 415, example=EXAMPLE
         ),
         openapi_extra=takes(BatchIn, BATCH),
     )

@@ -23,28 +23,29 @@ from tocsin.services.jobs.rehearsals import RehearsalIn, Rehearsals
 NAMED = 20
 """Jobs that a finding names; it counts the others."""
 
-_REHEARSE = """Plays the fires of a year, with the jobs as they are and as a `PUT` of each would
-leave them, and tells what becomes of the *fires*: which go, move or come, what happens when the
-clocks change, how many calls meet one host in a minute. Calls nothing and changes nothing. It takes
-no more than the right to read, and counts as a read. Requests are worked on one after the other.
-"""
+_REHEARSE = (
+    "Simulates a year of fires before and after a `PUT` of each job. Reports removed, moved and "
+    "added fires, the effect of clock changes, and calls per host and minute. Makes no calls and "
+    "changes nothing. Needs only read permission, and counts as a read. Requests are processed "
+    "one at a time.\n"
+)
 
 
 class FindingOut(TypedDict):
-    """One thing that happens to the fires of some jobs."""
+    """One effect on the fires of some jobs."""
 
     kind: Kind
     text: Annotated[str, Field(description="A sentence, without a full stop.")]
     jobs: Annotated[list[str], Field(description="The names of up to 20 of them.")]
     job_count: int
-    fires: Annotated[int, Field(description="Of a `crowd`: the calls.")]
-    by_change: Annotated[bool, Field(description="Whether it comes with the change.")]
-    at: Annotated[Instant | None, Field(description="When, where that is one instant.")]
-    host: Annotated[str | None, Field(description="Whom a `crowd` meets.")]
+    fires: Annotated[int, Field(description="For a `crowd`: the number of calls.")]
+    by_change: Annotated[bool, Field(description="Whether the change causes it.")]
+    at: Annotated[Instant | None, Field(description="The time, if it is a single instant.")]
+    host: Annotated[str | None, Field(description="The host that a `crowd` calls.")]
 
 
 class RehearsedJobsOut(TypedDict):
-    """How many jobs, by what becomes of their fires."""
+    """Job counts, by effect on their fires."""
 
     new: int
     gone: int
@@ -60,15 +61,13 @@ class RehearsedFiresOut(TypedDict):
 
 
 class RehearsalOut(TypedDict):
-    """What becomes of the fires between two instants."""
+    """The effects on the fires in a time range."""
 
     since: Instant
     until: Instant
     jobs: RehearsedJobsOut
     fires: RehearsedFiresOut
-    findings: Annotated[
-        list[FindingOut], Field(description="What people want to know first comes first.")
-    ]
+    findings: Annotated[list[FindingOut], Field(description="Most important first.")]
 
 
 class YearOut(RehearsalOut):
@@ -85,10 +84,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}:rehearse",
         tags=["jobs"],
-        summary="Tell what putting jobs would do to the fires of the coming year",
+        summary="Simulate a change over the coming year",
         description=_REHEARSE,
         operation_id="rehearseJobs",
-        responses=answers(200, RehearsalOut, "What becomes of the fires", 400, 404, 409, 413, 415),
+        responses=answers(200, RehearsalOut, "The effects on the fires", 400, 404, 409, 413, 415),
         openapi_extra=takes(RehearsalIn, REHEARSAL),
     )
     @needs(Action.READ)
@@ -104,7 +103,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/timeline/year",
         tags=["system"],
-        summary="What the coming year holds: crowds, changes of the clocks, jobs that end",
+        summary="Get the coming year's crowds, clock changes and ending jobs",
         operation_id="getYear",
         responses=answers(200, YearOut, "A rehearsal without a change"),
     )

@@ -97,7 +97,7 @@ def job_status_json(state: JobState) -> JobStatusOut:
 
 
 def preview_json(preview: Preview) -> PreviewOut:
-    """What a schedule calls for."""
+    """Schedule previews."""
     return {
         "description": preview.schedule.describe(),
         "timezone": preview.schedule.timezone,

@@ -40,17 +40,15 @@ from tocsin.store.port import JobQuery, JobSort
 
 PREFIX = "/api/v1/jobs"
 _BODY = (400, 413, 415)
-_STREAM = """A list of jobs (`application/json`) is one change: all or none.
-
-A stream of jobs (`application/x-ndjson`, a job on each line) has no limit to its length. Its lines
-are stored in parts while more come in, and each is for itself: it is answered by a line once it is
-stored for good, in the order of the lines, or says why it was refused. The last line is a summary.
-
-A client that sends many lines reads the answers while it sends, or asks for
-`Prefer: return=minimal`: answers that nobody reads hold up what is sent. With an `Idempotency-Key`
-each line has a key of its own (that one and its number), so a stream that broke off can be sent
-again from its start.
-"""
+_STREAM = (
+    "A list of jobs (`application/json`) is atomic: all or none.\n\nA stream "
+    "(`application/x-ndjson`, one job per line) can have any length. Lines are stored "
+    "independently as they arrive. Each gets a response line, in order, once it is committed or "
+    "rejected. The last line is a summary.\n\nRead the response while you send, or set `Prefer: "
+    "return=minimal`: an unread response blocks the upload. With an `Idempotency-Key`, each line "
+    "gets a key derived from it and the line number, so you can resend an interrupted stream from "
+    "the start.\n"
+)
 _MERGE_PATCH = ("application/merge-patch+json", "application/json")
 
 
@@ -87,7 +85,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{PREFIX}:batch",
         status_code=201,
         tags=["jobs"],
-        summary="Create many jobs: all or none of a list, or each of a stream for itself",
+        summary="Create many jobs from a list or a stream",
         description=_STREAM,
         operation_id="createJobs",
         responses={
@@ -101,7 +99,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 507,
                 headers=REPLAYED,
             ),
-            **lines_of(JobLineOut, JOB_LINES, "What came of each line, and a summary"),
+            **lines_of(JobLineOut, JOB_LINES, "The result of each line, and a summary"),
         },
         openapi_extra=or_lines(
             takes(BatchIn, BATCH, headers=[IDEMPOTENCY_KEY, PREFER]), JOB, "Lines, each a `JobIn`"
@@ -183,12 +181,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.put(
         f"{PREFIX}/{{ref}}",
         tags=["jobs"],
-        summary="Create the job of this name, or replace this job",
+        summary="Create or replace a job",
         operation_id="putJob",
         responses=answers(
             200,
             JobOut,
-            "The job as it is now",
+            "The updated job",
             *_BODY,
             404,
             409,
@@ -211,14 +209,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.patch(
         f"{PREFIX}/{{ref}}",
         tags=["jobs"],
-        summary="Change a part of a job",
+        summary="Update a job",
         description="A JSON merge patch (RFC 7396): null removes, objects are merged, anything "
         "else replaces. Naming one of several alternatives (a kind of schedule, `url` or `log`, "
         "a kind of body) removes the others.",
         operation_id="patchJob",
-        responses=answers(
-            200, JobOut, "The job as it is now", *_BODY, 404, 409, 412, 507, headers=ETAG
-        ),
+        responses=answers(200, JobOut, "The updated job", *_BODY, 404, 409, 412, 507, headers=ETAG),
         openapi_extra=takes(JobPatch, PATCH, media=_MERGE_PATCH, headers=[IF_MATCH]),
     )
     @needs(Action.DEFINE)
@@ -231,9 +227,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{PREFIX}/{{ref}}",
         status_code=204,
         tags=["jobs"],
-        summary="Delete a job; its history stays until it is old",
+        summary="Delete a job, keeping its history",
         operation_id="deleteJob",
-        responses=answers(204, None, "The job is gone", 404, 409, 412, 507),
+        responses=answers(204, None, "The job is deleted", 404, 409, 412, 507),
         openapi_extra=takes(headers=[IF_MATCH]),
     )
     @needs(Action.DEFINE)
@@ -244,9 +240,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}/{{ref}}/pause",
         tags=["jobs"],
-        summary="Stop the fires of a job until it is resumed",
+        summary="Pause a job",
         operation_id="pauseJob",
-        responses=answers(200, JobOut, "The job as it is now", 404, 409, 412, 507, headers=ETAG),
+        responses=answers(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
         openapi_extra=takes(headers=[IF_MATCH]),
     )
     @needs(Action.PAUSE)
@@ -256,9 +252,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}/{{ref}}/resume",
         tags=["jobs"],
-        summary="Let a paused job fire again, from now on",
+        summary="Resume a job",
         operation_id="resumeJob",
-        responses=answers(200, JobOut, "The job as it is now", 404, 409, 412, 507, headers=ETAG),
+        responses=answers(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
         openapi_extra=takes(headers=[IF_MATCH]),
     )
     @needs(Action.RESUME)
@@ -268,9 +264,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}/{{ref}}/cancel",
         tags=["jobs"],
-        summary="End a job for good, with whatever is live of it",
+        summary="Cancel a job and its live executions",
         operation_id="cancelJob",
-        responses=answers(200, JobOut, "The job as it is now", 404, 409, 412, 507, headers=ETAG),
+        responses=answers(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
         openapi_extra=takes(headers=[IF_MATCH]),
     )
     @needs(Action.CANCEL)

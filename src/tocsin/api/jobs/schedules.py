@@ -23,7 +23,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/jobs/{ref}/preview",
         tags=["schedules"],
-        summary="The next fire times of a job, as if it were active",
+        summary="Preview a job's fire times, as if it were active",
         operation_id="previewJob",
         responses=answers(200, PreviewOut, "Fire times, in the job's zone too", 404),
     )
@@ -41,7 +41,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         "/api/v1/schedules:preview",
         tags=["schedules"],
-        summary="The next fire times of a schedule that is not saved",
+        summary="Preview a schedule's fire times",
         operation_id="previewSchedule",
         responses=answers(200, PreviewOut, "Fire times, in its zone too", 400, 413, 415),
         openapi_extra=takes(PreviewIn, PREVIEW),

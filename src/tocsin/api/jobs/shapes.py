@@ -25,7 +25,7 @@ class ScheduleOut(TypedDict):
 
 
 class TargetAuth(TypedDict):
-    """What the `Authorization` header is made of; secrets are named, not shown."""
+    """Credentials for the `Authorization` header. Secrets appear by name only."""
 
     type: Literal["basic", "bearer"]
     username: NotRequired[str]
@@ -34,7 +34,7 @@ class TargetAuth(TypedDict):
 
 
 class TargetSigning(TypedDict):
-    """What the call is signed with."""
+    """The signing key of the call."""
 
     secret: Annotated[str, Field(description="The name of a secret.")]
 
@@ -56,7 +56,7 @@ class TargetOut(TypedDict):
 
 
 class RetryOut(TypedDict):
-    """When a failed attempt is tried again."""
+    """The retry policy."""
 
     max_attempts: int
     initial: DurationText
@@ -67,7 +67,7 @@ class RetryOut(TypedDict):
 
 
 class MisfireOut(TypedDict):
-    """What becomes of fire times that were noticed too late."""
+    """The policy for missed fire times."""
 
     policy: MisfirePolicy
     grace: Annotated[
@@ -77,7 +77,7 @@ class MisfireOut(TypedDict):
 
 
 FailingSince: TypeAlias = Annotated[
-    Instant | None, Field(description="null: it did not fail when it last ran.")
+    Instant | None, Field(description="null: the last run did not fail.")
 ]
 
 
@@ -97,20 +97,22 @@ class JobOut(TypedDict):
     tags: list[str]
     metadata: dict[str, Any]
     status: JobStatus
-    version: Annotated[int, Field(description="Grows with each change; also the ETag.")]
+    version: Annotated[int, Field(description="Increases with each change; also the ETag.")]
     created_at: Instant
     updated_at: Instant
-    next_fire_at: Annotated[Instant | None, Field(description="null: none is to come.")]
+    next_fire_at: Annotated[Instant | None, Field(description="null: no further fire.")]
     last_execution: ExecutionSummary | None
     failing_since: FailingSince
     failures_in_a_row: int
 
 
 class JobPage(TypedDict):
-    """A part of a list of jobs."""
+    """A page of jobs."""
 
     items: list[JobOut]
-    next_cursor: Annotated[str | None, Field(description="Continues the list; null at its end.")]
+    next_cursor: Annotated[
+        str | None, Field(description="Cursor of the next page; null on the last.")
+    ]
 
 
 class JobBatchOut(TypedDict):
@@ -120,14 +122,14 @@ class JobBatchOut(TypedDict):
 
 
 class LiveExecutions(TypedDict):
-    """What has not ended."""
+    """Unfinished executions."""
 
     items: list[ExecutionSummary]
     more: Annotated[bool, Field(description="Whether there are more than are shown.")]
 
 
 class JobStatusOut(TypedDict):
-    """How a job is doing right now."""
+    """A job's current status."""
 
     id: str
     name: str
@@ -143,17 +145,17 @@ class JobStatusOut(TypedDict):
 
 
 class FireOut(TypedDict):
-    """A fire time to come."""
+    """An upcoming fire time."""
 
     fire_time: Instant
     local: Annotated[str, Field(description="The same in the schedule's zone, with its offset.")]
     offset_changed: Annotated[
-        bool, Field(description="The clocks were changed since the fire time before.")
+        bool, Field(description="The UTC offset changed since the previous fire time.")
     ]
 
 
 class PreviewOut(TypedDict):
-    """What a schedule calls for."""
+    """Schedule previews."""
 
     description: str
     timezone: str
@@ -161,7 +163,7 @@ class PreviewOut(TypedDict):
     errors: Annotated[
         list[FieldProblemOut],
         Field(
-            description="Why a job is refused that does not have this schedule already: it fires "
-            "more often than the server takes (`too_often`). Empty for that of a job."
+            description="Why a new job with this schedule would be rejected: it fires more often "
+            "than the server allows (`too_often`). Empty for a saved job."
         ),
     ]

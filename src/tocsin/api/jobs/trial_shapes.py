@@ -18,7 +18,7 @@ class RequestHeaderOut(TypedDict):
 
 
 class ShownRequestOut(TypedDict):
-    """A request, filled in; what may be secret is masked."""
+    """A request with placeholders filled in and sensitive values masked."""
 
     method: str
     url: str
@@ -28,7 +28,7 @@ class ShownRequestOut(TypedDict):
 
 
 class TrialOut(TypedDict):
-    """What came of a trial; nothing of it is stored."""
+    """The result of a test call, which is not stored."""
 
     request: ShownRequestOut | None
     attempt: AttemptOut

@@ -26,10 +26,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         "/api/v1/jobs:try",
         tags=["jobs"],
-        summary="Make the call of a definition once, now; nothing is stored",
-        description="The definition is checked as if it were to be saved. The call is a real one, "
-        "with the headers of a real one, and the audit log tells of it. It takes up to 30 s, "
-        "whatever the timeout of its target, is not retried and counts nowhere.",
+        summary="Send a test call",
+        description="Validates the definition and makes one real call, with the usual headers. "
+        "The call takes at most 30 s, whatever the target's timeout. It is audited, but not "
+        "stored, retried or counted.",
         operation_id="tryJob",
         responses=answers(
             200, TrialOut, "The call, whether it succeeded or not", 400, 409, 413, 415, 507
@@ -44,7 +44,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/executions/{ref}/request",
         tags=["executions"],
-        summary="The request of an execution's last attempt, secrets masked",
+        summary="Get the request of an execution's last attempt, secrets masked",
         description="From the job's present definition; `current` says whether that is the one "
         "the execution was planned with.",
         operation_id="getExecutionRequest",

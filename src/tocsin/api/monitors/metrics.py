@@ -31,10 +31,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/monitors:metrics",
         tags=["monitors"],
-        summary="How each monitor is, in Prometheus' text format",
+        summary="Get monitor metrics in Prometheus format",
         operation_id="getMonitorMetrics",
         response_class=MetricsText,
-        responses=answers(200, None, "Up to 10,000 monitors, what needs a look first"),
+        responses=answers(200, None, "Up to 10,000 monitors, worst health first"),
     )
     @needs(Action.READ)
     async def get_metrics(request: Request) -> Response:

@@ -63,9 +63,7 @@ class MonitorFilter(BaseModel):
     health: Annotated[list[Health], Field(max_length=6, description="One of these.")] = []
     tag: Tags = []
     text: SearchText = None
-    sort: Annotated[
-        Literal["name", "health"], Field(description="`health`: what needs a look comes first.")
-    ] = "name"
+    sort: Annotated[Literal["name", "health"], Field(description="`health`: worst first.")] = "name"
     limit: Limit = DEFAULT_LIMIT
     cursor: CursorText = None
 
@@ -142,9 +140,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         f"{PREFIX}:count",
         tags=["monitors"],
-        summary="How many monitors there are of each health",
+        summary="Count monitors by health",
         operation_id="countMonitors",
-        responses=answers(200, HealthCountOut, "All of the namespace"),
+        responses=answers(200, HealthCountOut, "Counts for the namespace"),
     )
     @needs(Action.READ, whole=True)
     async def count_monitors(request: Request) -> Response:
@@ -164,12 +162,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.put(
         _ONE,
         tags=["monitors"],
-        summary="Create the monitor of this name, or replace this monitor",
+        summary="Create or replace a monitor",
         operation_id="putMonitor",
         responses=answers(
             200,
             MonitorOut,
-            "The monitor as it is now",
+            "The updated monitor",
             *_BODY,
             404,
             409,
@@ -188,10 +186,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.patch(
         _ONE,
         tags=["monitors"],
-        summary="Change a part of a monitor",
+        summary="Update a monitor",
         description="A JSON merge patch (RFC 7396); schedule and lists are replaced as a whole.",
         operation_id="patchMonitor",
-        responses=answers(200, MonitorOut, "The monitor as it is now", *_BODY, 404, 409),
+        responses=answers(200, MonitorOut, "The updated monitor", *_BODY, 404, 409),
         openapi_extra=takes(
             MonitorPatch, MONITOR_PATCH, media=("application/merge-patch+json", "application/json")
         ),
@@ -207,7 +205,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         tags=["monitors"],
         summary="Delete a monitor with its history",
         operation_id="deleteMonitor",
-        responses=answers(204, None, "The monitor is gone", 404),
+        responses=answers(204, None, "The monitor is deleted", 404),
     )
     @needs(Action.DEFINE)
     async def delete_monitor(ref: MonitorRef, request: Request) -> Response:
@@ -217,9 +215,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{_ONE}/pause",
         tags=["monitors"],
-        summary="Expect nothing of a monitor, until it is resumed or until an instant",
+        summary="Pause a monitor",
         operation_id="pauseMonitor",
-        responses=answers(200, MonitorOut, "The monitor as it is now", *_BODY, 404),
+        responses=answers(200, MonitorOut, "The updated monitor", *_BODY, 404),
         openapi_extra=takes(PauseIn, PAUSE, required=False),
     )
     @needs(Action.PAUSE)
@@ -232,9 +230,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{_ONE}/resume",
         tags=["monitors"],
-        summary="Expect a paused monitor to report again",
+        summary="Resume a monitor",
         operation_id="resumeMonitor",
-        responses=answers(200, MonitorOut, "The monitor as it is now", 404),
+        responses=answers(200, MonitorOut, "The updated monitor", 404),
     )
     @needs(Action.RESUME)
     async def resume_monitor(ref: MonitorRef, request: Request) -> Response:
@@ -244,9 +242,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{_ONE}/reports",
         status_code=202,
         tags=["monitors"],
-        summary="Report what a monitored program does",
+        summary="Send a report",
         operation_id="reportToMonitor",
-        responses=answers(202, MonitorOut, "The monitor after it", *_BODY, 404, 409, 507),
+        responses=answers(202, MonitorOut, "The updated monitor", *_BODY, 404, 409, 507),
         openapi_extra=takes(ReportIn, REPORT),
     )
     @needs(Action.PING)
@@ -258,7 +256,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         f"{_ONE}/reports",
         tags=["monitors"],
-        summary="List what a monitored program said",
+        summary="List a monitor's reports",
         operation_id="listReports",
         responses=answers(200, ReportPage, "Reports, newest first", 404),
     )
@@ -273,10 +271,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         f"{_ONE}/reports/{{report}}/body",
         tags=["monitors"],
-        summary="Get what came with a report, as it came",
+        summary="Get a report's raw body",
         operation_id="getReportBody",
         response_class=PlainTextResponse,
-        responses=answers(200, None, "Up to 100 kB of anything", 404),
+        responses=answers(200, None, "Up to 100 kB of any type", 404),
     )
     @needs(Action.READ)
     async def get_report_body(ref: MonitorRef, report: ReportRef, request: Request) -> Response:
@@ -288,7 +286,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         f"{_ONE}/transitions",
         tags=["monitors"],
-        summary="List how the health of a monitor changed",
+        summary="List a monitor's health changes",
         operation_id="listTransitions",
         responses=answers(200, TransitionPage, "Changes, newest first", 404),
     )

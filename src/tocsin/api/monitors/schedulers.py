@@ -27,7 +27,7 @@ PREFIXES = ("/api/v1/schedulers", "/schedulers")
 MOST = 1_000
 
 SchedulerRef: TypeAlias = Annotated[
-    str, Path(description="What the program calls itself.", min_length=1, max_length=200)
+    str, Path(description="The program's own identifier.", min_length=1, max_length=200)
 ]
 _BODY = (400, 413, 415)
 
@@ -92,7 +92,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         app.post(
             f"{prefix}/register",
             status_code=201,
-            summary="Register a program, which is safe to repeat",
+            summary="Register a program (idempotent)",
             operation_id=f"registerScheduler{number or ''}",
             responses=answers(201, SchedulerOut, "The program", *_BODY, 409, 507),
             openapi_extra=takes(RegistrationIn, REGISTRATION),
@@ -100,7 +100,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         )(register)
         app.put(
             f"{one}/status",
-            summary="Report what a registered program does",
+            summary="Report a registered program's status",
             operation_id=f"putSchedulerStatus{number or ''}",
             responses=answers(200, SchedulerOut, "The program", *_BODY, 404),
             openapi_extra=takes(StatusIn, STATUS),
@@ -108,21 +108,21 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         )(set_status)
         app.post(
             f"{one}/heartbeat",
-            summary="Report that a registered program is alive",
+            summary="Send a registered program's heartbeat",
             operation_id=f"sendSchedulerHeartbeat{number or ''}",
-            responses=answers(200, HeartbeatOut, "It was heard", *_BODY, 404),
+            responses=answers(200, HeartbeatOut, "The heartbeat is recorded", *_BODY, 404),
             **documented,
         )(heartbeat)
         app.get(
             prefix,
             summary="List registered programs",
             operation_id=f"listSchedulers{number or ''}",
-            responses=answers(200, SchedulerOut, "All of them", listed=True),
+            responses=answers(200, SchedulerOut, "All programs", listed=True),
             **documented,
         )(list_schedulers)
         app.get(
             f"{one}/history",
-            summary="List what a registered program reported",
+            summary="List a registered program's reports",
             operation_id=f"getSchedulerHistory{number or ''}",
             responses=answers(200, SchedulerReportOut, "Newest first", 404, listed=True),
             **documented,

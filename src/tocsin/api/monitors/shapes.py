@@ -12,7 +12,7 @@ from tocsin.domain.monitors.model import Health
 
 
 class MonitorLinkOut(TypedDict):
-    """An address that helps."""
+    """A related URL."""
 
     title: str
     url: str
@@ -21,13 +21,13 @@ class MonitorLinkOut(TypedDict):
 class RunOut(TypedDict):
     """A run that has not ended."""
 
-    run: Annotated[str, Field(description="As the program calls it; empty where it does not.")]
+    run: Annotated[str, Field(description="The program's id for the run; empty if it sent none.")]
     started_at: Instant
-    heard_at: Annotated[Instant, Field(description="When it was last heard of.")]
+    heard_at: Annotated[Instant, Field(description="The time of its last report.")]
 
 
 class MonitorOut(TypedDict):
-    """A monitor, and how it is."""
+    """A monitor and its health."""
 
     id: str
     name: str
@@ -63,15 +63,15 @@ class MonitorOut(TypedDict):
     reason: Annotated[Trouble | None, Field(description="Why it is down, or unknown.")]
     error: Annotated[str | None, Field(description="Of the last failure.")]
     failures_in_a_row: int
-    due_at: Annotated[Instant | None, Field(description="When the next sign is due.")]
-    deadline_at: Annotated[Instant | None, Field(description="By when it must have come.")]
+    due_at: Annotated[Instant | None, Field(description="When the next report is due.")]
+    deadline_at: Annotated[Instant | None, Field(description="The deadline for that report.")]
     paused_until: Instant | None
     last_report_at: Instant | None
     last_duration_ms: int | None
-    runs: Annotated[list[RunOut], Field(description="Live ones.")]
+    runs: Annotated[list[RunOut], Field(description="Live runs.")]
     ping_url: Annotated[
         str | None,
-        Field(description="Its address for pings; only for keys that may report."),
+        Field(description="The ping URL; only for keys that may report."),
     ]
     version: int
     created_at: Instant
@@ -86,20 +86,20 @@ class MonitorPage(TypedDict):
 
 
 class ReportOut(TypedDict):
-    """What a monitored program said."""
+    """A report from a monitored program."""
 
     id: str
     status: Literal["started", "succeeded", "failed", "heartbeat", "log"]
     at: Instant
-    told_at: Annotated[Instant | None, Field(description="When it happened, by its own clock.")]
+    told_at: Annotated[
+        Instant | None, Field(description="When it happened, by the sender's clock.")
+    ]
     run: str
     exit_status: int | None
     duration_ms: int | None
     error: str | None
     source: str | None
-    size: Annotated[
-        int, Field(description="Bytes of what came with it, which is at `…/reports/{id}/body`.")
-    ]
+    size: Annotated[int, Field(description="Size in bytes of the body at `…/reports/{id}/body`.")]
 
 
 class ReportPage(TypedDict):
@@ -128,7 +128,7 @@ class TransitionPage(TypedDict):
 
 
 class HealthCountOut(TypedDict):
-    """How many monitors there are of each health."""
+    """Monitor counts by health."""
 
     new: int
     up: int
@@ -157,7 +157,7 @@ class SchedulerOut(TypedDict):
 
 
 class SchedulerReportOut(TypedDict):
-    """What such a program said."""
+    """A report from a registered program."""
 
     scheduler_id: str
     status: str
@@ -168,7 +168,7 @@ class SchedulerReportOut(TypedDict):
 
 
 class HeartbeatOut(TypedDict):
-    """That a heartbeat was heard."""
+    """Confirmation of a heartbeat."""
 
     message: str
     scheduler_id: str

@@ -37,7 +37,7 @@ Name: TypeAlias = Annotated[
         max_length=100,
     ),
 ]
-Force: TypeAlias = Annotated[bool, Query(description="Delete it although jobs use it.")]
+Force: TypeAlias = Annotated[bool, Query(description="Delete it even if jobs use it.")]
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -92,7 +92,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         tags=["secrets"],
         summary="Delete a secret that no job uses",
         operation_id="deleteSecret",
-        responses=answers(204, None, "The secret is gone", 404, 409),
+        responses=answers(204, None, "The secret is deleted", 404, 409),
     )
     @needs(Action.DEFINE, whole=True)
     async def delete_secret(name: Name, request: Request, force: Force = False) -> Response:
@@ -103,11 +103,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}:rekey",
         tags=["secrets"],
-        summary="Encrypt everything with the first master key",
-        description="Secrets and credentials of channels, of all namespaces. Afterwards older "
-        "master keys are not needed any more.",
+        summary="Re-encrypt all secrets with the first master key",
+        description="Covers secrets and channel credentials in all namespaces. Older master keys "
+        "can then be removed.",
         operation_id="rekeySecrets",
-        responses=answers(200, RekeyOut, "How many were encrypted anew", 409),
+        responses=answers(200, RekeyOut, "The number re-encrypted", 409),
     )
     @needs(Action.ADMIN, everywhere=True)
     async def rekey(request: Request) -> Response:
@@ -118,9 +118,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         SIGNING,
         tags=["secrets"],
-        summary="The signing key, without its value",
+        summary="Get the signing key's status",
         operation_id="getSigning",
-        responses=answers(200, SigningOut, "What is known of it", 409),
+        responses=answers(200, SigningOut, "The key, without its value", 409),
     )
     @needs(Action.READ, whole=True)
     async def get_signing(request: Request) -> Response:
@@ -143,9 +143,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{SIGNING}:rotate",
         tags=["secrets"],
-        summary="Make a new signing key",
-        description="The key before goes on signing beside it for `overlap`, so that receivers "
-        "can change over.",
+        summary="Rotate the signing key",
+        description="The previous key also signs for `overlap`, so that receivers can switch.",
         operation_id="rotateSigning",
         responses=answers(200, SigningKeyOut, "The new key", *_BODY, 409),
         openapi_extra=takes(RotationIn, ROTATION, required=False),

@@ -14,12 +14,12 @@ class SecretOut(TypedDict):
     """A secret, without its value."""
 
     name: str
-    version: Annotated[int, Field(description="Grows with each change.")]
+    version: Annotated[int, Field(description="Increases with each change.")]
     created_at: Instant
     updated_at: Instant
     previous_until: Annotated[
         Instant | None,
-        Field(description="Until when the value before this one goes on signing."),
+        Field(description="When the previous value stops signing."),
     ]
     used_by: Annotated[int, Field(description="How many jobs use it.")]
 
@@ -32,9 +32,9 @@ class SecretPage(TypedDict):
 
 
 class RekeyOut(TypedDict):
-    """What became of a change of the master key."""
+    """The result of a master key change."""
 
-    rekeyed: Annotated[int, Field(description="How many secrets were encrypted anew.")]
+    rekeyed: Annotated[int, Field(description="Number of re-encrypted secrets.")]
 
 
 class SigningOut(TypedDict):
@@ -44,7 +44,7 @@ class SigningOut(TypedDict):
     created_at: Instant
     updated_at: Instant
     previous_until: Annotated[
-        Instant | None, Field(description="Until when the key before this one goes on signing.")
+        Instant | None, Field(description="When the previous key stops signing.")
     ]
     shown: Annotated[bool, Field(description="Whether it was shown, which happens once.")]
 

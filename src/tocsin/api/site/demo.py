@@ -48,10 +48,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             echo,
             methods=[method],
             tags=["demo"],
-            summary="Answers what it was sent",
+            summary="Echo the request",
             operation_id=operation,
             responses={
-                **answers(200, EchoOut, "What was sent", 413),
-                503: answers(503, EchoOut, "As `fail` asked for")[503],
+                **answers(200, EchoOut, "The request", 413),
+                503: answers(503, EchoOut, "The failure requested by `fail`")[503],
             },
         )

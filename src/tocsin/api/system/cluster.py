@@ -23,9 +23,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/cluster",
         tags=["system"],
-        summary="The nodes with their leases and load",
-        description="Every node answers the same, but for `this` and the time. A node that was "
-        "stopped, or whose death the others have noticed, is not listed any more.",
+        summary="List nodes with their leases and load",
+        description="Every node returns the same, except for `this` and the time. Stopped and "
+        "revoked nodes are not listed.",
         operation_id="getCluster",
         responses=answers(200, ClusterOut, "All nodes, by name and start", example=EXAMPLE),
     )
@@ -52,8 +52,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         "/api/v1/cluster/members/{name}",
         status_code=202,
         tags=["system"],
-        summary="Take a node out of a replicated cluster",
-        description="A node that runs finishes its calls and stops. Refused where the others would "
+        summary="Remove a node from a replicated cluster",
+        description="A running node finishes its calls and stops. Rejected if the others would "
         "have no majority.",
         operation_id="dismissMember",
         responses=answers(202, MemberOut, "It is leaving", 404, 409),

@@ -22,25 +22,23 @@ class LeaseOut(TypedDict):
         ),
     ]
     until: Instant
-    remaining_ms: Annotated[int, Field(description="Until then; negative where it has lapsed.")]
+    remaining_ms: Annotated[int, Field(description="Time left; negative if it has lapsed.")]
 
 
 class LoadOut(TypedDict):
-    """What is on hand, as of the last heartbeat; null where a node did not say."""
+    """The load at the last heartbeat; null if the node did not report it."""
 
     held: Annotated[int | None, Field(description="Executions that it has claimed.")]
     max_held: int | None
-    in_flight: Annotated[int | None, Field(description="Calls under way.")]
+    in_flight: Annotated[int | None, Field(description="Running calls.")]
     max_in_flight: int | None
-    waiting_results: Annotated[
-        int | None, Field(description="Results that the database has not taken yet.")
-    ]
+    waiting_results: Annotated[int | None, Field(description="Results not yet stored.")]
 
 
 class NodeOut(TypedDict):
     """A running process."""
 
-    incarnation: Annotated[str, Field(description="One start of one process; names are not.")]
+    incarnation: Annotated[str, Field(description="Identifies one start of one process.")]
     name: str
     this: Annotated[bool, Field(description="Whether it is the node that answers.")]
     address: Annotated[str, Field(description="Where its own API listens.")]
@@ -54,7 +52,7 @@ class NodeOut(TypedDict):
     load: LoadOut
     clock_offset_ms: Annotated[
         float | None,
-        Field(description="The database's clock less the node's own; null where not measured."),
+        Field(description="Database clock minus node clock; null if not measured."),
     ]
     round_trip_ms: Annotated[
         float | None, Field(description="How long the measurement of the offset took.")
@@ -62,15 +60,15 @@ class NodeOut(TypedDict):
     clock_set_back_ms: Annotated[
         float | None,
         Field(
-            description="By how much the clock that the node goes by was set back within the last "
-            "hour; null where the node does not say."
+            description="How far the node's reference clock was set back in the last hour; null "
+            "if not reported."
         ),
     ]
     zone_rules: Annotated[
         str | None,
         Field(
-            description="The version of the time zone rules that the node goes by, such as "
-            "`2026f`; null where it does not say."
+            description="Version of the node's time zone rules, such as `2026f`; null if not "
+            "reported."
         ),
     ]
 
@@ -85,11 +83,11 @@ class ThisNodeOut(TypedDict):
 
 
 class DatabaseOut(TypedDict):
-    """Where everything is kept."""
+    """The database."""
 
     kind: DatabaseKind
     schema_revision: Annotated[
-        str, Field(description="Of the tables as the node that answers knows them.")
+        str, Field(description="The schema version known to the responding node.")
     ]
 
 
@@ -101,7 +99,7 @@ class LeaseCounts(TypedDict):
 
 
 class TotalsOut(TypedDict):
-    """The sums."""
+    """Cluster totals."""
 
     nodes: int
     leases: LeaseCounts
@@ -111,26 +109,26 @@ class TotalsOut(TypedDict):
 class ClusterOut(TypedDict):
     """All nodes that have joined, and were neither stopped nor revoked."""
 
-    now: Annotated[Instant, Field(description="The time that leases and uptimes were judged at.")]
+    now: Annotated[Instant, Field(description="The reference time for leases and uptimes.")]
     this: ThisNodeOut
     database: DatabaseOut
     coordination: Annotated[
         Coordination,
         Field(
-            description="How the nodes agree on who runs what. `database`: they are equal, and "
-            "each claims what is due from the one database, under its locks. `replication`: "
-            "each has a copy, and the leader fires. Clients accept words that they do not know."
+            description="`database`: all nodes claim work from one shared database. "
+            "`replication`: each node has a copy, and the leader fires. Clients must accept "
+            "unknown values."
         ),
     ]
     leader: Annotated[
         str | None,
         Field(
-            description="The incarnation of the node that leads; null where there is none, which "
-            "is so wherever a database coordinates them."
+            description="The leader's incarnation; null if there is none, as with a shared "
+            "database."
         ),
     ]
     replication: Annotated[
-        ReplicationOut | None, Field(description="null where the nodes share a database.")
+        ReplicationOut | None, Field(description="null if the nodes share a database.")
     ]
     totals: TotalsOut
     nodes: Annotated[list[NodeOut], Field(description="By name, then by start.")]

@@ -9,7 +9,7 @@ from tocsin.store.port.replication import CopyState, Replication
 
 
 class CopyOut(TypedDict):
-    """A node's copy of the database, as the node has told within the last second."""
+    """A node's copy of the database, as reported within the last second."""
 
     name: str
     address: Annotated[str, Field(description="Where the other nodes reach it.")]
@@ -30,12 +30,12 @@ class CopyOut(TypedDict):
 class ReplicationOut(TypedDict):
     """The log and the copies, as the node that answers sees them."""
 
-    leader: Annotated[str | None, Field(description="The name of the node that leads.")]
+    leader: Annotated[str | None, Field(description="The leader's name.")]
     term: Annotated[int, Field(description="How many elections there have been.")]
     log_bytes: int
     quota_bytes: int
     copies: list[CopyOut]
-    problems: Annotated[list[str], Field(description="What is wrong, in words.")]
+    problems: Annotated[list[str], Field(description="Descriptions of current problems.")]
 
 
 class MemberOut(TypedDict):

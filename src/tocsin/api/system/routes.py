@@ -32,7 +32,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/healthz",
         tags=["system"],
-        summary="Whether calls succeed: degraded where too many failed of late",
+        summary="Check health: degraded if too many recent calls failed",
         operation_id="getHealth",
         responses=answers(200, HealthOut, "Alive; see `status`"),
     )
@@ -73,11 +73,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/readyz",
         tags=["system"],
-        summary="Whether this node fires",
+        summary="Check readiness: whether this node fires",
         operation_id="getReadiness",
         responses={
-            **answers(200, ReadyOut, "It fires", also={503: "It does not; see `checks`"}),
-            503: answers(503, ReadyOut, "It does not; see `checks`")[503],
+            **answers(200, ReadyOut, "Ready", also={503: "Not ready; see `checks`"}),
+            503: answers(503, ReadyOut, "Not ready; see `checks`")[503],
         },
     )
     @public()
@@ -98,10 +98,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/metrics",
         tags=["system"],
-        summary="Metrics in Prometheus' text format",
+        summary="Get metrics in Prometheus format",
         operation_id="getMetrics",
         response_class=MetricsText,
-        responses=answers(200, None, "Counts, distributions and levels"),
+        responses=answers(200, None, "Counters, histograms and gauges"),
     )
     @(public() if context.public_metrics else needs(Action.READ, everywhere=True))
     async def get_metrics() -> Response:
@@ -126,7 +126,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/stats",
         tags=["system"],
-        summary="The state of a namespace over a window, all nodes together",
+        summary="Get a namespace's statistics across all nodes",
         operation_id="getStats",
         responses=answers(200, StatsOut, "Counts, rates, lateness and what fires next"),
     )

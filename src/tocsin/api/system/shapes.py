@@ -29,7 +29,7 @@ class ExecutionCounts(TypedDict):
 
 
 class LatenessOut(TypedDict):
-    """Percentiles in milliseconds; null where nothing was called."""
+    """Percentiles in milliseconds; null without calls."""
 
     p50: float | None
     p95: float | None
@@ -45,7 +45,7 @@ class RatesOut(TypedDict):
 
 
 class MinuteOut(TypedDict):
-    """What ended within one step; steps without anything are left out."""
+    """Executions that ended in one step. Empty steps are omitted."""
 
     minute: Annotated[Instant, Field(description="The start of the step.")]
     succeeded: int
@@ -56,7 +56,7 @@ class MinuteOut(TypedDict):
 
 
 class NextFire(TypedDict):
-    """A fire to come."""
+    """An upcoming fire."""
 
     job_id: str
     job_name: str
@@ -64,14 +64,14 @@ class NextFire(TypedDict):
 
 
 class CapacityOut(TypedDict):
-    """What is used of a limit."""
+    """Usage of a limit."""
 
     used: int
     limit: int
 
 
 class CapacitiesOut(TypedDict):
-    """What is used of the limits."""
+    """Usage of all limits."""
 
     jobs: CapacityOut
     definition_bytes: CapacityOut
@@ -98,7 +98,7 @@ class StatsOut(TypedDict):
 
 
 class PercentilesOut(TypedDict):
-    """Percentiles in milliseconds; null where there is nothing to count."""
+    """Percentiles in milliseconds; null without data."""
 
     p50: float | None
     p95: float | None
@@ -122,14 +122,14 @@ class JobStatsOut(TypedDict):
 
 
 class HealthOut(TypedDict):
-    """Whether the service does what it is there for."""
+    """The health of the service."""
 
     status: Literal["ok", "degraded"]
     version: str
     window: DurationText
     succeeded: Annotated[
         int | None,
-        Field(description="null, as the others, without a key that holds in all namespaces."),
+        Field(description="All counts are null without a key for all namespaces."),
     ]
     failed: int | None
     failed_ratio: float | None
@@ -138,11 +138,11 @@ class HealthOut(TypedDict):
 
 
 class CheckOut(TypedDict):
-    """One thing that must hold for the node to fire."""
+    """A readiness check."""
 
     name: str
     ok: bool
-    detail: Annotated[str, Field(description="Empty without a key that holds in all namespaces.")]
+    detail: Annotated[str, Field(description="Empty without a key for all namespaces.")]
 
 
 class ReadyOut(TypedDict):
@@ -153,7 +153,7 @@ class ReadyOut(TypedDict):
 
 
 class EchoOut(TypedDict):
-    """What the demo endpoint was sent."""
+    """The request that the demo endpoint received."""
 
     method: str
     path: str

@@ -40,7 +40,7 @@ Database: TypeAlias = Annotated[
     typer.Option(
         "--database",
         metavar="URL",
-        help="Write to this database instead of asking a server: for who has no key.",
+        help="Write directly to this database. Needs no key and no server.",
         show_default=False,
     ),
 ]
@@ -50,7 +50,9 @@ KeyRef: TypeAlias = Annotated[
 ]
 Name: TypeAlias = Annotated[
     str,
-    typer.Argument(metavar="NAME", help="For people: who or what uses it.", show_default=False),
+    typer.Argument(
+        metavar="NAME", help="A name that identifies who uses the key.", show_default=False
+    ),
 ]
 
 
@@ -61,7 +63,7 @@ def create(  # noqa: PLR0917  # options, which people give by name
         str | None,
         typer.Option(
             metavar="|".join(_ROLES),
-            help="What it may do; by default the least that its actions need.",
+            help="Role of the key. Default: the lowest that allows its actions.",
             autocompletion=one_of(*_ROLES),
             show_default=False,
         ),
@@ -70,31 +72,33 @@ def create(  # noqa: PLR0917  # options, which people give by name
         str | None,
         typer.Option(
             metavar="NAME",
-            help="Where it holds; '*' is everywhere. By default that of your own key.",
+            help="Namespace of the key, or '*' for all. Default: that of your own key.",
             show_default=False,
         ),
     ] = None,
     tag: Annotated[
         list[str] | None,
-        typer.Option(help="Only jobs that carry one of these exist for it.", show_default=False),
+        typer.Option(help="Limit the key to jobs with one of these tags.", show_default=False),
     ] = None,
     action: Annotated[
         list[str] | None,
         typer.Option(
-            help="Only these of what the role allows.",
+            help="Limit the key to these actions of its role.",
             autocompletion=one_of(*_ACTIONS),
             show_default=False,
         ),
     ] = None,
     expires_in: Annotated[
         str | None,
-        typer.Option(metavar="DURATION", help="How long it works, as 90d.", show_default=False),
+        typer.Option(
+            metavar="DURATION", help="Lifetime of the key, such as 90d.", show_default=False
+        ),
     ] = None,
     rate_limit: Annotated[
         str | None,
         typer.Option(
             metavar="RATE",
-            help="Writes, as 100/minute, or off; by default as the server is set.",
+            help="Write limit, such as 100/minute, or off. Default: the server's limit.",
             show_default=False,
         ),
     ] = None,
@@ -133,7 +137,7 @@ def recover(
             show_default="sqlite:///tocsin.db",
         ),
     ] = None,
-    name: Annotated[str, typer.Option(help="Of the new key.")] = "recovered-admin",
+    name: Annotated[str, typer.Option(help="Name of the new key.")] = "recovered-admin",
     as_json: AsJson = False,
 ) -> None:
     """Create an admin key directly in the database. The audit log records it."""
@@ -143,7 +147,7 @@ def recover(
 @app.command("list")
 def list_keys(
     everything: Annotated[
-        bool, typer.Option("--all", help="Revoked and expired ones too.")
+        bool, typer.Option("--all", help="Include revoked and expired keys.")
     ] = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
@@ -186,7 +190,7 @@ def list_keys(
 def rotate(
     key: KeyRef,
     overlap: Annotated[
-        str, typer.Option(metavar="DURATION", help="How long the old secret goes on working.")
+        str, typer.Option(metavar="DURATION", help="How long the old secret stays valid.")
     ] = "24h",
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,

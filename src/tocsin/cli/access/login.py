@@ -20,17 +20,16 @@ def login(
         typer.Option(
             "--key",
             metavar="KEY",
-            help="The key; by default that of $TOCSIN_KEY, else it is asked for, or read from "
-            "standard input.",
+            help="The key. Default: $TOCSIN_KEY, then a prompt or standard input.",
             show_default=False,
         ),
     ] = None,
     show: Annotated[
         bool,
-        typer.Option("--show", help="Print the key that is saved for the server, and do no more."),
+        typer.Option("--show", help="Print the saved key for the server and exit."),
     ] = False,
 ) -> None:
-    """Save a key for a server, so that commands need none; only you can read it."""
+    """Save a key for a server, in a file that only you can read."""
     from tocsin.cli.common.identity import KEY_VARIABLE, identify
     from tocsin.cli.display.output import note
     from tocsin.cli.remote.client import Client
@@ -63,7 +62,7 @@ def login(
 
 
 def logout(server: Server = DEFAULT_SERVER) -> None:
-    """Forget the key that is saved for a server; it goes on working elsewhere."""
+    """Remove the saved key for a server. The key stays valid."""
     from tocsin.cli.display.output import note
     from tocsin.node.logins import forget_key
 

@@ -20,7 +20,7 @@ app = typer.Typer(
 )
 signing_app = typer.Typer(
     cls=Group,
-    help="The key that calls are signed with.",
+    help="Manage the key that signs calls.",
     no_args_is_help=True,
     rich_markup_mode="rich",
     context_settings=_SETTINGS,
@@ -44,15 +44,15 @@ def set_secret(
         str | None,
         typer.Option(
             metavar="DURATION",
-            help="With a signing key: how long the one before goes on signing.",
+            help="For a signing key: how long the previous value also signs.",
         ),
     ] = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Set a secret; its value is asked for, or read from standard input or a file.
+    """Set a secret from a prompt, standard input or a file.
 
-    A line break at its end is left out.
+    A trailing newline is removed.
     """
     from tocsin.cli.display.output import print_json
     from tocsin.cli.remote.client import Client
@@ -99,7 +99,7 @@ def list_secrets(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
 @app.command("delete")
 def delete_secret(
     name: SecretName,
-    force: Annotated[bool, typer.Option("--force", help="Also where jobs use it.")] = False,
+    force: Annotated[bool, typer.Option("--force", help="Delete it even if jobs use it.")] = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Delete a secret that no job uses."""
@@ -117,7 +117,7 @@ def delete_secret(
 
 @app.command("rekey")
 def rekey(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Encrypt everything with the first of the server's master keys.
+    """Re-encrypt all secrets with the server's first master key.
 
     First give the new key to every node, before the old one: TOCSIN_SECRET_KEY=NEW,OLD.
     """
@@ -134,7 +134,7 @@ def rekey(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
 
 @signing_app.command("status")
 def signing_status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show what is known of the signing key, but not the key."""
+    """Show the status of the signing key, without its value."""
     from tocsin.cli.display.output import print_json
     from tocsin.cli.remote.client import Client
 
@@ -163,12 +163,12 @@ def show_signing(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
 def rotate_signing(
     overlap: Annotated[
         str,
-        typer.Option(metavar="DURATION", help="How long the key before goes on signing."),
+        typer.Option(metavar="DURATION", help="How long the previous key also signs."),
     ] = "24h",
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Make a new signing key and show it."""
+    """Create a new signing key and print it."""
     _print_key("/signing:rotate", {"overlap": overlap}, server, as_json=as_json)
 
 

@@ -18,13 +18,13 @@ app = typer.Typer(
 )
 
 Ref = Annotated[
-    str, typer.Argument(metavar="NUMBER", help="Its number, or its id.", show_default=False)
+    str, typer.Argument(metavar="NUMBER", help="Number or id of the incident.", show_default=False)
 ]
 
 
 @app.command("list")
 def list_incidents(
-    every: Annotated[bool, typer.Option("--all", "-a", help="Also those that are closed.")] = False,
+    every: Annotated[bool, typer.Option("--all", "-a", help="Include closed incidents.")] = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
@@ -75,13 +75,13 @@ def show(ref: Ref, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> 
 
 @app.command("acknowledge")
 def acknowledge(ref: Ref, server: Server = DEFAULT_SERVER) -> None:
-    """Take care of an incident: reminders and escalations rest for a day."""
+    """Acknowledge an incident: suspend reminders and escalations for a day."""
     _do(ref, "acknowledge", "acknowledged", server)
 
 
 @app.command("close")
 def close(ref: Ref, server: Server = DEFAULT_SERVER) -> None:
-    """Close an incident; what fails again opens another one."""
+    """Close an incident. Another failure opens a new one."""
     _do(ref, "close", "closed", server)
 
 

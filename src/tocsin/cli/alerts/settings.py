@@ -77,7 +77,7 @@ def _group(word: str, about: str) -> typer.Typer:
     return app
 
 
-channels_app = _group("channel", "Set up where alerts go.")
+channels_app = _group("channel", "Manage alert channels.")
 rules_app = _group("rule", "Route alerts to channels.")
 silences_app = _group("silence", "Suppress alerts for a time.")
 boards_app = _group("board", "Keep tables of monitors up to date in Slack.")
@@ -99,7 +99,7 @@ def try_channel(name: Name, server: Server = DEFAULT_SERVER) -> None:
 
 @channels_app.command("history")
 def channel_history(name: Name, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show what a channel was told last."""
+    """Show a channel's recent messages."""
     from tocsin.cli.display.output import Listing, print_json_lines
     from tocsin.cli.remote.client import Client
 
@@ -119,23 +119,25 @@ def mute(
     name: Name,
     *,
     lasting: Annotated[
-        str, typer.Option("--for", metavar="DURATION", help="How long it holds.")
+        str, typer.Option("--for", metavar="DURATION", help="Duration of the silence.")
     ] = "1h",
-    tag: Annotated[list[str] | None, typer.Option(help="Only what has this tag.")] = None,
+    tag: Annotated[
+        list[str] | None, typer.Option(help="Only jobs and monitors with this tag.")
+    ] = None,
     only: Annotated[
         list[str] | None,
-        typer.Option(
-            metavar="NAME", help="Only this job or monitor; `*` stands for any characters."
-        ),
+        typer.Option(metavar="NAME", help="Only this job or monitor; `*` matches any characters."),
     ] = None,
     passes: Annotated[
         str | None,
-        typer.Option(metavar="SEVERITY", help="What is told all the same: `critical`, say."),
+        typer.Option(
+            metavar="SEVERITY", help="Lowest severity that is still sent, such as `critical`."
+        ),
     ] = None,
     reason: Annotated[str | None, typer.Option()] = None,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Tell nobody for a while, from now on."""
+    """Suppress alerts for a time, starting now."""
     from tocsin.cli.common.times import now_ms
     from tocsin.cli.display.output import say
     from tocsin.cli.jobs.definition import usage

@@ -23,31 +23,31 @@ def apply(
     ] = None,
     file: Annotated[
         list[str] | None,
-        typer.Option("--file", "-f", metavar="FILE", help="The same as an option."),
+        typer.Option(
+            "--file", "-f", metavar="FILE", help="A file, as an alternative to the argument."
+        ),
     ] = None,
     dry_run: Annotated[
         bool, typer.Option("--dry-run", "--plan", help="Only show what would change.")
     ] = False,
     check: Annotated[
-        bool, typer.Option("--check", help="The same, and end with 7 if anything would.")
+        bool, typer.Option("--check", help="Like --plan, but exit with 7 if anything would change.")
     ] = False,
     prune: Annotated[
         bool,
-        typer.Option("--prune", help="Delete what files of this owner defined, and no longer do."),
+        typer.Option("--prune", help="Delete resources that were removed from this owner's files."),
     ] = False,
     owner: Annotated[
         str | None,
-        typer.Option(metavar="NAME", help="Whose files these are; by default `owner:` in them."),
+        typer.Option(metavar="NAME", help="Owner of the files. Default: their `owner:` field."),
     ] = None,
-    yes: Annotated[
-        bool, typer.Option("--yes", "-y", help="Do not ask before something is deleted.")
-    ] = False,
+    yes: Annotated[bool, typer.Option("--yes", "-y", help="Delete without confirmation.")] = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Create or change jobs, monitors, channels, rules, silences and boards as files have them.
+    """Create or update jobs, monitors, channels, rules, silences and boards from files.
 
-    The plan comes first. What the files do not name is left alone, except with --prune.
+    Prints a plan first. Other resources are unchanged unless you use --prune.
 
     tocsin apply tocsin.yaml --plan
     """

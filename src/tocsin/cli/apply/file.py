@@ -42,11 +42,11 @@ def apply(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Create or change jobs and monitors so that they are as a file has them, by name.
+    """Create or update jobs and monitors from a file, by name.
 
     The file holds a job, a list of jobs, {"jobs": […], "monitors": […]}, several YAML documents, or
-    one JSON value per line. What is not in it is left alone. What 'jobs list --json' prints can be
-    applied again.
+    one JSON value per line. Other jobs are unchanged. The output of 'jobs list --json' is valid
+    input.
     """
     apply_file(file, bare="jobs", dry_run=dry_run, server=server, as_json=as_json)
 
@@ -54,10 +54,10 @@ def apply(
 def apply_as_monitors(
     file: File, dry_run: DryRun = False, server: Server = DEFAULT_SERVER, as_json: AsJson = False
 ) -> None:
-    """Create or change monitors so that they are as a file has them, by name.
+    """Create or update monitors from a file, by name.
 
-    As 'tocsin apply', but definitions outside of {"jobs": […], "monitors": […]} are monitors. What
-    'monitors list --json' prints can be applied again.
+    Like 'tocsin jobs apply', but definitions outside of {"jobs": […], "monitors": […]} are
+    monitors. The output of 'monitors list --json' is valid input.
     """
     apply_file(file, bare="monitors", dry_run=dry_run, server=server, as_json=as_json)
 

@@ -12,7 +12,7 @@ from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 
 app = typer.Typer(
     cls=Group,
-    help="Look after a replicated cluster.",
+    help="Manage a replicated cluster.",
     no_args_is_help=True,
     rich_markup_mode="rich",
     context_settings={"help_option_names": ["-h", "--help"]},
@@ -21,7 +21,7 @@ app = typer.Typer(
 
 @app.command()
 def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show who leads and how far each copy is; fail where something is wrong."""
+    """Show the leader and the position of each copy. Fails if there is a problem."""
     from tocsin.cli.common.times import short_span
     from tocsin.cli.display.output import Listing, note, print_json, say, state
     from tocsin.cli.remote.client import Client
@@ -59,7 +59,7 @@ def join(
     address: Annotated[str, typer.Argument(help="The new node, as in its --cluster: HOST[:PORT].")],
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Admit a node that was started with --cluster and waits."""
+    """Admit a waiting node that was started with --cluster."""
     from tocsin.cli.display.output import say
     from tocsin.cli.remote.client import Client
 
@@ -74,7 +74,7 @@ def leave(
     name: Annotated[str, typer.Argument(help="The name of the node, running or not.")],
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Take a node out for good; one that runs finishes its calls and stops."""
+    """Remove a node permanently. A running node finishes its calls and stops."""
     from tocsin.cli.display.output import say
     from tocsin.cli.remote.client import Client
 
@@ -85,9 +85,9 @@ def leave(
 
 @app.command()
 def certs(
-    folder: Annotated[Path, typer.Argument(help="Where to write.")] = Path("cluster-tls"),
+    folder: Annotated[Path, typer.Argument(help="Output directory.")] = Path("cluster-tls"),
 ) -> None:
-    """Make what the nodes need for TLS between them."""
+    """Create certificates for TLS between nodes."""
     from tocsin.cli.display.output import say
     from tocsin.cluster.certificates import make_authority
 

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show whether the server fires, its counts and what is next; fails where it is not ready."""
+    """Show the server's readiness, counts and next fires. Fails if it is not ready."""
     from tocsin.cli.display.output import print_json
     from tocsin.cli.remote.client import Client
 

@@ -18,8 +18,8 @@ Key: TypeAlias = Annotated[
     typer.Option(
         "--key",
         metavar="KEY",
-        help="Key for the server, instead of $TOCSIN_KEY or the saved one. Others on this machine "
-        "can read the options of a command.",
+        help="API key, instead of $TOCSIN_KEY or the saved one. Other users of this machine can "
+        "read command lines.",
         show_default=False,
         rich_help_panel=COMMON,
     ),

@@ -25,7 +25,7 @@ AsJson: TypeAlias = Annotated[
     bool,
     typer.Option(
         "--json",
-        help="Print the JSON of the API; of a list, one item per line.",
+        help="Print the API's JSON; lists have one item per line.",
         rich_help_panel=COMMON,
     ),
 ]
@@ -53,7 +53,7 @@ ExecutionRefs: TypeAlias = Annotated[
 Cron: TypeAlias = Annotated[
     str | None,
     typer.Option(
-        help="Cron expression: 5 fields, or 6 with seconds first; @hourly and the like.",
+        help="Cron expression: 5 fields, 6 with seconds first, or a macro such as @hourly.",
         metavar="EXPR",
         rich_help_panel=SCHEDULE,
     ),
@@ -67,8 +67,8 @@ Every: TypeAlias = Annotated[
 At: TypeAlias = Annotated[
     str | None,
     typer.Option(
-        help="Once: 2026-12-24T18:00:00Z, '2026-12-24 18:00', 18:00 or 'in 15m'; without an "
-        "offset in --timezone, or else in the zone of this machine.",
+        help="Fire once: 2026-12-24T18:00:00Z, '2026-12-24 18:00', 18:00 or 'in 15m'. Local times "
+        "use --timezone, or this machine's zone.",
         metavar="INSTANT",
         rich_help_panel=SCHEDULE,
     ),
@@ -78,7 +78,7 @@ Timezone: TypeAlias = Annotated[
     typer.Option(
         "--timezone",
         "--tz",
-        help="IANA time zone, such as Europe/Berlin; UTC where none is given.",
+        help="IANA time zone, such as Europe/Berlin. Default: UTC.",
         metavar="ZONE",
         rich_help_panel=SCHEDULE,
     ),
@@ -93,15 +93,15 @@ Anchor: TypeAlias = Annotated[
 ]
 StartsAt: TypeAlias = Annotated[
     str | None,
-    typer.Option(help="No fire before.", metavar="INSTANT", rich_help_panel=SCHEDULE),
+    typer.Option(help="Earliest fire time.", metavar="INSTANT", rich_help_panel=SCHEDULE),
 ]
 EndsAt: TypeAlias = Annotated[
-    str | None, typer.Option(help="No fire after.", metavar="INSTANT", rich_help_panel=SCHEDULE)
+    str | None, typer.Option(help="Latest fire time.", metavar="INSTANT", rich_help_panel=SCHEDULE)
 ]
 Jitter: TypeAlias = Annotated[
     str | None,
     typer.Option(
-        help="Each fire is delayed by up to so much, the same for the same fire time.",
+        help="Maximum delay of a fire. A given fire time always gets the same delay.",
         metavar="DURATION",
         rich_help_panel=SCHEDULE,
     ),

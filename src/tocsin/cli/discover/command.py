@@ -19,22 +19,21 @@ def discover(
         list[str] | None,
         typer.Argument(
             metavar="FILE",
-            help="Crontabs and .timer units; - is standard input. By default those of this "
-            "machine.",
+            help="Crontabs and .timer units; - is standard input. Default: this machine's.",
             show_default=False,
         ),
     ] = None,
     tables: Annotated[
         bool,
         typer.Option(
-            "--tables", help="Print the crontabs and units as they would be, and no monitors."
+            "--tables", help="Print the rewritten crontabs and units instead of monitors."
         ),
     ] = False,
     host: Annotated[
         str | None,
         typer.Option(
             metavar="NAME",
-            help="What names begin with; '' for nothing. By default the name of this machine.",
+            help="Prefix of monitor names; '' for none. Default: the host name.",
         ),
     ] = None,
     timezone: Annotated[
@@ -43,11 +42,11 @@ def discover(
             "--timezone",
             "--tz",
             metavar="ZONE",
-            help="That of the machine; by default of this one.",
+            help="Time zone of the schedules. Default: this machine's.",
         ),
     ] = None,
     everything: Annotated[
-        bool, typer.Option("--all", "-a", help="Also timers that came with packages.")
+        bool, typer.Option("--all", "-a", help="Include timers installed by packages.")
     ] = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:

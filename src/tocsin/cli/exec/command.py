@@ -21,7 +21,7 @@ def exec_command(
         list[str] | None,
         typer.Argument(
             metavar="COMMAND",
-            help="What to run, as without tocsin.",
+            help="The command and its arguments.",
             show_default=False,
         ),
     ] = None,
@@ -33,13 +33,17 @@ def exec_command(
         str | None,
         typer.Option(
             metavar="EXPR",
-            help="When it is expected to start; creates the monitor, or brings it up to date.",
+            help="Expected schedule, as a cron expression. Creates or updates the monitor.",
             rich_help_panel=MONITOR,
         ),
     ] = None,
     every: Annotated[
         str | None,
-        typer.Option(metavar="DURATION", help="The same by interval.", rich_help_panel=MONITOR),
+        typer.Option(
+            metavar="DURATION",
+            help="Expected interval. Creates or updates the monitor.",
+            rich_help_panel=MONITOR,
+        ),
     ] = None,
     timezone: Annotated[
         str | None,
@@ -47,7 +51,7 @@ def exec_command(
             "--timezone",
             "--tz",
             metavar="ZONE",
-            help="Of --cron; that of this machine where none is given.",
+            help="Time zone of --cron. Default: this machine's.",
             rich_help_panel=MONITOR,
         ),
     ] = None,
@@ -58,17 +62,17 @@ def exec_command(
         ),
     ] = None,
     no_output: Annotated[
-        bool, typer.Option("--no-output", help="Do not report the end of the output.")
+        bool, typer.Option("--no-output", help="Do not report the command's output.")
     ] = False,
     send_kept: Annotated[
-        bool, typer.Option("--send-kept", help="Send the reports that are kept, and run nothing.")
+        bool, typer.Option("--send-kept", help="Send undelivered reports and exit.")
     ] = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Run a command, and report its start and its end to a monitor.
 
-    Output, signals and exit status pass through. The command runs also
-    where the server is away; the next run then sends the reports.
+    Output, signals and exit status pass through. The command runs even if the server is
+    unreachable; the next run then sends the reports.
 
     tocsin exec --monitor backup --cron "0 2 * * *" -- /opt/backup.sh --all
     """

@@ -36,7 +36,7 @@ def list_executions(
     job_option: JobOption = None,
     tag: Annotated[
         list[str] | None,
-        typer.Option("--tag", "-t", metavar="TAG", help="Only of jobs with this tag."),
+        typer.Option("--tag", "-t", metavar="TAG", help="Filter by job tag."),
     ] = None,
     state: Annotated[
         list[str] | None,
@@ -53,28 +53,28 @@ def list_executions(
     error_kind: Annotated[
         str | None,
         typer.Option(
-            metavar="KIND", help="Only those whose last attempt failed so: timeout, http_status …"
+            metavar="KIND", help="Filter by the last attempt's error: timeout, http_status …"
         ),
     ] = None,
     since: Annotated[
         str | None,
         typer.Option(
             metavar="INSTANT|DURATION",
-            help="Only fire times from then on: an instant, or 1h for the last hour.",
+            help="Earliest fire time: an instant, or 1h for the last hour.",
         ),
     ] = None,
     until: Annotated[
         str | None,
-        typer.Option(metavar="INSTANT|DURATION", help="Only fire times before then."),
+        typer.Option(metavar="INSTANT|DURATION", help="Latest fire time, exclusive."),
     ] = None,
     limit: Annotated[
         int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")
     ] = 25,
-    everything: Annotated[bool, typer.Option("--all", "-a", help="Show all of them.")] = False,
+    everything: Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")] = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """List executions, the newest fire times first."""
+    """List executions, newest first."""
     from tocsin.cli.common.times import now_ms, relative
     from tocsin.cli.display.output import Listing, note, outcome, print_json_lines, took
     from tocsin.cli.jobs.definition import past_instant
@@ -116,7 +116,7 @@ def list_executions(
 
 @app.command(rich_help_panel=_READING)
 def show(execution: ExecutionRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show an execution with its attempts, their timings and the last answer."""
+    """Show an execution with its attempts, timings and last response."""
     from tocsin.cli.display.output import print_json
     from tocsin.cli.remote.client import Client, execution_path
 
@@ -137,7 +137,7 @@ app.command(rich_help_panel=_READING)(tail)
 def cancel(
     executions: ExecutionRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False
 ) -> None:
-    """Cancel executions that have not ended; a call under way is cut off."""
+    """Cancel unfinished executions and abort their calls."""
     from tocsin.cli.display.output import print_json, say
     from tocsin.cli.remote.client import Client, execution_path
 
@@ -158,18 +158,18 @@ def retry(
     execution: ExecutionRef,
     wait: Annotated[
         bool,
-        typer.Option("--wait", "-w", help="Wait for the end, and fail where the execution fails."),
+        typer.Option("--wait", "-w", help="Wait for the result, and fail if the execution fails."),
     ] = False,
     idempotency_key: Annotated[
         str | None,
         typer.Option(
-            metavar="KEY", help="With the same key again, the same execution is answered."
+            metavar="KEY", help="Repeating the command with this key returns the same execution."
         ),
     ] = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Run an ended execution again, as a new one."""
+    """Retry a finished execution as a new one."""
     from tocsin.cli.remote.client import Client, execution_path
 
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}

@@ -43,17 +43,20 @@ def tail(
         ),
     ] = None,
     lines: Annotated[
-        int, typer.Option("--lines", "-n", min=0, max=1_000, help="Begin with the last so many.")
+        int,
+        typer.Option(
+            "--lines", "-n", min=0, max=1_000, help="Number of past results to show first."
+        ),
     ] = 10,
     follow: Annotated[
-        bool, typer.Option("--follow/--no-follow", "-f", help="Go on as more come in.")
+        bool, typer.Option("--follow/--no-follow", "-f", help="Keep printing new results.")
     ] = True,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Show outcomes of executions, one line each, as they happen; Ctrl-C ends it.
+    """Follow execution results, one per line, until Ctrl-C.
 
-    It reconnects by itself and fills gaps from the history.
+    Reconnects automatically and fills gaps from the history.
     """
     from tocsin.cli.remote.client import Client
 

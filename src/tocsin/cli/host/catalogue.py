@@ -18,7 +18,7 @@ from pydantic import BeforeValidator
 from pydantic.fields import FieldInfo
 
 from tocsin.domain.duration import format_duration, parse_duration
-from tocsin.node.settings import Settings
+from tocsin.node.settings import IN_BYTES, Settings
 
 _GROUP = re.compile(r"\s*# --- (.+)")
 _FIELD = re.compile(r"    (\w+): ")
@@ -157,7 +157,7 @@ def _groups() -> dict[str, str]:
 
 
 def _setting(name: str, group: str, field: FieldInfo) -> Setting:
-    kind, choices = _kind(name, field)
+    kind, choices = _kind(field)
     lowest, highest = _bounds(kind, field)
     description = field.description or ""
     if field.default_factory is not None or field.default is None:
@@ -177,7 +177,7 @@ def _setting(name: str, group: str, field: FieldInfo) -> Setting:
     )
 
 
-def _kind(name: str, field: FieldInfo) -> tuple[Kind, tuple[str, ...]]:
+def _kind(field: FieldInfo) -> tuple[Kind, tuple[str, ...]]:
     annotation = _without_none(field.annotation)
     if get_origin(annotation) is Literal:
         return Kind.CHOICE, tuple(str(choice) for choice in get_args(annotation))
@@ -186,8 +186,7 @@ def _kind(name: str, field: FieldInfo) -> tuple[Kind, tuple[str, ...]]:
     if annotation is bool:
         return Kind.SWITCH, ()
     if annotation is int:
-        in_bytes = name.endswith("_bytes") or (field.description or "").startswith("Bytes")
-        return (Kind.BYTES if in_bytes else Kind.INTEGER), ()
+        return (Kind.BYTES if IN_BYTES in field.metadata else Kind.INTEGER), ()
     if annotation is float:
         return Kind.NUMBER, ()
     return Kind.TEXT, ()

@@ -24,11 +24,11 @@ def _config() -> None:
 @app.command()
 def show(
     changed: Annotated[
-        bool, typer.Option("--changed", help="Only those that are not at their default.")
+        bool, typer.Option("--changed", help="Only settings that differ from their default.")
     ] = False,
     as_json: AsJson = False,
 ) -> None:
-    """Show the settings that 'tocsin serve' would run with here, and where each comes from."""
+    """Show the effective settings of 'tocsin serve' and their sources."""
     from rich.text import Text
 
     from tocsin.cli.display.output import Listing, note, print_json_lines

@@ -9,7 +9,7 @@ from tocsin.cli.common.failure import CommandFailed, ExitCode
 
 def migrate(
     check: Annotated[
-        bool, typer.Option("--check", help="Change nothing; fail where a migration is due.")
+        bool, typer.Option("--check", help="Change nothing; fail if a migration is due.")
     ] = False,
     database: Annotated[
         str | None,

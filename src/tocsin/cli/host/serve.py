@@ -11,7 +11,7 @@ from tocsin.cli.common.signatures import taking
 if TYPE_CHECKING:
     from tocsin.cli.host.catalogue import Setting
 
-HELP = "Run a node: fire the jobs and answer the API, until SIGTERM or Ctrl-C."
+HELP = "Run a node: fire jobs and serve the API until SIGTERM or Ctrl-C."
 
 _DETAILS = (
     f"{HELP}\n\n"

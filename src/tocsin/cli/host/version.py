@@ -10,7 +10,7 @@ from tocsin.domain.schedule.rules import own_rules
 
 
 def version(as_json: AsJson = False) -> None:
-    """Show the version of Tocsin and of what it runs on."""
+    """Show the versions of Tocsin and its runtime."""
     print_version(as_json=as_json)
 
 

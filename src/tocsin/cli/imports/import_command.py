@@ -27,7 +27,7 @@ def import_command(
         str | None,
         typer.Option(
             metavar="URL",
-            help="Where paths without a host are (App Engine, Vercel): https://shop.example.com",
+            help="Base URL for paths (App Engine, Vercel): https://shop.example.com",
         ),
     ] = None,
     timezone: Annotated[
@@ -36,13 +36,13 @@ def import_command(
             "--timezone",
             "--tz",
             metavar="ZONE",
-            help="For times without one, in crontabs and Dkron; by default that of this machine.",
+            help="Time zone for crontabs and Dkron jobs that have none. Default: this machine's.",
         ),
     ] = None,
 ) -> None:
     """Print the jobs of another scheduler as a file for 'tocsin apply'.
 
-    Nothing is changed, here or there. Comments say what could not be taken, and why.
+    Changes nothing. Comments explain what could not be converted.
 
     tocsin import crontab.txt > jobs.yaml && tocsin apply jobs.yaml
     """

@@ -40,7 +40,7 @@ def list_jobs(
         str | None,
         typer.Argument(
             metavar="TEXT",
-            help="Only with this text in name, description or target.",
+            help="Search name, description and target.",
             show_default=False,
         ),
     ] = None,
@@ -55,13 +55,13 @@ def list_jobs(
         ),
     ] = None,
     tag: Annotated[
-        list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Only with this tag.")
+        list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Filter by tag.")
     ] = None,
     kind: Annotated[
         str | None,
         typer.Option(
             metavar="cron|every|at",
-            help="Only with this kind of schedule.",
+            help="Filter by kind of schedule.",
             autocompletion=one_of("cron", "every", "at"),
         ),
     ] = None,
@@ -69,7 +69,7 @@ def list_jobs(
         str | None,
         typer.Option(
             metavar="succeeded|failed",
-            help="Only with this last result.",
+            help="Filter by last result.",
             autocompletion=one_of("succeeded", "failed"),
         ),
     ] = None,
@@ -77,14 +77,14 @@ def list_jobs(
         str | None,
         typer.Option(
             metavar="FIELD",
-            help="name, created_at, updated_at, next_fire_at or last_result; "
-            "descending with a - in front.",
+            help="name, created_at, updated_at, next_fire_at or last_result; prefix - for "
+            "descending.",
         ),
     ] = None,
     limit: Annotated[
         int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")
     ] = 100,
-    everything: Annotated[bool, typer.Option("--all", "-a", help="Show all of them.")] = False,
+    everything: Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")] = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
@@ -160,29 +160,29 @@ app.command("import", rich_help_panel=_WRITING)(import_jobs)
 
 @app.command(rich_help_panel=_STEERING)
 def pause(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Pause jobs: no fire times, and what is pending is cancelled."""
+    """Pause jobs and cancel their pending executions."""
     _on_each(server, jobs, "pause", "paused", as_json)
 
 
 @app.command(rich_help_panel=_STEERING)
 def resume(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Resume paused jobs; they fire from now on, without what was missed."""
+    """Resume paused jobs. Fires missed during the pause do not run."""
     _on_each(server, jobs, "resume", "resumed", as_json)
 
 
 @app.command(rich_help_panel=_STEERING)
 def cancel(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """End jobs for good, with what is pending; their definition and history stay."""
+    """Cancel jobs and their pending executions. Definitions and history are kept."""
     _on_each(server, jobs, "cancel", "cancelled", as_json)
 
 
 @app.command(rich_help_panel=_STEERING)
 def delete(
     jobs: JobRefs,
-    yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask.")] = False,
+    yes: Annotated[bool, typer.Option("--yes", "-y", help="Skip confirmation.")] = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Delete jobs; on a terminal it asks first."""
+    """Delete jobs. Asks for confirmation on a terminal."""
     from tocsin.cli.display.output import say
     from tocsin.cli.remote.client import Client, job_path
 
@@ -209,24 +209,23 @@ def trigger(
             "--body",
             "-d",
             metavar="JSON|@FILE",
-            help="Send this JSON body this time; @FILE reads it from a file, @- from "
-            "standard input.",
+            help="JSON body for this run; @FILE reads a file, @- standard input.",
         ),
     ] = None,
     wait: Annotated[
         bool,
-        typer.Option("--wait", "-w", help="Wait for the end, and fail where the execution fails."),
+        typer.Option("--wait", "-w", help="Wait for the result, and fail if the execution fails."),
     ] = False,
     idempotency_key: Annotated[
         str | None,
         typer.Option(
-            metavar="KEY", help="With the same key again, the same execution is answered."
+            metavar="KEY", help="Repeating the command with this key returns the same execution."
         ),
     ] = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Run a job now; its schedule goes on as before. Also: jobs run."""
+    """Run a job now, without changing its schedule. Alias: jobs run."""
     from tocsin.cli.jobs.definition import read_json
     from tocsin.cli.remote.client import Client, job_path
 

@@ -31,7 +31,7 @@ def create(
     name: Annotated[
         str | None,
         typer.Argument(
-            metavar="NAME", help="Its unique name; the id where none is given.", show_default=False
+            metavar="NAME", help="Unique name. Default: the job's id.", show_default=False
         ),
     ] = None,
     cron: Cron = None,
@@ -43,14 +43,14 @@ def create(
     ends_at: EndsAt = None,
     jitter: Jitter = None,
     url: Annotated[
-        str | None, typer.Option(help="What to call.", metavar="URL", rich_help_panel=TARGET)
+        str | None, typer.Option(help="URL to call.", metavar="URL", rich_help_panel=TARGET)
     ] = None,
     method: Annotated[
         str | None,
         typer.Option(
             "--method",
             "-X",
-            help="Method of the call; POST where none is given.",
+            help="HTTP method. Default: POST.",
             metavar="METHOD",
             rich_help_panel=TARGET,
             autocompletion=one_of("GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"),
@@ -75,7 +75,7 @@ def create(
     body_text: Annotated[
         str | None,
         typer.Option(
-            help="Body that is sent as it is; @FILE as above.",
+            help="Text body, sent unchanged; @FILE reads a file.",
             metavar="TEXT|@FILE",
             rich_help_panel=TARGET,
         ),
@@ -83,22 +83,20 @@ def create(
     body_base64: Annotated[
         str | None,
         typer.Option(
-            help="Body of bytes, written as base64; @FILE as above.",
+            help="Binary body in base64; @FILE reads a file.",
             metavar="BASE64|@FILE",
             rich_help_panel=TARGET,
         ),
     ] = None,
     timeout: Annotated[
         str | None,
-        typer.Option(
-            help="Longest duration of one attempt.", metavar="DURATION", rich_help_panel=TARGET
-        ),
+        typer.Option(help="Timeout of one attempt.", metavar="DURATION", rich_help_panel=TARGET),
     ] = None,
     redirects: Annotated[
         int | None,
         typer.Option(
-            help="Redirects that are followed at most; after 301, 302 and 303 a POST goes on as "
-            "GET, without its body.",
+            help="Maximum redirects to follow. 301, 302 and 303 turn a POST into a GET without a "
+            "body.",
             rich_help_panel=TARGET,
         ),
     ] = None,
@@ -129,7 +127,7 @@ def create(
     log: Annotated[
         str | None,
         typer.Option(
-            help="Write this line into the log instead of calling something.",
+            help="Log this line instead of making a call.",
             metavar="TEXT",
             rich_help_panel=TARGET,
         ),
@@ -137,39 +135,39 @@ def create(
     success: Annotated[
         list[str] | None,
         typer.Option(
-            help="Status codes that are a success: 2xx,404 or 200-204; repeatable.",
+            help="Status codes that count as success: 2xx,404 or 200-204; repeatable.",
             metavar="CODES",
             rich_help_panel=TARGET,
         ),
     ] = None,
     max_attempts: Annotated[
         int | None,
-        typer.Option(help="Attempts at most, the first included.", rich_help_panel=POLICIES),
+        typer.Option(help="Maximum attempts, including the first.", rich_help_panel=POLICIES),
     ] = None,
     retry_initial: Annotated[
         str | None,
         typer.Option(
-            help="Wait before the first retry.", metavar="DURATION", rich_help_panel=POLICIES
+            help="Delay before the first retry.", metavar="DURATION", rich_help_panel=POLICIES
         ),
     ] = None,
     retry_factor: Annotated[
         float | None,
-        typer.Option(help="Each wait is so many times the last.", rich_help_panel=POLICIES),
+        typer.Option(help="Backoff multiplier.", rich_help_panel=POLICIES),
     ] = None,
     retry_max: Annotated[
         str | None,
         typer.Option(
-            help="Longest wait before a retry.", metavar="DURATION", rich_help_panel=POLICIES
+            help="Maximum delay before a retry.", metavar="DURATION", rich_help_panel=POLICIES
         ),
     ] = None,
     retry_jitter: Annotated[
         float | None,
-        typer.Option(help="Part by which a wait is spread, 0 to 1.", rich_help_panel=POLICIES),
+        typer.Option(help="Random variation of retry delays, 0 to 1.", rich_help_panel=POLICIES),
     ] = None,
     retry_on: Annotated[
         list[str] | None,
         typer.Option(
-            help="What is tried again: connection,timeout,5xx,429 …; repeatable.",
+            help="Errors to retry: connection,timeout,5xx,429 …; repeatable.",
             metavar="KINDS",
             rich_help_panel=POLICIES,
         ),
@@ -177,7 +175,7 @@ def create(
     misfire: Annotated[
         str | None,
         typer.Option(
-            help="What becomes of fire times that were noticed too late.",
+            help="Policy for missed fire times.",
             metavar="latest|all|skip",
             rich_help_panel=POLICIES,
             autocompletion=one_of("latest", "all", "skip"),
@@ -186,17 +184,21 @@ def create(
     misfire_grace: Annotated[
         str | None,
         typer.Option(
-            help="Later than this is too late.", metavar="DURATION", rich_help_panel=POLICIES
+            help="Delay after which a fire time counts as missed.",
+            metavar="DURATION",
+            rich_help_panel=POLICIES,
         ),
     ] = None,
     misfire_max: Annotated[
         int | None,
-        typer.Option(help="With --misfire all: how many run at most.", rich_help_panel=POLICIES),
+        typer.Option(
+            help="With --misfire all: maximum missed fires to run.", rich_help_panel=POLICIES
+        ),
     ] = None,
     overlap: Annotated[
         str | None,
         typer.Option(
-            help="What becomes of a fire while an earlier one is still live.",
+            help="Policy for a fire while an earlier one is still live.",
             metavar="allow|skip|queue|replace",
             rich_help_panel=POLICIES,
             autocompletion=one_of("allow", "skip", "queue", "replace"),
@@ -205,7 +207,8 @@ def create(
     delivery: Annotated[
         str | None,
         typer.Option(
-            help="at-least-once, or at-most-once: an attempt whose end is unknown is not repeated.",
+            help="at-least-once, or at-most-once: never repeat an attempt whose outcome is "
+            "unknown.",
             metavar="MODE",
             rich_help_panel=POLICIES,
             autocompletion=one_of("at-least-once", "at-most-once"),
@@ -213,7 +216,7 @@ def create(
     ] = None,
     description: Annotated[
         str | None,
-        typer.Option(help="A sentence about it.", metavar="TEXT", rich_help_panel=ABOUT),
+        typer.Option(help="A short description.", metavar="TEXT", rich_help_panel=ABOUT),
     ] = None,
     tag: Annotated[
         list[str] | None,
@@ -224,7 +227,7 @@ def create(
     metadata: Annotated[
         list[str] | None,
         typer.Option(
-            help="Anything else, for your own use; repeatable.",
+            help="Custom metadata; repeatable.",
             metavar="K=V",
             rich_help_panel=ABOUT,
         ),
@@ -232,7 +235,7 @@ def create(
     idempotency_key: Annotated[
         str | None,
         typer.Option(
-            help="With the same key again, the same job is answered instead of a second one.",
+            help="Repeating the command with this key returns the same job.",
             metavar="KEY",
             rich_help_panel=ABOUT,
         ),

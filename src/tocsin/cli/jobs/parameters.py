@@ -31,7 +31,7 @@ OneJobOrNone: TypeAlias = Annotated[
     str | None,
     typer.Argument(
         metavar="JOB",
-        help="Name or id of the job; without it, --tag says which.",
+        help="Name or id of the job. Omit it to select jobs by --tag.",
         autocompletion=job_names,
         show_default=False,
     ),
@@ -50,14 +50,18 @@ JobRefs: TypeAlias = Annotated[
 OfJob: TypeAlias = Annotated[
     str | None,
     typer.Argument(
-        metavar="JOB", help="Only of this job.", autocompletion=job_names, show_default=False
+        metavar="JOB", help="Filter by job.", autocompletion=job_names, show_default=False
     ),
 ]
 
 JobOption: TypeAlias = Annotated[
     str | None,
     typer.Option(
-        "--job", "-j", metavar="JOB", help="The same as an option.", autocompletion=job_names
+        "--job",
+        "-j",
+        metavar="JOB",
+        help="A file, as an alternative to the argument.",
+        autocompletion=job_names,
     ),
 ]
 

@@ -27,17 +27,17 @@ def preview(
         str | None,
         typer.Argument(
             metavar="JOB",
-            help="Name or id of a saved job; or leave it out and give a schedule.",
+            help="Name or id of a saved job. Omit it to preview a schedule.",
             autocompletion=job_names,
             show_default=False,
         ),
     ] = None,
     count: Annotated[
-        int, typer.Option("--count", "-n", min=1, max=100, help="Show so many fire times.")
+        int, typer.Option("--count", "-n", min=1, max=100, help="Number of fire times.")
     ] = 10,
     after: Annotated[
         str | None,
-        typer.Option(metavar="INSTANT", help="Look from this instant on instead of from now."),
+        typer.Option(metavar="INSTANT", help="Start of the preview. Default: now."),
     ] = None,
     cron: Cron = None,
     every: Every = None,

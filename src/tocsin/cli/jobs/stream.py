@@ -29,7 +29,7 @@ def import_jobs(
         str,
         typer.Argument(
             metavar="FILE|-",
-            help="A job on each line, as JSON; - reads standard input.",
+            help="One JSON job per line; - reads standard input.",
             show_default=False,
         ),
     ],
@@ -37,8 +37,7 @@ def import_jobs(
         str | None,
         typer.Option(
             metavar="KEY",
-            help="The key of an import that broke off: what it has created is not created again. "
-            "A new import makes one, and tells it.",
+            help="Resume an interrupted import without duplicates. Each import prints its key.",
         ),
     ] = None,
     server: Server = DEFAULT_SERVER,
@@ -46,8 +45,8 @@ def import_jobs(
 ) -> None:
     """Create any number of jobs from NDJSON; an invalid line does not stop the others.
 
-    They are stored while more are sent, and a line that is refused is told with its number and
-    costs the others nothing. Unlike 'apply' it changes no job that exists.
+    Jobs are stored as they arrive. Rejected lines are reported by number. Unlike 'apply', it never
+    changes an existing job.
     """
     from tocsin.cli.display.output import note
     from tocsin.cli.files.line_input import opened, pieces

@@ -14,7 +14,7 @@ from tocsin.cli.jobs.patch import change_job
 def _update(
     *, job: str | None, yes: bool, dry_run: bool, server: str, as_json: bool, **given: Any
 ) -> None:
-    """Change a job: only what is given, all else stays. Without JOB, all that have a tag.
+    """Update the given fields of a job, or of all jobs with a tag.
 
     tocsin jobs update ping --every 30s
 
@@ -57,9 +57,9 @@ _CHOOSING = "Several jobs"
 
 def _parameters() -> list[inspect.Parameter]:
     """Those of ``create``, with a job that exists instead of a new name."""
-    yes = typer.Option("--yes", "-y", help="Do not ask before.", rich_help_panel=_CHOOSING)
+    yes = typer.Option("--yes", "-y", help="Skip confirmation.", rich_help_panel=_CHOOSING)
     dry_run = typer.Option(
-        "--dry-run", help="Only say which it would be.", rich_help_panel=_CHOOSING
+        "--dry-run", help="Only list the jobs that would change.", rich_help_panel=_CHOOSING
     )
     own = [
         inspect.Parameter("job", _KEYWORD, annotation=OneJobOrNone, default=None),

@@ -19,7 +19,7 @@ HEALTHS = ("new", "up", "late", "down", "unknown", "paused")
 
 app = typer.Typer(
     cls=Group,
-    help="Watch what runs elsewhere.",
+    help="Monitor jobs that run elsewhere.",
     no_args_is_help=True,
     rich_markup_mode="rich",
     context_settings={"help_option_names": ["-h", "--help"]},
@@ -35,9 +35,7 @@ def list_monitors(
     *,
     text: Annotated[
         str | None,
-        typer.Argument(
-            metavar="TEXT", help="Only with this text in name or description.", show_default=False
-        ),
+        typer.Argument(metavar="TEXT", help="Search name and description.", show_default=False),
     ] = None,
     health: Annotated[
         list[str] | None,
@@ -50,20 +48,20 @@ def list_monitors(
         ),
     ] = None,
     tag: Annotated[
-        list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Only with this tag.")
+        list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Filter by tag.")
     ] = None,
     sort: Annotated[
         str | None,
         typer.Option(
             metavar="name|health",
-            help="By health, what needs a look comes first.",
+            help="Sort order; health lists the worst first.",
             autocompletion=one_of("name", "health"),
         ),
     ] = None,
     limit: Annotated[
         int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")
     ] = 100,
-    everything: Annotated[bool, typer.Option("--all", "-a", help="Show all of them.")] = False,
+    everything: Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")] = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
@@ -103,7 +101,7 @@ def list_monitors(
 
 @app.command(rich_help_panel=_READING)
 def show(monitor: MonitorRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show a monitor with what is expected, its health and its live runs."""
+    """Show a monitor's schedule, health and live runs."""
     from tocsin.cli.display.output import print_json
     from tocsin.cli.remote.client import Client
 
@@ -120,7 +118,9 @@ def show(monitor: MonitorRef, server: Server = DEFAULT_SERVER, as_json: AsJson =
 @app.command(rich_help_panel=_READING)
 def preview(
     monitor: MonitorRef,
-    count: Annotated[int, typer.Option("--count", "-n", min=1, max=100, help="Show so many.")] = 10,
+    count: Annotated[
+        int, typer.Option("--count", "-n", min=1, max=100, help="Number of expected runs.")
+    ] = 10,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
@@ -162,13 +162,13 @@ def pause(
     until: Annotated[
         str | None,
         typer.Option(
-            metavar="INSTANT", help="Resume by itself: 18:00, 'in 2h', 2026-12-24T18:00:00Z."
+            metavar="INSTANT", help="Resume automatically: 18:00, 'in 2h', 2026-12-24T18:00:00Z."
         ),
     ] = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Pause monitors: nothing is expected of them, and nobody is told."""
+    """Pause monitors: expect no reports and send no alerts."""
     from tocsin.cli.jobs.definition import instant
 
     body = {} if until is None else {"until": instant("--until", until, None)}
@@ -177,17 +177,17 @@ def pause(
 
 @app.command(rich_help_panel=_STEERING)
 def resume(monitors: MonitorRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Resume paused monitors; the next report or the next deadline tells how they are."""
+    """Resume paused monitors. The next report or deadline sets their health."""
     _on_each(server, monitors, "resume", "resumed", body=None, as_json=as_json)
 
 
 @app.command(rich_help_panel=_STEERING)
 def delete(
     monitors: MonitorRefs,
-    yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask.")] = False,
+    yes: Annotated[bool, typer.Option("--yes", "-y", help="Skip confirmation.")] = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Delete monitors with their history; on a terminal it asks first."""
+    """Delete monitors and their history. Asks for confirmation on a terminal."""
     from tocsin.cli.display.output import say
     from tocsin.cli.remote.client import Client
 

@@ -50,9 +50,7 @@ OPTIONS = {
 
 def create(
     *,
-    name: Annotated[
-        str, typer.Argument(metavar="NAME", help="Its unique name.", show_default=False)
-    ],
+    name: Annotated[str, typer.Argument(metavar="NAME", help="Unique name.", show_default=False)],
     cron: Cron = None,
     every: Every = None,
     at: At = None,
@@ -64,8 +62,8 @@ def create(
     grace: Annotated[
         str | None,
         typer.Option(
-            help="How late the first sign may come; by default a tenth of the interval, 1 min to "
-            "1 h.",
+            help="How late a run's first report may be. Default: a tenth of the interval, 1 min "
+            "to 1 h.",
             metavar="DURATION",
             rich_help_panel=EXPECTED,
         ),
@@ -73,7 +71,7 @@ def create(
     longest_run: Annotated[
         str | None,
         typer.Option(
-            help="How long a run may take; by default until the next deadline, 24 h at most.",
+            help="Maximum duration of a run. Default: until the next deadline, at most 24 h.",
             metavar="DURATION",
             rich_help_panel=EXPECTED,
         ),
@@ -81,23 +79,27 @@ def create(
     stale_after: Annotated[
         str | None,
         typer.Option(
-            help="How long a run may be silent; by default 10 min where it sends heartbeats.",
+            help="How long a run may be silent. Default: 10 min if it sends heartbeats.",
             metavar="DURATION",
             rich_help_panel=EXPECTED,
         ),
     ] = None,
     failures: Annotated[
         int | None,
-        typer.Option(help="How many in a row bring it down.", rich_help_panel=EXPECTED),
+        typer.Option(
+            help="Consecutive failures before the monitor is down.", rich_help_panel=EXPECTED
+        ),
     ] = None,
     misses: Annotated[
         int | None,
-        typer.Option(help="How many in a row bring it down.", rich_help_panel=EXPECTED),
+        typer.Option(
+            help="Consecutive failures before the monitor is down.", rich_help_panel=EXPECTED
+        ),
     ] = None,
     parent: Annotated[
         str | None,
         typer.Option(
-            help="The monitor without which this one cannot work.",
+            help="The monitor that this one depends on.",
             metavar="MONITOR",
             rich_help_panel=EXPECTED,
         ),
@@ -114,43 +116,43 @@ def create(
         bool | None,
         typer.Option(
             "--post-only/--any-method",
-            help="Whether pings count only where they are sent by POST.",
+            help="Whether only POST pings count.",
             rich_help_panel=EXPECTED,
         ),
     ] = None,
     channel: Annotated[
         list[str] | None,
         typer.Option(
-            help="Tell this channel instead of the default ones; repeatable.",
+            help="Alert this channel instead of the default ones; repeatable.",
             metavar="NAME",
             rich_help_panel=TOLD,
         ),
     ] = None,
     owner: Annotated[
         str | None,
-        typer.Option(help="Who looks after it.", metavar="TEXT", rich_help_panel=TOLD),
+        typer.Option(help="Responsible person or team.", metavar="TEXT", rich_help_panel=TOLD),
     ] = None,
     mention: Annotated[
         str | None,
         typer.Option(
-            help="The id of a Slack user who is mentioned.", metavar="ID", rich_help_panel=TOLD
+            help="Slack user id to mention in alerts.", metavar="ID", rich_help_panel=TOLD
         ),
     ] = None,
     link: Annotated[
         list[str] | None,
         typer.Option(
-            help="An address that helps, such as a runbook; repeatable.",
+            help="A related URL, such as a runbook; repeatable.",
             metavar="TITLE=URL",
             rich_help_panel=TOLD,
         ),
     ] = None,
     title: Annotated[
         str | None,
-        typer.Option(help="What people call it.", metavar="TEXT", rich_help_panel=ABOUT),
+        typer.Option(help="Display name.", metavar="TEXT", rich_help_panel=ABOUT),
     ] = None,
     description: Annotated[
         str | None,
-        typer.Option(help="A sentence about it.", metavar="TEXT", rich_help_panel=ABOUT),
+        typer.Option(help="A short description.", metavar="TEXT", rich_help_panel=ABOUT),
     ] = None,
     tag: Annotated[
         list[str] | None,
@@ -161,7 +163,7 @@ def create(
     metadata: Annotated[
         list[str] | None,
         typer.Option(
-            help="Anything else, for your own use; repeatable.",
+            help="Custom metadata; repeatable.",
             metavar="K=V",
             rich_help_panel=ABOUT,
         ),
@@ -169,7 +171,7 @@ def create(
     ping_id: Annotated[
         str | None,
         typer.Option(
-            help="The UUID of its address for pings, to keep one that is in use.",
+            help="UUID of the ping URL, to keep an existing one.",
             metavar="UUID",
             rich_help_panel=ABOUT,
         ),
@@ -191,7 +193,7 @@ def create(
 
 
 def _update(*, monitor: str, server: str, as_json: bool, **given: Any) -> None:
-    """Change a monitor: only what is given, all else stays.
+    """Update the given fields of a monitor.
 
     tocsin monitors update nightly-import --grace 30m
     """

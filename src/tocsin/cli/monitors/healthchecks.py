@@ -27,22 +27,22 @@ def import_healthchecks(
         str,
         typer.Argument(
             metavar="URL|FILE",
-            help="Where the server is, as https://healthchecks.io, with a read-write key of the "
-            f"project in {KEY_VARIABLE}; or a file with what /api/v3/checks/ answers, - for "
-            "standard input.",
+            help="Server URL, such as https://healthchecks.io, with a read-write project key in "
+            f"{KEY_VARIABLE}; or a file with the response of /api/v3/checks/, - for standard "
+            "input.",
             show_default=False,
         ),
     ],
     paused: Annotated[
-        bool, typer.Option("--paused", help="Expect nothing of a monitor before its first ping.")
+        bool, typer.Option("--paused", help="Keep each monitor paused until its first ping.")
     ] = False,
     dry_run: DryRun = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Make monitors of the checks of healthchecks.io, with the addresses of their pings.
+    """Import healthchecks.io checks as monitors, keeping their ping URLs.
 
-    What is here already is left alone. What cannot be taken over is named.
+    Existing monitors are unchanged. Anything that cannot be imported is reported.
     """
     from tocsin.cli.display.output import note, print_json_lines
     from tocsin.cli.remote.client import Client

@@ -22,7 +22,7 @@ class Check:
     """A check that can be imported."""
 
     label: str
-    """What people call it."""
+    """Display name."""
     ping_id: str
     definition: dict[str, Any]
     """Of a monitor without a name."""

@@ -10,7 +10,7 @@ from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 from tocsin.cli.monitors.parameters import MonitorRef, monitor_path
 
 Limit = Annotated[int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")]
-Everything = Annotated[bool, typer.Option("--all", "-a", help="Show all of them.")]
+Everything = Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")]
 
 _STYLES = {"succeeded": "green", "failed": "bold red", "started": "cyan"}
 
@@ -22,7 +22,7 @@ def reports(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """List what was reported to a monitor, the newest first."""
+    """List a monitor's reports, newest first."""
     from rich.text import Text
 
     from tocsin.cli.common.times import milliseconds, now_ms, relative
@@ -64,13 +64,13 @@ def output(
         str | None,
         typer.Argument(
             metavar="REPORT",
-            help="Id of a report; by default the newest that came with output.",
+            help="Id of a report. Default: the newest with output.",
             show_default=False,
         ),
     ] = None,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Print the output that came with a report."""
+    """Print the output attached to a report."""
     from tocsin.cli.display.terminal import harmless
     from tocsin.cli.remote.client import Client
 
@@ -94,7 +94,7 @@ def transitions(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """List how the health of a monitor changed, the newest first."""
+    """List a monitor's health changes, newest first."""
     from tocsin.cli.common.times import now_ms, relative
     from tocsin.cli.display.output import Listing, note, print_json_lines
     from tocsin.cli.monitors.sheets import health

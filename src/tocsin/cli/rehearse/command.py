@@ -17,43 +17,42 @@ def rehearse(
         list[str] | None,
         typer.Argument(
             metavar="FILE",
-            help="Jobs as 'apply' takes them; - reads standard input.",
+            help="Job files in the format of 'apply'; - reads standard input.",
             show_default=False,
         ),
     ] = None,
     length: Annotated[
-        str, typer.Option("--for", metavar="LENGTH", help="How far to look: 1y, 30d, 12h.")
+        str, typer.Option("--for", metavar="LENGTH", help="Period to simulate: 1y, 30d, 12h.")
     ] = "1y",
     start: Annotated[
-        str | None, typer.Option("--from", metavar="DATE", help="Where to begin; by default now.")
+        str | None,
+        typer.Option("--from", metavar="DATE", help="Start of the period. Default: now."),
     ] = None,
     against: Annotated[
         str,
-        typer.Option(
-            metavar="server|FILE", help="What to compare with: the jobs of the server or of a file."
-        ),
+        typer.Option(metavar="server|FILE", help="Baseline: the jobs on the server or in a file."),
     ] = SERVER,
     prune: Annotated[
-        bool, typer.Option("--prune", help="Count as gone what 'apply --prune' would delete.")
+        bool, typer.Option("--prune", help="Include the deletions of 'apply --prune'.")
     ] = False,
     owner: Annotated[
         str | None,
-        typer.Option(metavar="NAME", help="Whose files these are; by default `owner:` in them."),
+        typer.Option(metavar="NAME", help="Owner of the files. Default: their `owner:` field."),
     ] = None,
     fail_on: Annotated[
         list[str] | None,
         typer.Option(
             "--fail-on",
             metavar="WORD,...",
-            help="Exit with 1 where the change has one of these: removed, moved, added, never, "
-            "clocks, overlap, crowd=N (calls that meet one host in a minute).",
+            help="Exit with 1 on these findings: removed, moved, added, never, clocks, overlap, "
+            "crowd=N (calls to one host in a minute).",
             autocompletion=one_of(
                 "removed", "moved", "added", "never", "clocks", "overlap", "crowd="
             ),
         ),
     ] = None,
     output: Annotated[
-        Format, typer.Option("--format", help="markdown is for a pull request.")
+        Format, typer.Option("--format", help="Output format; markdown suits pull requests.")
     ] = Format.TEXT,
     outage: Annotated[
         str | None,
@@ -67,15 +66,15 @@ def rehearse(
         str | None,
         typer.Option(
             metavar="latest|all|skip",
-            help="With --outage: as if all jobs had this policy.",
+            help="With --outage: assume this policy for all jobs.",
             autocompletion=one_of("latest", "all", "skip"),
         ),
     ] = None,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Play the coming year before a change is made, and tell what happens to the fires.
+    """Simulate how a change affects the fires of the coming year.
 
-    Nothing is called, and nothing is changed. Jobs that are in none of the files stay as they are.
+    Makes no calls and changes nothing. Jobs that are not in the files count as unchanged.
     """
     from tocsin.cli.jobs.definition import usage
     from tocsin.cli.rehearse.jobs import jobs_against

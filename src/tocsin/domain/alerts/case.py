@@ -30,7 +30,7 @@ class Case:
     """How many subjects are down."""
     subjects: int = 0
     channels: tuple[str, ...] = ()
-    """Those that are told of it."""
+    """Channels that are notified."""
     unreached: tuple[tuple[str, str], ...] = ()
     """Those of them that were given up, each with its error."""
     joined_at: Millis

@@ -30,7 +30,7 @@ class Trouble(StrEnum):
 
 
 class Severity(StrEnum):
-    """How much an incident matters, from the least to the most."""
+    """The severity of an incident, from lowest to highest."""
 
     INFO = "info"
     WARNING = "warning"
@@ -54,7 +54,7 @@ class Closing(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Link:
-    """An address that helps, such as a runbook."""
+    """A related URL, such as a runbook."""
 
     title: str
     url: str
@@ -75,7 +75,7 @@ class Subject:
     last_at: Millis
     """When it was seen last."""
     count: int = 1
-    """How many failures or misses in a row."""
+    """Consecutive failures or misses."""
     error: str | None = None
     """The last error, as it was reported: plain text of any characters, up to 500."""
     owner: str | None = None
@@ -97,7 +97,7 @@ class Subject:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Incident:
-    """Something that is, or was, down."""
+    """An open or closed incident."""
 
     id: str
     namespace: str

@@ -8,7 +8,7 @@ from tocsin.domain.instant import Millis
 
 
 class Telling(StrEnum):
-    """Why a channel is asked to tell of an incident now."""
+    """The reason for a notification."""
 
     OPENED = "opened"
     CHANGED = "changed"

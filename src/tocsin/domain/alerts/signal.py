@@ -32,7 +32,7 @@ class Signal:
     since: Millis | None = None
     """When the trouble began, where that is earlier."""
     count: int = 1
-    """How many failures or misses in a row."""
+    """Consecutive failures or misses."""
     error: str | None = None
     late: Millis | None = None
     lasted: Millis | None = None

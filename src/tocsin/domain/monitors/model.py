@@ -31,7 +31,7 @@ REPORTS_KEPT = 1_000
 
 
 class Health(StrEnum):
-    """How a monitor is."""
+    """The health of a monitor."""
 
     NEW = "new"
     """Nothing was ever heard of it."""

@@ -28,7 +28,7 @@ class Said(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Report:
-    """What a monitored program says."""
+    """A report from a monitored program."""
 
     id: str
     said: Said

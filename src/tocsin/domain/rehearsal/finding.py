@@ -16,7 +16,7 @@ NAMED = 3
 
 
 class Kind(StrEnum):
-    """What a finding is about; what people want to know first comes first."""
+    """The kind of finding, most important first."""
 
     GONE = "gone"
     REMOVED = "removed"
@@ -31,7 +31,7 @@ class Kind(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Finding:
-    """One thing that happens to the fires of some jobs."""
+    """One effect on the fires of some jobs."""
 
     kind: Kind
     jobs: Sequence[str]

@@ -30,7 +30,7 @@ ActionWord = Literal[
 
 @with_config(STRICT)
 class KeyIn(TypedDict, total=False):
-    """A key to be made."""
+    """A key to create."""
 
     name: Required[
         Annotated[
@@ -38,7 +38,7 @@ class KeyIn(TypedDict, total=False):
             Field(
                 min_length=1,
                 max_length=100,
-                description="For people: who or what uses it.",
+                description="Identifies who uses the key.",
                 examples=["ci"],
             ),
         ]
@@ -57,26 +57,28 @@ class KeyIn(TypedDict, total=False):
         str | None,
         Field(
             pattern=NAMESPACE_PATTERN,
-            description="Where it holds; `*`: in all namespaces. By default that of the request.",
+            description="`*`: all namespaces. Defaults to the request's namespace.",
         ),
     ]
     tags: Annotated[
         list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
-        Field(max_length=20, description="Only jobs that carry one of these exist for it."),
+        Field(max_length=20, description="Limits the key to jobs with one of these tags."),
     ]
     actions: Annotated[
         list[ActionWord] | None,
-        Field(min_length=1, max_length=10, description="Only these of what the role allows."),
+        Field(
+            min_length=1, max_length=10, description="Limits the key to these actions of its role."
+        ),
     ]
     rate_limit: Annotated[
         str | None,
         Field(
             pattern=RATE_PATTERN,
-            description="Writes, as `100/minute`, or `off`; by default as that of the key that "
-            "makes it, or as the server is set.",
+            description="Write limit, such as `100/minute`, or `off`. Defaults to the creating "
+            "key's limit, or else the server's.",
         ),
     ]
-    expires_in: Annotated[Duration, Field(description="How long it works; 1 s to 3650 d.")]
+    expires_in: Annotated[Duration, Field(description="Lifetime; 1 s to 3650 d.")]
     expires_at: Annotated[
         SkipValidation[str | None],
         WithJsonSchema(
@@ -88,25 +90,25 @@ class KeyIn(TypedDict, total=False):
             }
         ),
         Field(
-            description="The same as an instant. Without either it works until revoked, or as "
-            "long as the key that makes it."
+            description="Alternative to `expires_in`. Without either, the key inherits the "
+            "creating key's expiry, if any."
         ),
     ]
 
 
 @with_config(STRICT)
 class RotateIn(TypedDict, total=False):
-    """How a key is given a new secret."""
+    """Options for rotating a key."""
 
     overlap: Annotated[
         Duration,
-        Field(description="How long the old secret goes on working; up to 90d, by default 24h."),
+        Field(description="How long the old secret stays valid; up to 90d, by default 24h."),
     ]
 
 
 @with_config(STRICT)
 class SignInIn(TypedDict):
-    """What a browser signs in with."""
+    """Sign-in credentials."""
 
     key: Annotated[str, Field(min_length=1, max_length=MAX_SECRET)]
 

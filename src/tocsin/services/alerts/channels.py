@@ -50,7 +50,7 @@ class ChannelState:
     """How a channel is doing."""
 
     error: str | None = None
-    """Why it could not be told something that is still due."""
+    """Why a pending message could not be delivered."""
     last: Delivery | None = None
     """What it was told last, whether that arrived or not."""
 

@@ -18,12 +18,10 @@ Names: TypeAlias = list[Annotated[str, Field(min_length=1, max_length=100)]]
 
 @with_config(STRICT)
 class ScopeIn(TypedDict, total=False):
-    """Which jobs and monitors are meant: those that fit whatever is given."""
+    """Selects the jobs and monitors that match every given field."""
 
     kinds: Annotated[list[Literal["job", "monitor"]] | None, Field(max_length=2)]
-    names: Annotated[
-        Names | None, Field(max_length=100, description="`*` stands for any characters.")
-    ]
+    names: Annotated[Names | None, Field(max_length=100, description="`*` matches any characters.")]
     tags: Annotated[
         list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
         Field(max_length=20, description="One of these is enough."),
@@ -32,7 +30,7 @@ class ScopeIn(TypedDict, total=False):
 
 @with_config(STRICT)
 class EscalationIn(TypedDict):
-    """Who is told where nobody acknowledges."""
+    """Whom to notify if nobody acknowledges."""
 
     after: Annotated[Duration, Field(description="From the first message on; up to 7 days.")]
     channels: Annotated[Names, Field(min_length=1, max_length=20)]
@@ -40,38 +38,39 @@ class EscalationIn(TypedDict):
 
 @with_config(STRICT)
 class RuleIn(TypedDict, total=False):
-    """What follows when a job or a monitor goes down; the first rule that fits decides."""
+    """An alert rule. The first matching rule applies."""
 
     when: ScopeIn | None
     on: Annotated[
         list[TroubleWord] | None, Field(max_length=10, description="Only these; by default all.")
     ]
     failures: Annotated[
-        int | None, Field(ge=1, le=1_000, description="How many in a row it takes; 1.")
+        int | None,
+        Field(ge=1, le=1_000, description="Consecutive failures required; by default 1."),
     ]
     late: Annotated[
         Duration,
-        Field(description="Of jobs: a call that leaves later than this is told; by default none."),
+        Field(description="For jobs: alert if a call starts later than this; off by default."),
     ]
     longest_run: Annotated[
         Duration,
-        Field(description="Of jobs: an execution that takes longer is told; by default none."),
+        Field(description="For jobs: alert if an execution takes longer; off by default."),
     ]
     severity: Annotated[SeverityWord | None, Field(description="By default that of the trouble.")]
     channels: Annotated[
         Names | None, Field(max_length=20, description="By default the default channels.")
     ]
     recovered: Annotated[
-        bool | None, Field(description="Whether a recovery is told; by default it is.")
+        bool | None, Field(description="Whether to notify on recovery; by default true.")
     ]
     remind: Annotated[
         Duration,
-        Field(description="How often it is told again until somebody acknowledges it; 5 min up."),
+        Field(description="Reminder interval until acknowledged; at least 5 min."),
     ]
     escalate: EscalationIn | None
     pause_after: Annotated[
         int | None,
-        Field(ge=1, le=1_000, description="Pause a job after so many failures in a row."),
+        Field(ge=1, le=1_000, description="Pause a job after this many consecutive failures."),
     ]
     position: Annotated[
         int | None,
@@ -82,7 +81,7 @@ class RuleIn(TypedDict, total=False):
 
 @with_config(STRICT)
 class SilenceIn(TypedDict, total=False):
-    """What is not told meanwhile: once (`starts_at`, `ends_at`), or again and again."""
+    """Suppresses alerts once (`starts_at`, `ends_at`) or on a schedule."""
 
     when: ScopeIn | None
     starts_at: Annotated[OptionalInstant, Field(description="By default now.")]
@@ -93,7 +92,7 @@ class SilenceIn(TypedDict, total=False):
     duration: Annotated[Duration, Field(description="Of a silence that recurs; up to 7 days.")]
     passes: Annotated[
         SeverityWord | None,
-        Field(description="The lowest severity that is told all the same; by default none is."),
+        Field(description="The lowest severity that is still sent; by default none."),
     ]
     reason: Annotated[str | None, Field(max_length=500)]
     enabled: bool | None
@@ -101,19 +100,22 @@ class SilenceIn(TypedDict, total=False):
 
 @with_config(STRICT)
 class ChannelIn(TypedDict, total=False):
-    """A place where alerts go."""
+    """An alert destination."""
 
     kind: Required[Annotated[str, Field(min_length=1, max_length=50, examples=["slack"])]]
     settings: Annotated[
         dict[str, Any] | None,
         Field(
-            description="As the kind has them (`/api/v1/channel-kinds`). Credentials are kept "
-            "encrypted and answered as `***`, which, sent back, leaves them as they are."
+            description="See `/api/v1/channel-kinds`. Credentials are stored encrypted and "
+            "returned as `***`. Send `***` to keep the stored value."
         ),
     ]
     default: Annotated[
         bool | None,
-        Field(description="Whether it is told what names no channel; by default the first one is."),
+        Field(
+            description="Whether it receives alerts that name no channel; by default true for the "
+            "first channel."
+        ),
     ]
     enabled: bool | None
 
@@ -130,19 +132,19 @@ class BoardIn(TypedDict, total=False):
     timezone: Annotated[str | None, Field(max_length=64)]
     days: Annotated[
         list[Annotated[str, Field(max_length=10)]] | None,
-        Field(max_length=7, description="On which it opens: `mon` to `sun`; by default all."),
+        Field(max_length=7, description="Active days, `mon` to `sun`; by default all."),
     ]
     tags: Annotated[
         list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
         Field(max_length=20, description="Only monitors with one of these; by default all."),
     ]
-    every: Annotated[Duration, Field(description="How old it may become; by default 1 h.")]
+    every: Annotated[Duration, Field(description="Maximum time between updates; by default 1 h.")]
     enabled: bool | None
 
 
 @with_config(STRICT)
 class OwnerIn(TypedDict):
-    """What the files of an owner define: names with the ids that they had."""
+    """The resources that an owner's files define, by name and id."""
 
     owns: dict[
         Literal["jobs", "monitors", "channels", "rules", "silences", "boards"],

@@ -34,7 +34,7 @@ AT_ONCE = 16
 
 @with_config(STRICT)
 class RetriesIn(TypedDict, total=False):
-    """Which failed executions: those that fit whatever is given."""
+    """Selects the failed executions that match every given field."""
 
     since: Required[Annotated[OptionalInstant, Field(description="Earliest fire time, included.")]]
     until: Annotated[OptionalInstant, Field(description="Latest fire time, excluded.")]
@@ -43,7 +43,7 @@ class RetriesIn(TypedDict, total=False):
     ]
     tags: Annotated[
         list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
-        Field(max_length=20, description="The job carries each of these."),
+        Field(max_length=20, description="The job must have all of these tags."),
     ]
     error_kind: Annotated[str | None, Field(max_length=20, description="Of the last attempt.")]
     dry_run: Annotated[bool | None, Field(description="Only count them.")]

@@ -39,7 +39,7 @@ class Requested:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class JobState:
-    """How a job is doing right now."""
+    """A job's current status."""
 
     view: JobView
     live: Page[Execution]

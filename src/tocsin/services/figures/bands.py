@@ -37,7 +37,7 @@ class BandService(Scoped):
         return await self._beside(await self._pauses(until, job), since, until, job)
 
     async def of_monitor(self, since: Millis, until: Millis, monitor: Monitor) -> Sequence[Band]:
-        """The same for a monitor."""
+        """Filter by monitor id or name."""
         changes = await self._store.list_transitions(monitor.id, limit=NOTED, before=None)
         paused = list(monitor_pauses([one for _, one in changes]))
         return await self._beside(paused, since, until, monitor)

@@ -46,7 +46,7 @@ class Axis:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Lane:
-    """What a job did and is going to do."""
+    """The timeline of one job."""
 
     job: Job
     past: Sequence[Span]

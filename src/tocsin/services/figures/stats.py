@@ -119,7 +119,7 @@ class StatsService(Scoped):
         return health
 
     async def usage(self) -> Usage:
-        """What is used of the limits."""
+        """Usage of all limits."""
         return await self._store.usage()
 
     async def present(self) -> tuple[Stats, Usage]:

@@ -36,7 +36,7 @@ _SCOPES = 100
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Fire:
-    """A fire to come."""
+    """An upcoming fire."""
 
     job: Job
     fire_time: Millis

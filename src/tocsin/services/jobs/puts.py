@@ -34,21 +34,19 @@ class JobPutIn(JobIn, total=False):
     name: Required[str]  # type: ignore[misc]  # what a new job may lack, this one needs
     if_version: Annotated[
         int | None,
-        Field(
-            ge=0, description="Only where the job has this version; 0: only where there is none."
-        ),
+        Field(ge=0, description="Only if the job has this version; 0: only if it does not exist."),
     ]
 
 
 @with_config(STRICT)
 class BatchPutIn(TypedDict):
-    """Jobs to create or replace, each for itself."""
+    """Jobs to create or replace independently."""
 
     jobs: list[JobPutIn]
 
 
 class Result(StrEnum):
-    """What becomes of a job that is put."""
+    """The result of a `PUT` of a job."""
 
     CREATED = "created"
     UPDATED = "updated"

@@ -39,14 +39,12 @@ class _Times(TypedDict, total=False):
     ]
     crowd: Annotated[
         int | None,
-        Field(
-            ge=1, description="Tell of so many calls that meet a host in a minute; by default 100."
-        ),
+        Field(ge=1, description="Report this many calls to one host in a minute; by default 100."),
     ]
 
 
 class RehearsalIn(_Times, total=False):
-    """Jobs as they would be put, each with its name, and the time to play."""
+    """Named job definitions, and the period to simulate."""
 
     jobs: Required[Annotated[list[JobIn], Field(min_length=1, max_length=MOST_JOBS)]]
 

@@ -56,13 +56,14 @@ def _schedule_variant(word: str, kind: dict[str, Any], text: str) -> dict[str, A
         "properties": kind
         | {
             "timezone": _nullable({"type": "string", "maxLength": 64})
-            | {"description": "An IANA name such as `Europe/Berlin`; `UTC` where none is given."},
-            "starts_at": _nullable(INSTANT_SCHEMA) | {"description": "No fire before; included."},
-            "ends_at": _nullable(INSTANT_SCHEMA) | {"description": "No fire after; included."},
+            | {"description": "An IANA name such as `Europe/Berlin`; by default `UTC`."},
+            "starts_at": _nullable(INSTANT_SCHEMA)
+            | {"description": "Earliest fire time, inclusive."},
+            "ends_at": _nullable(INSTANT_SCHEMA) | {"description": "Latest fire time, inclusive."},
             "jitter": _nullable(DURATION_SCHEMA)
-            | {"description": "Each fire is delayed by up to so much; up to 24 hours."},
+            | {"description": "Maximum delay of a fire; up to 24 hours."},
             "description": _nullable({"type": "string"})
-            | {"description": "Part of answers; ignored in requests."},
+            | {"description": "Returned in responses; ignored in requests."},
         },
     }
 
@@ -92,8 +93,8 @@ SCHEDULE_SCHEMAS: Final[dict[str, dict[str, Any]]] = {
             "every": DURATION_SCHEMA | {"examples": ["15m"]},
             "anchor": _nullable(INSTANT_SCHEMA)
             | {
-                "description": "What the interval is counted from; by default the creation, "
-                "kept when the job is edited."
+                "description": "The instant the interval counts from; by default the job's "
+                "creation. Edits keep it."
             },
         },
         "Fires at a fixed interval.",
@@ -109,9 +110,9 @@ ScheduleIn: TypeAlias = Annotated[
 
 @with_config(STRICT)
 class AuthIn(TypedDict, total=False):
-    """What the `Authorization` header is made of: `username` and `password`, or `token`.
+    """Credentials for the `Authorization` header: `username` and `password`, or `token`.
 
-    Password and token are put together from secrets: `{{ secret.NAME }}`.
+    Password and token must use secrets: `{{ secret.NAME }}`.
     """
 
     type: Required[Literal["basic", "bearer"]]
@@ -122,7 +123,7 @@ class AuthIn(TypedDict, total=False):
 
 @with_config(STRICT)
 class SigningIn(TypedDict):
-    """What the call is signed with."""
+    """The signing key of the call."""
 
     secret: Annotated[
         str,
@@ -177,8 +178,8 @@ class TargetIn(TypedDict, total=False):
         Field(
             ge=0,
             le=10,
-            description="How many are followed; by default 0. A POST that is redirected by 301, "
-            "302 or 303 arrives as GET, without its body; 307 and 308 keep both.",
+            description="Maximum redirects to follow; by default 0. 301, 302 and 303 turn a POST "
+            "into a GET without a body; 307 and 308 keep both.",
         ),
     ]
     auth: Annotated[
@@ -193,40 +194,40 @@ class TargetIn(TypedDict, total=False):
         Field(
             min_length=1,
             max_length=10_000,
-            description="Write this line (placeholders too), call nothing.",
+            description="Log this line instead of calling. Accepts placeholders.",
         ),
     ]
 
 
 @with_config(STRICT)
 class RetryIn(TypedDict, total=False):
-    """When a failed attempt is tried again: exponential backoff."""
+    """The retry policy: exponential backoff."""
 
-    max_attempts: Annotated[int | None, Field(ge=1, le=100, description="The first included.")]
-    initial: Annotated[Duration, Field(description="Wait before the first retry; up to 24 h.")]
-    factor: Annotated[
-        float | None, Field(ge=1, le=100, description="Each wait is so many times the last.")
+    max_attempts: Annotated[
+        int | None, Field(ge=1, le=100, description="Includes the first attempt.")
     ]
+    initial: Annotated[Duration, Field(description="Wait before the first retry; up to 24 h.")]
+    factor: Annotated[float | None, Field(ge=1, le=100, description="Backoff multiplier.")]
     max: Annotated[Duration, Field(description="The longest wait; up to 7 days.")]
     jitter: Annotated[
         float | None,
-        Field(ge=0, le=1, description="How far a wait is spread: 0.1 is up to 10 % either way."),
+        Field(ge=0, le=1, description="Random variation of a delay: 0.1 is up to 10 % either way."),
     ]
     on: Annotated[
         RuleList | None,
         Field(
-            description="What is tried again: `connection`, `dns`, `tls`, `timeout`, `protocol`, "
-            "`blocked`, and codes as `5xx`, `429`, `500-504`. `too_large` is accepted and matches "
-            "no call: the size of an answer is no failure."
+            description="Errors to retry: `connection`, `dns`, `tls`, `timeout`, `protocol`, "
+            "`blocked`, and codes such as `5xx`, `429`, `500-504`. `too_large` is accepted but "
+            "never matches."
         ),
     ]
 
 
 @with_config(STRICT)
 class MisfireIn(TypedDict, total=False):
-    """What becomes of fire times that were noticed too late.
+    """The policy for missed fire times.
 
-    What is still within its grace runs in any case, so `latest` can make two calls after an outage.
+    Fires within their grace always run, so `latest` can make two calls after an outage.
     """
 
     policy: MisfireWord | None
@@ -238,7 +239,7 @@ class MisfireIn(TypedDict, total=False):
         ),
     ]
     max: Annotated[
-        int | None, Field(ge=1, le=500, description="With `all`: how many run, the newest.")
+        int | None, Field(ge=1, le=500, description="With `all`: how many of the newest run.")
     ]
 
 
@@ -275,12 +276,12 @@ class JobIn(TypedDict, total=False):
     ]
     metadata: Annotated[
         dict[str, Any] | None,
-        Field(description="Anything else, for your own use: up to 16 KiB of JSON, 16 levels."),
+        Field(description="Custom data: up to 16 KiB of JSON, 16 levels."),
     ]
 
 
 class JobPatch(JobIn, total=False):
-    """A part of a definition; what is left out stays as it is, null sets the default."""
+    """A partial definition. Omitted fields are unchanged; null restores the default."""
 
     schedule: ScheduleIn | None  # type: ignore[misc]  # what a job needs, a patch does not
     target: TargetIn | None  # type: ignore[misc]
@@ -288,7 +289,7 @@ class JobPatch(JobIn, total=False):
 
 @with_config(STRICT)
 class TriggerIn(TypedDict, total=False):
-    """What a trigger may bring along."""
+    """Options for a manual run."""
 
     body: Annotated[
         Any,
@@ -301,13 +302,13 @@ class TriggerIn(TypedDict, total=False):
 
 @with_config(STRICT)
 class PreviewIn(TypedDict, total=False):
-    """A schedule to look at."""
+    """A schedule to preview."""
 
     schedule: Required[ScheduleIn]
     count: Annotated[int | None, Field(ge=1, le=100, description="By default 10.")]
     after: Annotated[
         OptionalInstant,
-        Field(description="Look from this instant on; by default now."),
+        Field(description="Start of the preview; by default now."),
     ]
 
 

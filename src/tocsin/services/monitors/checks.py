@@ -159,7 +159,7 @@ class CheckService:
 
 
 def shown_name(watched: Watched) -> str:
-    """What people call it."""
+    """The display name."""
     return watched.monitor.spec.title or watched.monitor.name
 
 

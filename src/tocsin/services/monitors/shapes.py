@@ -17,7 +17,7 @@ Word: TypeAlias = Annotated[str, Field(min_length=1, max_length=200)]
 
 @with_config(STRICT)
 class LinkIn(TypedDict):
-    """An address that helps, such as a runbook."""
+    """A related URL, such as a runbook."""
 
     title: Annotated[str, Field(min_length=1, max_length=100)]
     url: Annotated[str, Field(min_length=1, max_length=2_000, examples=["https://example.com"])]
@@ -38,20 +38,20 @@ class MonitorIn(TypedDict, total=False):
             ),
         ]
     ]
-    title: Annotated[str | None, Field(max_length=200, description="What people call it.")]
+    title: Annotated[str | None, Field(max_length=200, description="The display name.")]
     description: Annotated[str | None, Field(max_length=MAX_DESCRIPTION)]
     schedule: Annotated[
         ScheduleIn | None,
         Field(
-            description="When a sign is due; an interval counts from the last one. Without it only "
-            "failures and overruns count."
+            description="When reports are due; an interval counts from the last one. Without it "
+            "only failures and overruns count."
         ),
     ]
     grace: Annotated[
         Duration,
         Field(
-            description="How long after it was due the first sign may come; up to 366 days. By "
-            "default one tenth of the interval, bounded to 1 min to 1 h."
+            description="How late a run's first report may be; up to 366 days. By default one "
+            "tenth of the interval, bounded to 1 min to 1 h."
         ),
     ]
     longest_run: Annotated[
@@ -74,7 +74,7 @@ class MonitorIn(TypedDict, total=False):
     ]
     clock_change_grace: Annotated[
         Duration,
-        Field(description="More grace where the clocks skip or repeat an hour. By default 1 h."),
+        Field(description="Extra grace when the clocks skip or repeat an hour. By default 1 h."),
     ]
     outage_after: Annotated[
         Duration,
@@ -85,22 +85,20 @@ class MonitorIn(TypedDict, total=False):
     ]
     outage_wait: Annotated[
         Duration,
-        Field(
-            description="How long it is waited for at least after an outage of Tocsin. By default"
-            " 5 min."
-        ),
+        Field(description="Minimum wait for a report after an outage of Tocsin. By default 5 min."),
     ]
     reopen_within: Annotated[
         Duration,
         Field(
-            description="Down again within this after a recovery reopens the incident. By default"
-            " 10 min."
+            description="Going down within this time after a recovery reopens the incident. By "
+            "default 10 min."
         ),
     ]
     reopen_quiet: Annotated[
         Duration,
         Field(
-            description="Least time between two messages that it is down again. By default 30 min."
+            description="Minimum time between notifications of a reopened incident. By default 30 "
+            "min."
         ),
     ]
     max_reports: Annotated[
@@ -114,10 +112,12 @@ class MonitorIn(TypedDict, total=False):
         ),
     ]
     failures: Annotated[
-        int | None, Field(ge=1, le=100, description="How many in a row bring it down; 1.")
+        int | None,
+        Field(ge=1, le=100, description="Consecutive failures before it is down; by default 1."),
     ]
     misses: Annotated[
-        int | None, Field(ge=1, le=100, description="How many in a row bring it down; 1.")
+        int | None,
+        Field(ge=1, le=100, description="Consecutive failures before it is down; by default 1."),
     ]
     resume_on_report: Annotated[
         bool | None,
@@ -125,25 +125,22 @@ class MonitorIn(TypedDict, total=False):
     ]
     post_only: Annotated[
         bool | None,
-        Field(
-            description="Whether pings count only where they are sent by POST: programs that look "
-            "at every address they come across then report nothing."
-        ),
+        Field(description="Count only POST pings, so that link scanners cannot report."),
     ]
     owner: Word | None
     mention: Annotated[
-        str | None, Field(max_length=100, description="A Slack user id who is mentioned in alerts.")
+        str | None, Field(max_length=100, description="A Slack user id to mention in alerts.")
     ]
     links: Annotated[list[LinkIn] | None, Field(max_length=10)]
     channels: Annotated[
         list[Word] | None,
-        Field(max_length=20, description="Who is told; by default what rules and defaults say."),
+        Field(
+            max_length=20, description="Channels to alert; by default chosen by rules and defaults."
+        ),
     ]
     parent: Annotated[
         str | None,
-        Field(
-            max_length=100, description="The monitor without which this one cannot work, by name."
-        ),
+        Field(max_length=100, description="The name of the monitor that this one depends on."),
     ]
     tags: Annotated[
         list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
@@ -151,41 +148,41 @@ class MonitorIn(TypedDict, total=False):
     ]
     metadata: Annotated[
         dict[str, Any] | None,
-        Field(description="Anything else, for your own use: up to 16 KiB of JSON, 16 levels."),
+        Field(description="Custom data: up to 16 KiB of JSON, 16 levels."),
     ]
     ping_id: Annotated[
         str | None,
         Field(
             pattern="^[0-9a-fA-F]{8}-?([0-9a-fA-F]{4}-?){3}[0-9a-fA-F]{12}$",
-            description="The secret part of its address for pings, to keep one that is in use; by "
-            "default a random UUID.",
+            description="The secret part of the ping URL, to keep an existing one; by default a "
+            "random UUID.",
         ),
     ]
     slug: Annotated[
         str | None,
         Field(
             max_length=200,
-            description="Finds it beside a ping key; by default its name.",
+            description="Identifies it in URLs with a ping key; by default its name.",
         ),
     ]
 
 
 class MonitorPatch(MonitorIn, total=False):
-    """A part of a definition; what is left out stays as it is, null sets the default."""
+    """A partial definition. Omitted fields are unchanged; null restores the default."""
 
     name: str  # type: ignore[misc]  # what a monitor needs, a patch does not
 
 
 @with_config(STRICT)
 class ReportMonitorIn(MonitorIn, total=False):
-    """The definition that a program brings along."""
+    """A monitor definition sent with a report."""
 
     name: str  # type: ignore[misc]  # that of the address
 
 
 @with_config(STRICT)
 class ReportIn(TypedDict, total=False):
-    """What a monitored program says."""
+    """A report from a monitored program."""
 
     status: Required[Literal["started", "succeeded", "failed", "heartbeat", "log"]]
     run: Annotated[
@@ -202,15 +199,12 @@ class ReportIn(TypedDict, total=False):
         str | None,
         Field(
             max_length=1_000_000,
-            description="What is kept with it, such as the end of the output: the last 100 kB.",
+            description="Attached text, such as output. The last 100 kB are kept.",
         ),
     ]
     monitor: Annotated[
         ReportMonitorIn | None,
-        Field(
-            description="Creates the monitor where there is none, and brings one up to date that "
-            "was made so."
-        ),
+        Field(description="Creates the monitor if missing, and updates one that a report created."),
     ]
 
 
@@ -222,7 +216,7 @@ class PauseIn(TypedDict, total=False):
 
 
 class RegistrationIn(TypedDict, total=False):
-    """A program that makes itself known; other fields are passed over."""
+    """A program's registration. Other fields are ignored."""
 
     scheduler_id: Required[Word]
     service_name: Required[Word]
@@ -239,7 +233,7 @@ class RegistrationIn(TypedDict, total=False):
 
 
 class StatusIn(TypedDict, total=False):
-    """What such a program does; other fields are passed over."""
+    """A registered program's status. Other fields are ignored."""
 
     scheduler_id: str | None
     service_name: str | None

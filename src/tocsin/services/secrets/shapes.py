@@ -11,15 +11,15 @@ from tocsin.services.common.shapes import Duration
 
 @with_config(STRICT)
 class SecretIn(TypedDict, total=False):
-    """The value of a secret, which no answer will ever hold."""
+    """The value of a secret, which is never returned."""
 
     # What is shorter could not be told from other text, and so not be masked in an excerpt.
     value: Required[Annotated[str, Field(min_length=4, max_length=65_536)]]
     overlap: Annotated[
         Duration,
         Field(
-            description="How long the value before this one goes on signing, where it is a "
-            "signing key; up to 30 days, by default 0."
+            description="For a signing key: how long the previous value also signs; up to 30 "
+            "days, by default 0."
         ),
     ]
 
@@ -30,10 +30,7 @@ class RotationIn(TypedDict, total=False):
 
     overlap: Annotated[
         Duration,
-        Field(
-            description="How long the key before this one goes on signing; up to 30 days, by "
-            "default 24 h."
-        ),
+        Field(description="How long the previous key also signs; up to 30 days, by default 24 h."),
     ]
 
 
