@@ -84,6 +84,7 @@ PLACES: Sequence[tuple[str, str, str]] = (
     (LOG, "engine/outcomes.py", ""),
     (LOG, "telemetry/", ""),
     (EVENTS, "api/events/log.py", ""),
+    (EVENTS, "api/events/render.py", ""),
     (EVENTS, "cluster/", ""),
     (UPKEEP, "engine/", ""),
     (STORE, "store/", ""),

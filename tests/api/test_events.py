@@ -16,6 +16,7 @@ from tests.support import build
 from tests.support.build import MINUTE, NOW
 from tests.support.stores import InMemory
 from tocsin.api.events import log as eventlog
+from tocsin.api.events import render
 from tocsin.api.events import routes as route
 from tocsin.api.events.log import TYPES, EventLog, Wanted, words_to_types
 from tocsin.cluster.bus import Bus, CallsStarted, ExecutionsChanged, JobsChanged
@@ -284,7 +285,7 @@ class TestLog:
         self, bus: Bus, log: EventLog, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         written = []
-        monkeypatch.setattr(eventlog, "_job_event", lambda *row: written.append(row))
+        monkeypatch.setattr(eventlog, "job_event", lambda *row: written.append(row))
         bus.publish(JobsChanged(change="created", jobs=[JOB]))
         assert written == []
 
@@ -435,11 +436,11 @@ def test_what_is_kept_for_an_event_is_small_and_tells_the_same(
     fields: dict[str, Any], as_it_is: bool
 ) -> None:
     execution = build.execution(JOB, NOW, state=State.SUCCEEDED, **fields)
-    kept = eventlog._kept_of(execution)
+    kept = render.kept_of(execution)
     assert (kept is execution) is as_it_is
     if not as_it_is:
         assert isinstance(kept, tuple)
         assert not any(isinstance(value, dict | tuple) for value in kept)
     for kind in ("execution", "execution.started"):
-        told = eventlog._execution_event(kind, kept)
-        assert told == eventlog._execution_event(kind, eventlog._row_of(execution))
+        told = render.execution_event(kind, kept)
+        assert told == render.execution_event(kind, render._row_of(execution))

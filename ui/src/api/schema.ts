@@ -12,8 +12,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Who did what to what, when and from where
-         * @description It is only ever added to. With `Accept: application/x-ndjson` the answer is all entries that match, one per line. A key that holds in all namespaces sees all of them, unless the request names one.
+         * List audit log entries
+         * @description The log is append-only. With `Accept: application/x-ndjson` the response has all matching entries, one per line. A key for all namespaces sees every namespace, unless the request names one.
          */
         get: operations["listAudit"];
         put?: never;
@@ -67,7 +67,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What kinds of channels there are, and their settings */
+        /** List channel kinds and their settings */
         get: operations["listChannelKinds"];
         put?: never;
         post?: never;
@@ -120,7 +120,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What a channel was told */
+        /** List a channel's deliveries */
         get: operations["listDeliveries"];
         put?: never;
         post?: never;
@@ -155,8 +155,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The nodes with their leases and load
-         * @description Every node answers the same, but for `this` and the time. A node that was stopped, or whose death the others have noticed, is not listed any more.
+         * List nodes with their leases and load
+         * @description Every node returns the same, except for `this` and the time. Stopped and revoked nodes are not listed.
          */
         get: operations["getCluster"];
         put?: never;
@@ -198,8 +198,8 @@ export interface paths {
         put?: never;
         post?: never;
         /**
-         * Take a node out of a replicated cluster
-         * @description A node that runs finishes its calls and stops. Refused where the others would have no majority.
+         * Remove a node from a replicated cluster
+         * @description A running node finishes its calls and stops. Rejected if the others would have no majority.
          */
         delete: operations["dismissMember"];
         options?: never;
@@ -214,10 +214,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Answers what it was sent */
+        /** Echo the request */
         get: operations["echoGet"];
         put?: never;
-        /** Answers what it was sent */
+        /** Echo the request */
         post: operations["echoPost"];
         delete?: never;
         options?: never;
@@ -233,8 +233,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Changes of jobs and executions as they happen (server-sent events)
-         * @description Goes on after `Last-Event-ID`. Where that event is not known any more, the first event is `reset`: read again what you show, and go on from here.
+         * Stream job and execution events (server-sent events)
+         * @description Resumes after `Last-Event-ID`. If that event is unknown, the first event is `reset`: reload your data and continue.
          *
          *     Types: `job.created`, `job.updated`, `job.paused`, `job.resumed`, `job.cancelled`, `job.completed`, `job.deleted`, `execution.pending`, `execution.claimed`, `execution.succeeded`, `execution.failed`, `execution.cancelled`, `execution.skipped`, `execution.started`, `reset`.
          */
@@ -274,8 +274,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Run again what failed within a stretch of time
-         * @description At most 1,000 executions, oldest first; `more` says whether others are left. What was run again within the last 24 hours is left out: a repeated request does no harm.
+         * Retry failed executions in a time range
+         * @description At most 1,000 executions, oldest first; `more` says whether others remain. Executions retried in the last 24 hours are excluded, so the request is safe to repeat.
          */
         post: operations["retryExecutions"];
         delete?: never;
@@ -310,7 +310,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** End an execution */
+        /** Cancel an execution */
         post: operations["cancelExecution"];
         delete?: never;
         options?: never;
@@ -326,7 +326,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The request of an execution's last attempt, secrets masked
+         * Get the request of an execution's last attempt, secrets masked
          * @description From the job's present definition; `current` says whether that is the one the execution was planned with.
          */
         get: operations["getExecutionRequest"];
@@ -347,7 +347,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Run an execution that has ended again, as a new one */
+        /** Retry a finished execution as a new one */
         post: operations["retryExecution"];
         delete?: never;
         options?: never;
@@ -399,8 +399,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Take care of an incident
-         * @description Reminders and escalations rest for 24 hours.
+         * Acknowledge an incident
+         * @description Suspends reminders and escalations for 24 hours.
          */
         post: operations["acknowledgeIncident"];
         delete?: never;
@@ -419,8 +419,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Close an incident by hand
-         * @description What fails again opens another one.
+         * Close an incident
+         * @description Another failure opens a new incident.
          */
         post: operations["closeIncident"];
         delete?: never;
@@ -436,7 +436,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Who was told of an incident */
+        /** List an incident's deliveries */
         get: operations["listIncidentDeliveries"];
         put?: never;
         post?: never;
@@ -473,24 +473,17 @@ export interface paths {
         };
         get?: never;
         /**
-         * Create or replace many jobs by name, each for itself
-         * @description Each job is created or replaced as by a `PUT` under its name, for itself: a job that is
-         *     refused costs the others nothing, and one that is as its definition says is left alone. The answer
-         *     is 200 whatever became of them, and tells it of each, in their order. It is safe to repeat.
+         * Create or replace many jobs by name
+         * @description Creates or replaces each job independently, like a `PUT` to its name. A rejected job does not affect the others, and an unchanged job is not written. The response is 200, with a result for each job in request order. Safe to repeat.
          */
         put: operations["putJobs"];
         /**
-         * Create many jobs: all or none of a list, or each of a stream for itself
-         * @description A list of jobs (`application/json`) is one change: all or none.
+         * Create many jobs from a list or a stream
+         * @description A list of jobs (`application/json`) is atomic: all or none.
          *
-         *     A stream of jobs (`application/x-ndjson`, a job on each line) has no limit to its length. Its lines
-         *     are stored in parts while more come in, and each is for itself: it is answered by a line once it is
-         *     stored for good, in the order of the lines, or says why it was refused. The last line is a summary.
+         *     A stream (`application/x-ndjson`, one job per line) can have any length. Lines are stored independently as they arrive. Each gets a response line, in order, once it is committed or rejected. The last line is a summary.
          *
-         *     A client that sends many lines reads the answers while it sends, or asks for
-         *     `Prefer: return=minimal`: answers that nobody reads hold up what is sent. With an `Idempotency-Key`
-         *     each line has a key of its own (that one and its number), so a stream that broke off can be sent
-         *     again from its start.
+         *     Read the response while you send, or set `Prefer: return=minimal`: an unread response blocks the upload. With an `Idempotency-Key`, each line gets a key derived from it and the line number, so you can resend an interrupted stream from the start.
          */
         post: operations["createJobs"];
         delete?: never;
@@ -509,10 +502,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Tell what putting many jobs would change
-         * @description Tells of each job, which has to have a name, what a `PUT` of it would do, and changes
-         *     nothing. Fields that are left out count with the defaults of the server. It takes no more than the
-         *     right to read, and counts as a read.
+         * Compare definitions with the stored jobs
+         * @description Reports what a `PUT` of each named job would do, and changes nothing. Omitted fields take the server's defaults. Needs only read permission, and counts as a read.
          */
         post: operations["compareJobs"];
         delete?: never;
@@ -529,7 +520,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The newest executions of several jobs at a glance
+         * List recent executions of several jobs
          * @description For the rows of a list: results, success ratio and durations of the newest `count` executions of each job.
          */
         get: operations["listRecent"];
@@ -551,11 +542,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Tell what putting jobs would do to the fires of the coming year
-         * @description Plays the fires of a year, with the jobs as they are and as a `PUT` of each would
-         *     leave them, and tells what becomes of the *fires*: which go, move or come, what happens when the
-         *     clocks change, how many calls meet one host in a minute. Calls nothing and changes nothing. It takes
-         *     no more than the right to read, and counts as a read. Requests are worked on one after the other.
+         * Simulate a change over the coming year
+         * @description Simulates a year of fires before and after a `PUT` of each job. Reports removed, moved and added fires, the effect of clock changes, and calls per host and minute. Makes no calls and changes nothing. Needs only read permission, and counts as a read. Requests are processed one at a time.
          */
         post: operations["rehearseJobs"];
         delete?: never;
@@ -574,8 +562,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Make the call of a definition once, now; nothing is stored
-         * @description The definition is checked as if it were to be saved. The call is a real one, with the headers of a real one, and the audit log tells of it. It takes up to 30 s, whatever the timeout of its target, is not retried and counts nowhere.
+         * Send a test call
+         * @description Validates the definition and makes one real call, with the usual headers. The call takes at most 30 s, whatever the target's timeout. It is audited, but not stored, retried or counted.
          */
         post: operations["tryJob"];
         delete?: never;
@@ -593,15 +581,15 @@ export interface paths {
         };
         /** Get a job */
         get: operations["getJob"];
-        /** Create the job of this name, or replace this job */
+        /** Create or replace a job */
         put: operations["putJob"];
         post?: never;
-        /** Delete a job; its history stays until it is old */
+        /** Delete a job, keeping its history */
         delete: operations["deleteJob"];
         options?: never;
         head?: never;
         /**
-         * Change a part of a job
+         * Update a job
          * @description A JSON merge patch (RFC 7396): null removes, objects are merged, anything else replaces. Naming one of several alternatives (a kind of schedule, `url` or `log`, a kind of body) removes the others.
          */
         patch: operations["patchJob"];
@@ -615,7 +603,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The results of a job day by day
+         * Get a job's results by day
          * @description By fire time, in local days. Of each day the newest 100 executions are counted; `any_failed` looks at all.
          */
         get: operations["getJobCalendar"];
@@ -636,7 +624,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** End a job for good, with whatever is live of it */
+        /** Cancel a job and its live executions */
         post: operations["cancelJob"];
         delete?: never;
         options?: never;
@@ -670,7 +658,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Stop the fires of a job until it is resumed */
+        /** Pause a job */
         post: operations["pauseJob"];
         delete?: never;
         options?: never;
@@ -685,7 +673,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The next fire times of a job, as if it were active */
+        /** Preview a job's fire times, as if it were active */
         get: operations["previewJob"];
         put?: never;
         post?: never;
@@ -704,7 +692,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Let a paused job fire again, from now on */
+        /** Resume a job */
         post: operations["resumeJob"];
         delete?: never;
         options?: never;
@@ -719,7 +707,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** How a job did over a window */
+        /** Get a job's statistics */
         get: operations["getJobStats"];
         put?: never;
         post?: never;
@@ -736,7 +724,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** How a job is doing right now */
+        /** Get a job's status */
         get: operations["getJobStatus"];
         put?: never;
         post?: never;
@@ -755,7 +743,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Run a job now, whatever its schedule says */
+        /** Run a job now */
         post: operations["triggerJob"];
         delete?: never;
         options?: never;
@@ -772,13 +760,13 @@ export interface paths {
         };
         /**
          * List keys
-         * @description Those of the key's own namespace; of all where it holds in all. By creation.
+         * @description Keys in the caller's namespaces, in order of creation.
          */
         get: operations["listKeys"];
         put?: never;
         /**
-         * Make a key
-         * @description The answer holds its secret, which nobody can be shown again. A key cannot grant more than the one that makes it, nor work longer or more often.
+         * Create a key
+         * @description The secret is returned only once. A key cannot have more permissions, a later expiry or a higher rate limit than the key that creates it.
          */
         post: operations["createKey"];
         delete?: never;
@@ -799,8 +787,8 @@ export interface paths {
         put?: never;
         post?: never;
         /**
-         * Revoke a key; it stays in the list
-         * @description At once on the node that answers, within seconds on all others. Sessions that were opened with it end too.
+         * Revoke a key
+         * @description Takes effect immediately on this node and within seconds on the others. The key's sessions end, and the key stays in the list.
          */
         delete: operations["revokeKey"];
         options?: never;
@@ -817,7 +805,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Give a key a new secret; the old one works for a while */
+        /** Rotate a key */
         post: operations["rotateKey"];
         delete?: never;
         options?: never;
@@ -850,7 +838,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** How many monitors there are of each health */
+        /** Count monitors by health */
         get: operations["countMonitors"];
         put?: never;
         post?: never;
@@ -867,7 +855,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** How each monitor is, in Prometheus' text format */
+        /** Get monitor metrics in Prometheus format */
         get: operations["getMonitorMetrics"];
         put?: never;
         post?: never;
@@ -886,7 +874,7 @@ export interface paths {
         };
         /** Get a monitor */
         get: operations["getMonitor"];
-        /** Create the monitor of this name, or replace this monitor */
+        /** Create or replace a monitor */
         put: operations["putMonitor"];
         post?: never;
         /** Delete a monitor with its history */
@@ -894,7 +882,7 @@ export interface paths {
         options?: never;
         head?: never;
         /**
-         * Change a part of a monitor
+         * Update a monitor
          * @description A JSON merge patch (RFC 7396); schedule and lists are replaced as a whole.
          */
         patch: operations["patchMonitor"];
@@ -909,7 +897,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Expect nothing of a monitor, until it is resumed or until an instant */
+        /** Pause a monitor */
         post: operations["pauseMonitor"];
         delete?: never;
         options?: never;
@@ -924,10 +912,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List what a monitored program said */
+        /** List a monitor's reports */
         get: operations["listReports"];
         put?: never;
-        /** Report what a monitored program does */
+        /** Send a report */
         post: operations["reportToMonitor"];
         delete?: never;
         options?: never;
@@ -942,7 +930,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Get what came with a report, as it came */
+        /** Get a report's raw body */
         get: operations["getReportBody"];
         put?: never;
         post?: never;
@@ -961,7 +949,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Expect a paused monitor to report again */
+        /** Resume a monitor */
         post: operations["resumeMonitor"];
         delete?: never;
         options?: never;
@@ -976,7 +964,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List how the health of a monitor changed */
+        /** List a monitor's health changes */
         get: operations["listTransitions"];
         put?: never;
         post?: never;
@@ -994,8 +982,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The namespaces that one reaches
-         * @description Those that have jobs or keys, and `default`. One begins to exist with its first job or key.
+         * List accessible namespaces
+         * @description Namespaces that have jobs or keys, and `default`. The first job or key creates a namespace.
          */
         get: operations["listNamespaces"];
         put?: never;
@@ -1121,7 +1109,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Report that a registered program is alive */
+        /** Send a registered program's heartbeat */
         post: operations["sendSchedulerHeartbeat"];
         delete?: never;
         options?: never;
@@ -1136,7 +1124,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List what a registered program reported */
+        /** List a registered program's reports */
         get: operations["getSchedulerHistory"];
         put?: never;
         post?: never;
@@ -1154,7 +1142,7 @@ export interface paths {
             cookie?: never;
         };
         get?: never;
-        /** Report what a registered program does */
+        /** Report a registered program's status */
         put: operations["putSchedulerStatus"];
         post?: never;
         delete?: never;
@@ -1172,7 +1160,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Register a program, which is safe to repeat */
+        /** Register a program (idempotent) */
         post: operations["registerScheduler"];
         delete?: never;
         options?: never;
@@ -1189,7 +1177,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** The next fire times of a schedule that is not saved */
+        /** Preview a schedule's fire times */
         post: operations["previewSchedule"];
         delete?: never;
         options?: never;
@@ -1224,8 +1212,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Encrypt everything with the first master key
-         * @description Secrets and credentials of channels, of all namespaces. Afterwards older master keys are not needed any more.
+         * Re-encrypt all secrets with the first master key
+         * @description Covers secrets and channel credentials in all namespaces. Older master keys can then be removed.
          */
         post: operations["rekeySecrets"];
         delete?: never;
@@ -1262,7 +1250,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Who one is, and what one may do */
+        /** Get the current identity and permissions */
         get: operations["getSession"];
         put?: never;
         /**
@@ -1284,7 +1272,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The signing key, without its value */
+        /** Get the signing key's status */
         get: operations["getSigning"];
         put?: never;
         post?: never;
@@ -1321,8 +1309,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Make a new signing key
-         * @description The key before goes on signing beside it for `overlap`, so that receivers can change over.
+         * Rotate the signing key
+         * @description The previous key also signs for `overlap`, so that receivers can switch.
          */
         post: operations["rotateSigning"];
         delete?: never;
@@ -1374,7 +1362,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The state of a namespace over a window, all nodes together */
+        /** Get a namespace's statistics across all nodes */
         get: operations["getStats"];
         put?: never;
         post?: never;
@@ -1392,8 +1380,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * What ended and what is to fire, on one axis of time
-         * @description The past in the minutes in which executions ended; the future from the schedules of all jobs. Of more than 10,000 jobs those that fire next are looked at: `complete_until` says how far that reaches. For a key that is limited by tags the same of its own jobs, with the past by fire time from their newest 5,000 executions: `complete_since` says how far that reaches.
+         * Get past results and upcoming fires
+         * @description Past executions count in the minute they ended; future fires come from the schedules. Only the 10,000 jobs that fire next are included: see `complete_until`. A key limited by tags gets its own jobs, with their newest 5,000 executions by fire time: see `complete_since`.
          */
         get: operations["getTimeline"];
         put?: never;
@@ -1411,7 +1399,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What explains a history: outages of Tocsin, pauses of jobs, silences */
+        /** List outages, pauses and silences */
         get: operations["listBands"];
         put?: never;
         post?: never;
@@ -1429,8 +1417,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * What each job did and is going to do, on one axis of time
-         * @description Jobs with nothing in the stretch of time are left out. A fire that is alone in its step is told with its instant; where one step after the other has some, they are told as one span with their count. The past is by fire time.
+         * Get the timeline of each job
+         * @description Jobs with no fires in the range are omitted. A single fire in a step has its instant; consecutive steps with fires form one span with a count. Past executions count by fire time.
          */
         get: operations["listLanes"];
         put?: never;
@@ -1448,7 +1436,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** What the coming year holds: crowds, changes of the clocks, jobs that end */
+        /** Get the coming year's crowds, clock changes and ending jobs */
         get: operations["getYear"];
         put?: never;
         post?: never;
@@ -1465,7 +1453,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Whether calls succeed: degraded where too many failed of late */
+        /** Check health: degraded if too many recent calls failed */
         get: operations["getHealth"];
         put?: never;
         post?: never;
@@ -1482,7 +1470,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Metrics in Prometheus' text format */
+        /** Get metrics in Prometheus format */
         get: operations["getMetrics"];
         put?: never;
         post?: never;
@@ -1499,7 +1487,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Whether this node fires */
+        /** Check readiness: whether this node fires */
         get: operations["getReadiness"];
         put?: never;
         post?: never;
@@ -1515,7 +1503,7 @@ export interface components {
     schemas: {
         /**
          * AheadSpanOut
-         * @description A fire to come, or some that lie close to each other.
+         * @description One upcoming fire, or several adjacent ones.
          */
         AheadSpanOut: {
             /** Count */
@@ -1530,14 +1518,14 @@ export interface components {
             /**
              * Until
              * Format: date-time
-             * @description The same where `count` is 1.
+             * @description Equals `since` if `count` is 1.
              * @example 2026-12-24T18:00:00Z
              */
             until: string;
         };
         /**
          * AheadStepOut
-         * @description How many fires are to come within a step.
+         * @description The number of upcoming fires in a step.
          */
         AheadStepOut: {
             /** Fires */
@@ -1553,22 +1541,22 @@ export interface components {
         AtIn: {
             /** Format: date-time */
             at: string;
-            /** @description Part of answers; ignored in requests. */
+            /** @description Returned in responses; ignored in requests. */
             description?: string | null;
-            /** @description No fire after; included. */
+            /** @description Latest fire time, inclusive. */
             ends_at?: string | null;
-            /** @description Each fire is delayed by up to so much; up to 24 hours. */
+            /** @description Maximum delay of a fire; up to 24 hours. */
             jitter?: (string | number) | null;
-            /** @description No fire before; included. */
+            /** @description Earliest fire time, inclusive. */
             starts_at?: string | null;
-            /** @description An IANA name such as `Europe/Berlin`; `UTC` where none is given. */
+            /** @description An IANA name such as `Europe/Berlin`; by default `UTC`. */
             timezone?: string | null;
         };
         /**
          * AttemptOut
          * @description One call of an execution.
          *
-         *     `steps`, its requests in their order, is there only where a redirect was followed.
+         *     `steps` lists its requests in order, and is present only if a redirect was followed.
          */
         AttemptOut: {
             /** Duration Ms */
@@ -1595,7 +1583,7 @@ export interface components {
         };
         /**
          * AttemptResponse
-         * @description The beginning of an answer's body.
+         * @description The beginning of a response body.
          */
         AttemptResponse: {
             /** Excerpt */
@@ -1612,20 +1600,20 @@ export interface components {
             method: string;
             /**
              * Status
-             * @description Null where there was no answer.
+             * @description Null if there was no response.
              */
             status: number | null;
             /**
              * Url
-             * @description Without what its query says.
+             * @description The query is omitted.
              */
             url: string;
         };
         /**
          * AttemptTimings
-         * @description Phases of a call in milliseconds; null where the phase did not happen.
+         * @description Phases of a call in milliseconds; null if the phase did not happen.
          *
-         *     `proxy_ms`, the wait for a proxy to connect, is there only where a call went through one.
+         *     `proxy_ms`, the wait for a proxy to connect, is present only for calls through a proxy.
          */
         AttemptTimings: {
             /** Connect Ms */
@@ -1643,7 +1631,7 @@ export interface components {
         };
         /**
          * AuditEntryOut
-         * @description Who did what to what, when, from where.
+         * @description An audit log entry.
          */
         AuditEntryOut: {
             /**
@@ -1664,14 +1652,14 @@ export interface components {
             at: string;
             /**
              * Before
-             * @description What was changed; secrets are masked.
+             * @description Previous values; secrets are masked.
              */
             before: unknown;
             /** Id */
             id: string;
             /**
              * Namespace
-             * @description `*`: of all, as some keys are.
+             * @description `*`: all namespaces.
              */
             namespace: string;
             subject: components["schemas"]["PartyOut"];
@@ -1688,9 +1676,9 @@ export interface components {
         };
         /**
          * AuthIn
-         * @description What the `Authorization` header is made of: `username` and `password`, or `token`.
+         * @description Credentials for the `Authorization` header: `username` and `password`, or `token`.
          *
-         *     Password and token are put together from secrets: `{{ secret.NAME }}`.
+         *     Password and token must use secrets: `{{ secret.NAME }}`.
          */
         AuthIn: {
             /** Password */
@@ -1707,13 +1695,13 @@ export interface components {
         };
         /**
          * BandKind
-         * @description What held.
+         * @description The kind of period.
          * @enum {string}
          */
         BandKind: "outage" | "pause" | "silence";
         /**
          * BandList
-         * @description What held, oldest first.
+         * @description Outages, pauses and silences, oldest first.
          */
         BandList: {
             /** Items */
@@ -1723,7 +1711,7 @@ export interface components {
         };
         /**
          * BandOut
-         * @description A stretch of time in which something held.
+         * @description The period of an outage, a pause or a silence.
          */
         BandOut: {
             /**
@@ -1754,10 +1742,10 @@ export interface components {
             since: string;
             /**
              * Until
-             * @description Null: it still holds.
+             * @description Null: ongoing.
              */
             until: string | null;
-            /** @description What was silent. */
+            /** @description The scope of the silence. */
             when: components["schemas"]["ScopeOut"] | null;
         };
         /**
@@ -1770,7 +1758,7 @@ export interface components {
         };
         /**
          * BatchPutIn
-         * @description Jobs to create or replace, each for itself.
+         * @description Jobs to create or replace independently.
          */
         BatchPutIn: {
             /** Jobs */
@@ -1788,14 +1776,14 @@ export interface components {
             channel: string;
             /**
              * Days
-             * @description On which it opens: `mon` to `sun`; by default all.
+             * @description Active days, `mon` to `sun`; by default all.
              */
             days?: string[] | null;
             /** Enabled */
             enabled?: boolean | null;
             /**
              * Every
-             * @description How old it may become; by default 1 h.
+             * @description Maximum time between updates; by default 1 h.
              */
             every?: string | number | null;
             /**
@@ -1815,7 +1803,7 @@ export interface components {
         };
         /**
          * CalendarDayOut
-         * @description What became of the fire times of a local day.
+         * @description The results of one local day.
          */
         CalendarDayOut: {
             /**
@@ -1852,7 +1840,7 @@ export interface components {
             /**
              * History Since
              * Format: date-time
-             * @description What ended before is deleted, and missing from the counts.
+             * @description Earlier history is deleted and not counted.
              * @example 2026-12-24T18:00:00Z
              */
             history_since: string;
@@ -1863,7 +1851,7 @@ export interface components {
         };
         /**
          * CapacitiesOut
-         * @description What is used of the limits.
+         * @description Usage of all limits.
          */
         CapacitiesOut: {
             definition_bytes: components["schemas"]["CapacityOut"];
@@ -1871,7 +1859,7 @@ export interface components {
         };
         /**
          * CapacityOut
-         * @description What is used of a limit.
+         * @description Usage of a limit.
          */
         CapacityOut: {
             /** Limit */
@@ -1881,12 +1869,12 @@ export interface components {
         };
         /**
          * ChannelIn
-         * @description A place where alerts go.
+         * @description An alert destination.
          */
         ChannelIn: {
             /**
              * Default
-             * @description Whether it is told what names no channel; by default the first one is.
+             * @description Whether it receives alerts that name no channel; by default true for the first channel.
              */
             default?: boolean | null;
             /** Enabled */
@@ -1898,7 +1886,7 @@ export interface components {
             kind: string;
             /**
              * Settings
-             * @description As the kind has them (`/api/v1/channel-kinds`). Credentials are kept encrypted and answered as `***`, which, sent back, leaves them as they are.
+             * @description See `/api/v1/channel-kinds`. Credentials are stored encrypted and returned as `***`. Send `***` to keep the stored value.
              */
             settings?: {
                 [key: string]: unknown;
@@ -1916,7 +1904,7 @@ export interface components {
         };
         /**
          * ChannelKindOut
-         * @description A kind of channel, with all that a form needs to ask for its settings.
+         * @description A channel kind and its settings.
          */
         ChannelKindOut: {
             /** Kind */
@@ -1927,7 +1915,7 @@ export interface components {
             title: string;
             /**
              * Unavailable
-             * @description Why this server cannot have any.
+             * @description Why this kind is unavailable on this server.
              */
             unavailable: string | null;
         };
@@ -1943,7 +1931,7 @@ export interface components {
         };
         /**
          * ChannelOut
-         * @description A place where alerts go; credentials are `***`.
+         * @description An alert destination. Credentials are shown as `***`.
          */
         ChannelOut: {
             /**
@@ -1958,12 +1946,12 @@ export interface components {
             enabled: boolean;
             /**
              * Error
-             * @description Why it could not be told something that is still due.
+             * @description Why a pending message could not be delivered.
              */
             error: string | null;
             /** Kind */
             kind: string;
-            /** @description What it was told last, arrived or not. */
+            /** @description The last delivery, successful or not. */
             last_delivery: components["schemas"]["DeliveryOut"] | null;
             /** Name */
             name: string;
@@ -1982,12 +1970,12 @@ export interface components {
         };
         /**
          * CheckOut
-         * @description One thing that must hold for the node to fire.
+         * @description A readiness check.
          */
         CheckOut: {
             /**
              * Detail
-             * @description Empty without a key that holds in all namespaces.
+             * @description Empty without a key for all namespaces.
              */
             detail: string;
             /** Name */
@@ -2011,14 +1999,14 @@ export interface components {
         ClusterOut: {
             /**
              * Coordination
-             * @description How the nodes agree on who runs what. `database`: they are equal, and each claims what is due from the one database, under its locks. `replication`: each has a copy, and the leader fires. Clients accept words that they do not know.
+             * @description `database`: all nodes claim work from one shared database. `replication`: each node has a copy, and the leader fires. Clients must accept unknown values.
              * @enum {string}
              */
             coordination: "database" | "replication";
             database: components["schemas"]["DatabaseOut"];
             /**
              * Leader
-             * @description The incarnation of the node that leads; null where there is none, which is so wherever a database coordinates them.
+             * @description The leader's incarnation; null if there is none, as with a shared database.
              */
             leader: string | null;
             /**
@@ -2029,18 +2017,18 @@ export interface components {
             /**
              * Now
              * Format: date-time
-             * @description The time that leases and uptimes were judged at.
+             * @description The reference time for leases and uptimes.
              * @example 2026-12-24T18:00:00Z
              */
             now: string;
-            /** @description null where the nodes share a database. */
+            /** @description null if the nodes share a database. */
             replication: components["schemas"]["ReplicationOut"] | null;
             this: components["schemas"]["ThisNodeOut"];
             totals: components["schemas"]["TotalsOut"];
         };
         /**
          * CopyOut
-         * @description A node's copy of the database, as the node has told within the last second.
+         * @description A node's copy of the database, as reported within the last second.
          */
         CopyOut: {
             /**
@@ -2082,20 +2070,20 @@ export interface components {
              * @example 0 2 * * *
              */
             cron: string;
-            /** @description Part of answers; ignored in requests. */
+            /** @description Returned in responses; ignored in requests. */
             description?: string | null;
-            /** @description No fire after; included. */
+            /** @description Latest fire time, inclusive. */
             ends_at?: string | null;
-            /** @description Each fire is delayed by up to so much; up to 24 hours. */
+            /** @description Maximum delay of a fire; up to 24 hours. */
             jitter?: (string | number) | null;
-            /** @description No fire before; included. */
+            /** @description Earliest fire time, inclusive. */
             starts_at?: string | null;
-            /** @description An IANA name such as `Europe/Berlin`; `UTC` where none is given. */
+            /** @description An IANA name such as `Europe/Berlin`; by default `UTC`. */
             timezone?: string | null;
         };
         /**
          * DatabaseOut
-         * @description Where everything is kept.
+         * @description The database.
          */
         DatabaseOut: {
             /**
@@ -2105,19 +2093,19 @@ export interface components {
             kind: "sqlite" | "postgresql";
             /**
              * Schema Revision
-             * @description Of the tables as the node that answers knows them.
+             * @description The schema version known to the responding node.
              */
             schema_revision: string;
         };
         /**
          * DeliveryMode
-         * @description Whether an attempt whose end is unknown is tried again.
+         * @description Whether an attempt with an unknown outcome is retried.
          * @enum {string}
          */
         DeliveryMode: "at_least_once" | "at_most_once";
         /**
          * DeliveryOut
-         * @description What a channel was told.
+         * @description A message sent to a channel.
          */
         DeliveryOut: {
             /**
@@ -2143,7 +2131,7 @@ export interface components {
         };
         /**
          * DeliveryPage
-         * @description What a channel was told, newest first.
+         * @description A channel's deliveries, newest first.
          */
         DeliveryPage: {
             /** Items */
@@ -2163,7 +2151,7 @@ export interface components {
         };
         /**
          * DocumentOut
-         * @description A rule, a silence, a channel or a board: its fields, and these.
+         * @description Common fields of rules, silences, channels and boards.
          */
         DocumentOut: {
             /**
@@ -2187,7 +2175,7 @@ export interface components {
         };
         /**
          * EchoOut
-         * @description What the demo endpoint was sent.
+         * @description The request that the demo endpoint received.
          */
         EchoOut: {
             /** Body */
@@ -2213,7 +2201,7 @@ export interface components {
         ErrorKind: "timeout" | "connection" | "dns" | "tls" | "protocol" | "http_status" | "redirect" | "blocked" | "too_large" | "cancelled" | "lost";
         /**
          * EscalationIn
-         * @description Who is told where nobody acknowledges.
+         * @description Whom to notify if nobody acknowledges.
          */
         EscalationIn: {
             /**
@@ -2226,7 +2214,7 @@ export interface components {
         };
         /**
          * EscalationOut
-         * @description Who is told where nobody acknowledges.
+         * @description Whom to notify if nobody acknowledges.
          */
         EscalationOut: {
             /**
@@ -2239,22 +2227,22 @@ export interface components {
         };
         /** @description Fires at a fixed interval. */
         EveryIn: {
-            /** @description What the interval is counted from; by default the creation, kept when the job is edited. */
+            /** @description The instant the interval counts from; by default the job's creation. Edits keep it. */
             anchor?: string | null;
-            /** @description Part of answers; ignored in requests. */
+            /** @description Returned in responses; ignored in requests. */
             description?: string | null;
-            /** @description No fire after; included. */
+            /** @description Latest fire time, inclusive. */
             ends_at?: string | null;
             /**
              * @description `30s`, `1h30m`, `500ms`, `PT30S`, or a number of seconds.
              * @example 15m
              */
             every: string | number;
-            /** @description Each fire is delayed by up to so much; up to 24 hours. */
+            /** @description Maximum delay of a fire; up to 24 hours. */
             jitter?: (string | number) | null;
-            /** @description No fire before; included. */
+            /** @description Earliest fire time, inclusive. */
             starts_at?: string | null;
-            /** @description An IANA name such as `Europe/Berlin`; `UTC` where none is given. */
+            /** @description An IANA name such as `Europe/Berlin`; by default `UTC`. */
             timezone?: string | null;
         };
         /**
@@ -2292,7 +2280,7 @@ export interface components {
             /**
              * Due
              * Format: date-time
-             * @description When it was to leave; lateness counts from it.
+             * @description When the call was due; lateness counts from here.
              * @example 2026-12-24T18:00:00Z
              */
             due: string;
@@ -2346,17 +2334,17 @@ export interface components {
             retry_of: string | null;
             /**
              * Skipped Count
-             * @description How many fire times, where more than one.
+             * @description Number of fire times, if more than one.
              */
             skipped_count: number | null;
             /**
              * Skipped Until
-             * @description The last fire time that a skipped one stands for.
+             * @description The last fire time of a skipped range.
              */
             skipped_until: string | null;
             /**
              * Started At
-             * @description When the first call left.
+             * @description When the first call started.
              */
             started_at: string | null;
             state: components["schemas"]["State"];
@@ -2364,14 +2352,14 @@ export interface components {
         };
         /**
          * ExecutionPage
-         * @description A part of a list of executions.
+         * @description A page of executions.
          */
         ExecutionPage: {
             /** Items */
             items: components["schemas"]["ExecutionOut"][];
             /**
              * Next Cursor
-             * @description Continues the list; null at its end.
+             * @description Cursor of the next page; null on the last.
              */
             next_cursor: string | null;
         };
@@ -2390,7 +2378,7 @@ export interface components {
             /**
              * Due
              * Format: date-time
-             * @description When it was to leave; lateness counts from it.
+             * @description When the call was due; lateness counts from here.
              * @example 2026-12-24T18:00:00Z
              */
             due: string;
@@ -2444,17 +2432,17 @@ export interface components {
             retry_of: string | null;
             /**
              * Skipped Count
-             * @description How many fire times, where more than one.
+             * @description Number of fire times, if more than one.
              */
             skipped_count: number | null;
             /**
              * Skipped Until
-             * @description The last fire time that a skipped one stands for.
+             * @description The last fire time of a skipped range.
              */
             skipped_until: string | null;
             /**
              * Started At
-             * @description When the first call left.
+             * @description When the first call started.
              */
             started_at: string | null;
             state: components["schemas"]["State"];
@@ -2469,7 +2457,7 @@ export interface components {
             code: string;
             /**
              * Field
-             * @description Dotted path; empty where the whole is meant, in a batch by index.
+             * @description Dotted path, with the index in a batch; empty for the whole request.
              */
             field: string;
             /** Message */
@@ -2477,27 +2465,27 @@ export interface components {
         };
         /**
          * FindingOut
-         * @description One thing that happens to the fires of some jobs.
+         * @description One effect on the fires of some jobs.
          */
         FindingOut: {
             /**
              * At
-             * @description When, where that is one instant.
+             * @description The time, if it is a single instant.
              */
             at: string | null;
             /**
              * By Change
-             * @description Whether it comes with the change.
+             * @description Whether the change causes it.
              */
             by_change: boolean;
             /**
              * Fires
-             * @description Of a `crowd`: the calls.
+             * @description For a `crowd`: the number of calls.
              */
             fires: number;
             /**
              * Host
-             * @description Whom a `crowd` meets.
+             * @description The host that a `crowd` calls.
              */
             host: string | null;
             /** Job Count */
@@ -2516,7 +2504,7 @@ export interface components {
         };
         /**
          * FireAheadOut
-         * @description A fire to come.
+         * @description An upcoming fire.
          */
         FireAheadOut: {
             /**
@@ -2532,7 +2520,7 @@ export interface components {
         };
         /**
          * FireOut
-         * @description A fire time to come.
+         * @description An upcoming fire time.
          */
         FireOut: {
             /**
@@ -2548,13 +2536,13 @@ export interface components {
             local: string;
             /**
              * Offset Changed
-             * @description The clocks were changed since the fire time before.
+             * @description The UTC offset changed since the previous fire time.
              */
             offset_changed: boolean;
         };
         /**
          * GlanceOut
-         * @description An execution at a glance.
+         * @description An execution summary.
          */
         GlanceOut: {
             /** Attempt Count */
@@ -2581,13 +2569,13 @@ export interface components {
         };
         /**
          * Health
-         * @description How a monitor is.
+         * @description The health of a monitor.
          * @enum {string}
          */
         Health: "new" | "up" | "late" | "down" | "unknown" | "paused";
         /**
          * HealthCountOut
-         * @description How many monitors there are of each health.
+         * @description Monitor counts by health.
          */
         HealthCountOut: {
             /** Down */
@@ -2605,7 +2593,7 @@ export interface components {
         };
         /**
          * HealthOut
-         * @description Whether the service does what it is there for.
+         * @description The health of the service.
          */
         HealthOut: {
             /** Failed */
@@ -2621,7 +2609,7 @@ export interface components {
             status: "ok" | "degraded";
             /**
              * Succeeded
-             * @description null, as the others, without a key that holds in all namespaces.
+             * @description All counts are null without a key for all namespaces.
              */
             succeeded: number | null;
             /** Threshold */
@@ -2636,7 +2624,7 @@ export interface components {
         };
         /**
          * HeartbeatOut
-         * @description That a heartbeat was heard.
+         * @description Confirmation of a heartbeat.
          */
         HeartbeatOut: {
             /** Message */
@@ -2652,7 +2640,7 @@ export interface components {
         };
         /**
          * IncidentOut
-         * @description Something that is, or was, down.
+         * @description An open or closed incident.
          */
         IncidentOut: {
             /** Acknowledged At */
@@ -2661,7 +2649,7 @@ export interface components {
             acknowledged_by: string | null;
             /**
              * Channels
-             * @description Those that are told of it.
+             * @description Channels that are notified.
              */
             channels: string[];
             /** Closed At */
@@ -2690,7 +2678,7 @@ export interface components {
             subjects: components["schemas"]["SubjectOut"][];
             /**
              * Told At
-             * @description When people were sent a message of it last; null: nobody was.
+             * @description When the last notification was sent; null: never.
              */
             told_at: string | null;
             /**
@@ -2743,7 +2731,7 @@ export interface components {
             description?: string | null;
             /**
              * Metadata
-             * @description Anything else, for your own use: up to 16 KiB of JSON, 16 levels.
+             * @description Custom data: up to 16 KiB of JSON, 16 levels.
              */
             metadata?: {
                 [key: string]: unknown;
@@ -2770,7 +2758,7 @@ export interface components {
         };
         /**
          * JobLineOut
-         * @description What is said of one line of a stream of jobs, and in the end of all of them.
+         * @description The result of one line of a job stream, or the final summary.
          */
         JobLineOut: {
             /**
@@ -2784,7 +2772,7 @@ export interface components {
             id?: string;
             /**
              * Line
-             * @description Which line it was, from 1; missing in the summary.
+             * @description Line number, from 1; absent in the summary.
              */
             line?: number;
             /** Name */
@@ -2797,12 +2785,12 @@ export interface components {
             refused?: number;
             /**
              * Replayed
-             * @description There since an earlier stream with this Idempotency-Key.
+             * @description Created by an earlier stream with this Idempotency-Key.
              */
             replayed?: boolean;
             /**
              * Status
-             * @description As of a request for this job alone.
+             * @description HTTP status for this job.
              */
             status?: number;
         };
@@ -2822,7 +2810,7 @@ export interface components {
             description: string;
             /**
              * Failing Since
-             * @description null: it did not fail when it last ran.
+             * @description null: the last run did not fail.
              */
             failing_since: string | null;
             /** Failures In A Row */
@@ -2839,7 +2827,7 @@ export interface components {
             name: string;
             /**
              * Next Fire At
-             * @description null: none is to come.
+             * @description null: no further fire.
              */
             next_fire_at: string | null;
             overlap: components["schemas"]["Overlap"];
@@ -2859,26 +2847,26 @@ export interface components {
             updated_at: string;
             /**
              * Version
-             * @description Grows with each change; also the ETag.
+             * @description Increases with each change; also the ETag.
              */
             version: number;
         };
         /**
          * JobPage
-         * @description A part of a list of jobs.
+         * @description A page of jobs.
          */
         JobPage: {
             /** Items */
             items: components["schemas"]["JobOut"][];
             /**
              * Next Cursor
-             * @description Continues the list; null at its end.
+             * @description Cursor of the next page; null on the last.
              */
             next_cursor: string | null;
         };
         /**
          * JobPatch
-         * @description A part of a definition; what is left out stays as it is, null sets the default.
+         * @description A partial definition. Omitted fields are unchanged; null restores the default.
          */
         JobPatch: {
             /** Delivery */
@@ -2887,7 +2875,7 @@ export interface components {
             description?: string | null;
             /**
              * Metadata
-             * @description Anything else, for your own use: up to 16 KiB of JSON, 16 levels.
+             * @description Custom data: up to 16 KiB of JSON, 16 levels.
              */
             metadata?: {
                 [key: string]: unknown;
@@ -2924,12 +2912,12 @@ export interface components {
             description?: string | null;
             /**
              * If Version
-             * @description Only where the job has this version; 0: only where there is none.
+             * @description Only if the job has this version; 0: only if it does not exist.
              */
             if_version?: number | null;
             /**
              * Metadata
-             * @description Anything else, for your own use: up to 16 KiB of JSON, 16 levels.
+             * @description Custom data: up to 16 KiB of JSON, 16 levels.
              */
             metadata?: {
                 [key: string]: unknown;
@@ -2952,12 +2940,12 @@ export interface components {
         };
         /**
          * JobPutOut
-         * @description What became of one job, or would.
+         * @description The result for one job.
          */
         JobPutOut: {
             /**
              * Changes
-             * @description The fields that differ from before.
+             * @description The changed fields.
              */
             changes?: string[];
             /** Id */
@@ -2969,7 +2957,7 @@ export interface components {
             result?: components["schemas"]["Result"];
             /**
              * Status
-             * @description As of a `PUT` of this job alone.
+             * @description HTTP status for this job.
              */
             status?: number;
             /** Version */
@@ -2977,7 +2965,7 @@ export interface components {
         };
         /**
          * JobPutsOut
-         * @description What became of each job, in their order.
+         * @description The result for each job, in request order.
          */
         JobPutsOut: {
             /** Items */
@@ -2985,7 +2973,7 @@ export interface components {
         };
         /**
          * JobRecentOut
-         * @description The newest executions of a job, and what follows from them.
+         * @description A job's recent executions and their statistics.
          */
         JobRecentOut: {
             duration_ms: components["schemas"]["PercentilesOut"];
@@ -3033,18 +3021,18 @@ export interface components {
         };
         /**
          * JobStatus
-         * @description Where a job is in its life; only an active one has fire times.
+         * @description The status of a job. Only an active job has fire times.
          * @enum {string}
          */
         JobStatus: "active" | "paused" | "completed" | "cancelled" | "deleted";
         /**
          * JobStatusOut
-         * @description How a job is doing right now.
+         * @description A job's current status.
          */
         JobStatusOut: {
             /**
              * Failing Since
-             * @description null: it did not fail when it last ran.
+             * @description null: the last run did not fail.
              */
             failing_since: string | null;
             /** Failures In A Row */
@@ -3065,12 +3053,12 @@ export interface components {
         };
         /**
          * KeyCreatedOut
-         * @description A key with its secret, which is shown this once.
+         * @description A key with its secret, which is shown only once.
          */
         KeyCreatedOut: {
             /**
              * Actions
-             * @description null: whatever the role allows.
+             * @description null: all actions of the role.
              */
             actions: string[] | null;
             /**
@@ -3101,17 +3089,17 @@ export interface components {
             namespace: string;
             /**
              * Old Secret Until
-             * @description Until when the secret before the rotation works.
+             * @description When the previous secret expires.
              */
             old_secret_until: string | null;
             /**
              * Prefix
-             * @description `tcs_<prefix>_…`: how to tell it from others.
+             * @description Identifies the key: `tcs_<prefix>_…`.
              */
             prefix: string;
             /**
              * Rate Limit
-             * @description null: as the server is set.
+             * @description null: the server's limit.
              */
             rate_limit: string | null;
             /** Revoked At */
@@ -3128,44 +3116,44 @@ export interface components {
             status: "active" | "expired" | "revoked";
             /**
              * Tags
-             * @description null: not limited to any.
+             * @description null: no tag restriction.
              */
             tags: string[] | null;
         };
         /**
          * KeyIn
-         * @description A key to be made.
+         * @description A key to create.
          */
         KeyIn: {
             /**
              * Actions
-             * @description Only these of what the role allows.
+             * @description Limits the key to these actions of its role.
              */
             actions?: ("read" | "trigger" | "pause" | "resume" | "retry" | "cancel" | "ping" | "acknowledge" | "define" | "admin")[] | null;
             /**
              * Expires At
-             * @description The same as an instant. Without either it works until revoked, or as long as the key that makes it.
+             * @description Alternative to `expires_in`. Without either, the key inherits the creating key's expiry, if any.
              */
             expires_at?: string | null;
             /**
              * Expires In
-             * @description How long it works; 1 s to 3650 d.
+             * @description Lifetime; 1 s to 3650 d.
              */
             expires_in?: string | number | null;
             /**
              * Name
-             * @description For people: who or what uses it.
+             * @description Identifies who uses the key.
              * @example ci
              */
             name: string;
             /**
              * Namespace
-             * @description Where it holds; `*`: in all namespaces. By default that of the request.
+             * @description `*`: all namespaces. Defaults to the request's namespace.
              */
             namespace?: string | null;
             /**
              * Rate Limit
-             * @description Writes, as `100/minute`, or `off`; by default as that of the key that makes it, or as the server is set.
+             * @description Write limit, such as `100/minute`, or `off`. Defaults to the creating key's limit, or else the server's.
              */
             rate_limit?: string | null;
             /**
@@ -3176,7 +3164,7 @@ export interface components {
             role: "viewer" | "operator" | "editor" | "admin";
             /**
              * Tags
-             * @description Only jobs that carry one of these exist for it.
+             * @description Limits the key to jobs with one of these tags.
              */
             tags?: string[] | null;
         };
@@ -3187,7 +3175,7 @@ export interface components {
         KeyOut: {
             /**
              * Actions
-             * @description null: whatever the role allows.
+             * @description null: all actions of the role.
              */
             actions: string[] | null;
             /**
@@ -3216,17 +3204,17 @@ export interface components {
             namespace: string;
             /**
              * Old Secret Until
-             * @description Until when the secret before the rotation works.
+             * @description When the previous secret expires.
              */
             old_secret_until: string | null;
             /**
              * Prefix
-             * @description `tcs_<prefix>_…`: how to tell it from others.
+             * @description Identifies the key: `tcs_<prefix>_…`.
              */
             prefix: string;
             /**
              * Rate Limit
-             * @description null: as the server is set.
+             * @description null: the server's limit.
              */
             rate_limit: string | null;
             /** Revoked At */
@@ -3243,7 +3231,7 @@ export interface components {
             status: "active" | "expired" | "revoked";
             /**
              * Tags
-             * @description null: not limited to any.
+             * @description null: no tag restriction.
              */
             tags: string[] | null;
         };
@@ -3259,13 +3247,13 @@ export interface components {
         };
         /**
          * Kind
-         * @description What a finding is about; what people want to know first comes first.
+         * @description The kind of finding, most important first.
          * @enum {string}
          */
         Kind: "gone" | "removed" | "never" | "moved" | "new" | "added" | "crowd" | "clocks" | "overlap";
         /**
          * LaneOut
-         * @description What a job did and is going to do.
+         * @description The timeline of one job.
          */
         LaneOut: {
             /** Ahead */
@@ -3279,14 +3267,14 @@ export interface components {
         };
         /**
          * LanesOut
-         * @description The jobs that have something in a stretch of time: those that failed in it, then by name.
+         * @description Jobs with fires in a time range: those with failures first, then by name.
          */
         LanesOut: {
             /** Items */
             items: components["schemas"]["LaneOut"][];
             /**
              * Left Out
-             * @description Jobs that were not looked at, because there are more than 10,000.
+             * @description Jobs omitted beyond the limit of 10,000.
              */
             left_out: number;
             /**
@@ -3308,7 +3296,7 @@ export interface components {
             step: string;
             /**
              * Total
-             * @description Jobs that have something there, shown or not.
+             * @description Jobs with fires in the range, returned or not.
              */
             total: number;
             /**
@@ -3320,7 +3308,7 @@ export interface components {
         };
         /**
          * LatenessOut
-         * @description Percentiles in milliseconds; null where nothing was called.
+         * @description Percentiles in milliseconds; null without calls.
          */
         LatenessOut: {
             /** P50 */
@@ -3347,7 +3335,7 @@ export interface components {
         LeaseOut: {
             /**
              * Remaining Ms
-             * @description Until then; negative where it has lapsed.
+             * @description Time left; negative if it has lapsed.
              */
             remaining_ms: number;
             /**
@@ -3365,7 +3353,7 @@ export interface components {
         };
         /**
          * LinkIn
-         * @description An address that helps, such as a runbook.
+         * @description A related URL, such as a runbook.
          */
         LinkIn: {
             /** Title */
@@ -3378,7 +3366,7 @@ export interface components {
         };
         /**
          * LiveExecutions
-         * @description What has not ended.
+         * @description Unfinished executions.
          */
         LiveExecutions: {
             /** Items */
@@ -3391,7 +3379,7 @@ export interface components {
         };
         /**
          * LoadOut
-         * @description What is on hand, as of the last heartbeat; null where a node did not say.
+         * @description The load at the last heartbeat; null if the node did not report it.
          */
         LoadOut: {
             /**
@@ -3401,7 +3389,7 @@ export interface components {
             held: number | null;
             /**
              * In Flight
-             * @description Calls under way.
+             * @description Running calls.
              */
             in_flight: number | null;
             /** Max Held */
@@ -3410,7 +3398,7 @@ export interface components {
             max_in_flight: number | null;
             /**
              * Waiting Results
-             * @description Results that the database has not taken yet.
+             * @description Results not yet stored.
              */
             waiting_results: number | null;
         };
@@ -3435,7 +3423,7 @@ export interface components {
         };
         /**
          * MinuteOut
-         * @description What ended within one step; steps without anything are left out.
+         * @description Executions that ended in one step. Empty steps are omitted.
          */
         MinuteOut: {
             /** Cancelled */
@@ -3457,9 +3445,9 @@ export interface components {
         };
         /**
          * MisfireIn
-         * @description What becomes of fire times that were noticed too late.
+         * @description The policy for missed fire times.
          *
-         *     What is still within its grace runs in any case, so `latest` can make two calls after an outage.
+         *     Fires within their grace always run, so `latest` can make two calls after an outage.
          */
         MisfireIn: {
             /**
@@ -3469,7 +3457,7 @@ export interface components {
             grace?: string | number | null;
             /**
              * Max
-             * @description With `all`: how many run, the newest.
+             * @description With `all`: how many of the newest run.
              */
             max?: number | null;
             /** Policy */
@@ -3477,7 +3465,7 @@ export interface components {
         };
         /**
          * MisfireOut
-         * @description What becomes of fire times that were noticed too late.
+         * @description The policy for missed fire times.
          */
         MisfireOut: {
             /**
@@ -3491,7 +3479,7 @@ export interface components {
         };
         /**
          * MisfirePolicy
-         * @description What becomes of fire times that were noticed later than their grace.
+         * @description The policy for fire times noticed later than their grace.
          * @enum {string}
          */
         MisfirePolicy: "latest" | "all" | "skip";
@@ -3502,12 +3490,12 @@ export interface components {
         MonitorIn: {
             /**
              * Channels
-             * @description Who is told; by default what rules and defaults say.
+             * @description Channels to alert; by default chosen by rules and defaults.
              */
             channels?: string[] | null;
             /**
              * Clock Change Grace
-             * @description More grace where the clocks skip or repeat an hour. By default 1 h.
+             * @description Extra grace when the clocks skip or repeat an hour. By default 1 h.
              */
             clock_change_grace?: string | number | null;
             /** Description */
@@ -3519,12 +3507,12 @@ export interface components {
             early?: string | number | null;
             /**
              * Failures
-             * @description How many in a row bring it down; 1.
+             * @description Consecutive failures before it is down; by default 1.
              */
             failures?: number | null;
             /**
              * Grace
-             * @description How long after it was due the first sign may come; up to 366 days. By default one tenth of the interval, bounded to 1 min to 1 h.
+             * @description How late a run's first report may be; up to 366 days. By default one tenth of the interval, bounded to 1 min to 1 h.
              */
             grace?: string | number | null;
             /** Links */
@@ -3541,19 +3529,19 @@ export interface components {
             max_reports?: number | null;
             /**
              * Mention
-             * @description A Slack user id who is mentioned in alerts.
+             * @description A Slack user id to mention in alerts.
              */
             mention?: string | null;
             /**
              * Metadata
-             * @description Anything else, for your own use: up to 16 KiB of JSON, 16 levels.
+             * @description Custom data: up to 16 KiB of JSON, 16 levels.
              */
             metadata?: {
                 [key: string]: unknown;
             } | null;
             /**
              * Misses
-             * @description How many in a row bring it down; 1.
+             * @description Consecutive failures before it is down; by default 1.
              */
             misses?: number | null;
             /**
@@ -3569,34 +3557,34 @@ export interface components {
             outage_after?: string | number | null;
             /**
              * Outage Wait
-             * @description How long it is waited for at least after an outage of Tocsin. By default 5 min.
+             * @description Minimum wait for a report after an outage of Tocsin. By default 5 min.
              */
             outage_wait?: string | number | null;
             /** Owner */
             owner?: string | null;
             /**
              * Parent
-             * @description The monitor without which this one cannot work, by name.
+             * @description The name of the monitor that this one depends on.
              */
             parent?: string | null;
             /**
              * Ping Id
-             * @description The secret part of its address for pings, to keep one that is in use; by default a random UUID.
+             * @description The secret part of the ping URL, to keep an existing one; by default a random UUID.
              */
             ping_id?: string | null;
             /**
              * Post Only
-             * @description Whether pings count only where they are sent by POST: programs that look at every address they come across then report nothing.
+             * @description Count only POST pings, so that link scanners cannot report.
              */
             post_only?: boolean | null;
             /**
              * Reopen Quiet
-             * @description Least time between two messages that it is down again. By default 30 min.
+             * @description Minimum time between notifications of a reopened incident. By default 30 min.
              */
             reopen_quiet?: string | number | null;
             /**
              * Reopen Within
-             * @description Down again within this after a recovery reopens the incident. By default 10 min.
+             * @description Going down within this time after a recovery reopens the incident. By default 10 min.
              */
             reopen_within?: string | number | null;
             /**
@@ -3611,12 +3599,12 @@ export interface components {
             retention?: string | number | null;
             /**
              * Schedule
-             * @description When a sign is due; an interval counts from the last one. Without it only failures and overruns count.
+             * @description When reports are due; an interval counts from the last one. Without it only failures and overruns count.
              */
             schedule?: components["schemas"]["ScheduleIn"] | null;
             /**
              * Slug
-             * @description Finds it beside a ping key; by default its name.
+             * @description Identifies it in URLs with a ping key; by default its name.
              */
             slug?: string | null;
             /**
@@ -3628,13 +3616,13 @@ export interface components {
             tags?: string[] | null;
             /**
              * Title
-             * @description What people call it.
+             * @description The display name.
              */
             title?: string | null;
         };
         /**
          * MonitorLinkOut
-         * @description An address that helps.
+         * @description A related URL.
          */
         MonitorLinkOut: {
             /** Title */
@@ -3644,7 +3632,7 @@ export interface components {
         };
         /**
          * MonitorOut
-         * @description A monitor, and how it is.
+         * @description A monitor and its health.
          */
         MonitorOut: {
             /** Channels */
@@ -3659,14 +3647,14 @@ export interface components {
             created_at: string;
             /**
              * Deadline At
-             * @description By when it must have come.
+             * @description The deadline for that report.
              */
             deadline_at: string | null;
             /** Description */
             description: string;
             /**
              * Due At
-             * @description When the next sign is due.
+             * @description When the next report is due.
              */
             due_at: string | null;
             /** Early */
@@ -3717,7 +3705,7 @@ export interface components {
             paused_until: string | null;
             /**
              * Ping Url
-             * @description Its address for pings; only for keys that may report.
+             * @description The ping URL; only for keys that may report.
              */
             ping_url: string | null;
             /** Post Only */
@@ -3734,7 +3722,7 @@ export interface components {
             retention: string | null;
             /**
              * Runs
-             * @description Live ones.
+             * @description Live runs.
              */
             runs: components["schemas"]["RunOut"][];
             schedule: components["schemas"]["ScheduleOut"] | null;
@@ -3779,17 +3767,17 @@ export interface components {
         };
         /**
          * MonitorPatch
-         * @description A part of a definition; what is left out stays as it is, null sets the default.
+         * @description A partial definition. Omitted fields are unchanged; null restores the default.
          */
         MonitorPatch: {
             /**
              * Channels
-             * @description Who is told; by default what rules and defaults say.
+             * @description Channels to alert; by default chosen by rules and defaults.
              */
             channels?: string[] | null;
             /**
              * Clock Change Grace
-             * @description More grace where the clocks skip or repeat an hour. By default 1 h.
+             * @description Extra grace when the clocks skip or repeat an hour. By default 1 h.
              */
             clock_change_grace?: string | number | null;
             /** Description */
@@ -3801,12 +3789,12 @@ export interface components {
             early?: string | number | null;
             /**
              * Failures
-             * @description How many in a row bring it down; 1.
+             * @description Consecutive failures before it is down; by default 1.
              */
             failures?: number | null;
             /**
              * Grace
-             * @description How long after it was due the first sign may come; up to 366 days. By default one tenth of the interval, bounded to 1 min to 1 h.
+             * @description How late a run's first report may be; up to 366 days. By default one tenth of the interval, bounded to 1 min to 1 h.
              */
             grace?: string | number | null;
             /** Links */
@@ -3823,19 +3811,19 @@ export interface components {
             max_reports?: number | null;
             /**
              * Mention
-             * @description A Slack user id who is mentioned in alerts.
+             * @description A Slack user id to mention in alerts.
              */
             mention?: string | null;
             /**
              * Metadata
-             * @description Anything else, for your own use: up to 16 KiB of JSON, 16 levels.
+             * @description Custom data: up to 16 KiB of JSON, 16 levels.
              */
             metadata?: {
                 [key: string]: unknown;
             } | null;
             /**
              * Misses
-             * @description How many in a row bring it down; 1.
+             * @description Consecutive failures before it is down; by default 1.
              */
             misses?: number | null;
             /** Name */
@@ -3847,34 +3835,34 @@ export interface components {
             outage_after?: string | number | null;
             /**
              * Outage Wait
-             * @description How long it is waited for at least after an outage of Tocsin. By default 5 min.
+             * @description Minimum wait for a report after an outage of Tocsin. By default 5 min.
              */
             outage_wait?: string | number | null;
             /** Owner */
             owner?: string | null;
             /**
              * Parent
-             * @description The monitor without which this one cannot work, by name.
+             * @description The name of the monitor that this one depends on.
              */
             parent?: string | null;
             /**
              * Ping Id
-             * @description The secret part of its address for pings, to keep one that is in use; by default a random UUID.
+             * @description The secret part of the ping URL, to keep an existing one; by default a random UUID.
              */
             ping_id?: string | null;
             /**
              * Post Only
-             * @description Whether pings count only where they are sent by POST: programs that look at every address they come across then report nothing.
+             * @description Count only POST pings, so that link scanners cannot report.
              */
             post_only?: boolean | null;
             /**
              * Reopen Quiet
-             * @description Least time between two messages that it is down again. By default 30 min.
+             * @description Minimum time between notifications of a reopened incident. By default 30 min.
              */
             reopen_quiet?: string | number | null;
             /**
              * Reopen Within
-             * @description Down again within this after a recovery reopens the incident. By default 10 min.
+             * @description Going down within this time after a recovery reopens the incident. By default 10 min.
              */
             reopen_within?: string | number | null;
             /**
@@ -3889,12 +3877,12 @@ export interface components {
             retention?: string | number | null;
             /**
              * Schedule
-             * @description When a sign is due; an interval counts from the last one. Without it only failures and overruns count.
+             * @description When reports are due; an interval counts from the last one. Without it only failures and overruns count.
              */
             schedule?: components["schemas"]["ScheduleIn"] | null;
             /**
              * Slug
-             * @description Finds it beside a ping key; by default its name.
+             * @description Identifies it in URLs with a ping key; by default its name.
              */
             slug?: string | null;
             /**
@@ -3906,7 +3894,7 @@ export interface components {
             tags?: string[] | null;
             /**
              * Title
-             * @description What people call it.
+             * @description The display name.
              */
             title?: string | null;
         };
@@ -3920,7 +3908,7 @@ export interface components {
         };
         /**
          * NamespacePage
-         * @description All namespaces that a key reaches.
+         * @description All namespaces that a key can access.
          */
         NamespacePage: {
             /** Items */
@@ -3930,7 +3918,7 @@ export interface components {
         };
         /**
          * NextFire
-         * @description A fire to come.
+         * @description An upcoming fire.
          */
         NextFire: {
             /**
@@ -3956,12 +3944,12 @@ export interface components {
             address: string;
             /**
              * Clock Offset Ms
-             * @description The database's clock less the node's own; null where not measured.
+             * @description Database clock minus node clock; null if not measured.
              */
             clock_offset_ms: number | null;
             /**
              * Clock Set Back Ms
-             * @description By how much the clock that the node goes by was set back within the last hour; null where the node does not say.
+             * @description How far the node's reference clock was set back in the last hour; null if not reported.
              */
             clock_set_back_ms: number | null;
             /**
@@ -3972,7 +3960,7 @@ export interface components {
             heartbeat_at: string;
             /**
              * Incarnation
-             * @description One start of one process; names are not.
+             * @description Identifies one start of one process.
              */
             incarnation: string;
             lease: components["schemas"]["LeaseOut"];
@@ -4004,19 +3992,19 @@ export interface components {
             version: string;
             /**
              * Zone Rules
-             * @description The version of the time zone rules that the node goes by, such as `2026f`; null where it does not say.
+             * @description Version of the node's time zone rules, such as `2026f`; null if not reported.
              */
             zone_rules: string | null;
         };
         /**
          * Overlap
-         * @description What becomes of a fire time that arrives while an execution of its job is live.
+         * @description The policy for a fire time that arrives while an execution of its job is live.
          * @enum {string}
          */
         Overlap: "allow" | "skip" | "queue" | "replace";
         /**
          * OwnerIn
-         * @description What the files of an owner define: names with the ids that they had.
+         * @description The resources that an owner's files define, by name and id.
          */
         OwnerIn: {
             /** Owns */
@@ -4038,7 +4026,7 @@ export interface components {
         };
         /**
          * OwnerOut
-         * @description What the files of an owner define.
+         * @description The resources that an owner's files define.
          */
         OwnerOut: {
             /**
@@ -4053,7 +4041,7 @@ export interface components {
             name: string;
             /**
              * Owns
-             * @description By kind: names with the ids, or else `created_at`, that they had.
+             * @description By kind: each name with its id, or else its `created_at`.
              */
             owns: {
                 [key: string]: {
@@ -4071,7 +4059,7 @@ export interface components {
         };
         /**
          * PartyOut
-         * @description Who did something, or what it was done to.
+         * @description The actor or the subject of an audit entry.
          */
         PartyOut: {
             /** Id */
@@ -4083,7 +4071,7 @@ export interface components {
         };
         /**
          * PastSpanOut
-         * @description One execution, or some whose fire times lie close to each other.
+         * @description One execution, or several with adjacent fire times.
          */
         PastSpanOut: {
             /**
@@ -4097,7 +4085,7 @@ export interface components {
             count: number;
             /**
              * Execution Id
-             * @description The one, or of several the first of those that ended worst.
+             * @description The first execution with the worst result.
              */
             execution_id: string | null;
             /** Failed */
@@ -4118,14 +4106,14 @@ export interface components {
             /**
              * Until
              * Format: date-time
-             * @description The same where `count` is 1.
+             * @description Equals `since` if `count` is 1.
              * @example 2026-12-24T18:00:00Z
              */
             until: string;
         };
         /**
          * PastStepOut
-         * @description What ended within a step.
+         * @description Executions that ended in a step.
          */
         PastStepOut: {
             /** Cancelled */
@@ -4156,7 +4144,7 @@ export interface components {
         };
         /**
          * PercentilesOut
-         * @description Percentiles in milliseconds; null where there is nothing to count.
+         * @description Percentiles in milliseconds; null without data.
          */
         PercentilesOut: {
             /** Max */
@@ -4170,12 +4158,12 @@ export interface components {
         };
         /**
          * PreviewIn
-         * @description A schedule to look at.
+         * @description A schedule to preview.
          */
         PreviewIn: {
             /**
              * After
-             * @description Look from this instant on; by default now.
+             * @description Start of the preview; by default now.
              */
             after?: string | null;
             /**
@@ -4187,14 +4175,14 @@ export interface components {
         };
         /**
          * PreviewOut
-         * @description What a schedule calls for.
+         * @description Schedule previews.
          */
         PreviewOut: {
             /** Description */
             description: string;
             /**
              * Errors
-             * @description Why a job is refused that does not have this schedule already: it fires more often than the server takes (`too_often`). Empty for that of a job.
+             * @description Why a new job with this schedule would be rejected: it fires more often than the server allows (`too_often`). Empty for a saved job.
              */
             errors: components["schemas"]["FieldProblemOut"][];
             /** Items */
@@ -4209,7 +4197,7 @@ export interface components {
         Problem: {
             /**
              * Code
-             * @description Stable; what programs look at.
+             * @description Stable, machine-readable code.
              */
             code: string;
             /** Detail */
@@ -4253,7 +4241,7 @@ export interface components {
         Reason: "misfire" | "overlap" | "queue_full" | "paused" | "deleted" | "changed" | "replaced" | "requested" | "lost";
         /**
          * RecentOut
-         * @description Several jobs at a glance, in the order asked for.
+         * @description Job summaries, in request order.
          */
         RecentOut: {
             /** Items */
@@ -4261,7 +4249,7 @@ export interface components {
         };
         /**
          * RegistrationIn
-         * @description A program that makes itself known; other fields are passed over.
+         * @description A program's registration. Other fields are ignored.
          */
         RegistrationIn: {
             /**
@@ -4289,12 +4277,12 @@ export interface components {
         };
         /**
          * RehearsalIn
-         * @description Jobs as they would be put, each with its name, and the time to play.
+         * @description Named job definitions, and the period to simulate.
          */
         RehearsalIn: {
             /**
              * Crowd
-             * @description Tell of so many calls that meet a host in a minute; by default 100.
+             * @description Report this many calls to one host in a minute; by default 100.
              */
             crowd?: number | null;
             /** Jobs */
@@ -4312,12 +4300,12 @@ export interface components {
         };
         /**
          * RehearsalOut
-         * @description What becomes of the fires between two instants.
+         * @description The effects on the fires in a time range.
          */
         RehearsalOut: {
             /**
              * Findings
-             * @description What people want to know first comes first.
+             * @description Most important first.
              */
             findings: components["schemas"]["FindingOut"][];
             fires: components["schemas"]["RehearsedFiresOut"];
@@ -4347,7 +4335,7 @@ export interface components {
         };
         /**
          * RehearsedJobsOut
-         * @description How many jobs, by what becomes of their fires.
+         * @description Job counts, by effect on their fires.
          */
         RehearsedJobsOut: {
             /** Changed */
@@ -4361,12 +4349,12 @@ export interface components {
         };
         /**
          * RekeyOut
-         * @description What became of a change of the master key.
+         * @description The result of a master key change.
          */
         RekeyOut: {
             /**
              * Rekeyed
-             * @description How many secrets were encrypted anew.
+             * @description Number of re-encrypted secrets.
              */
             rekeyed: number;
         };
@@ -4379,14 +4367,14 @@ export interface components {
             copies: components["schemas"]["CopyOut"][];
             /**
              * Leader
-             * @description The name of the node that leads.
+             * @description The leader's name.
              */
             leader: string | null;
             /** Log Bytes */
             log_bytes: number;
             /**
              * Problems
-             * @description What is wrong, in words.
+             * @description Descriptions of current problems.
              */
             problems: string[];
             /** Quota Bytes */
@@ -4399,7 +4387,7 @@ export interface components {
         };
         /**
          * ReportIn
-         * @description What a monitored program says.
+         * @description A report from a monitored program.
          */
         ReportIn: {
             /**
@@ -4421,10 +4409,10 @@ export interface components {
             exit_status?: number | null;
             /**
              * Message
-             * @description What is kept with it, such as the end of the output: the last 100 kB.
+             * @description Attached text, such as output. The last 100 kB are kept.
              */
             message?: string | null;
-            /** @description Creates the monitor where there is none, and brings one up to date that was made so. */
+            /** @description Creates the monitor if missing, and updates one that a report created. */
             monitor?: components["schemas"]["ReportMonitorIn"] | null;
             /**
              * Run
@@ -4439,17 +4427,17 @@ export interface components {
         };
         /**
          * ReportMonitorIn
-         * @description The definition that a program brings along.
+         * @description A monitor definition sent with a report.
          */
         ReportMonitorIn: {
             /**
              * Channels
-             * @description Who is told; by default what rules and defaults say.
+             * @description Channels to alert; by default chosen by rules and defaults.
              */
             channels?: string[] | null;
             /**
              * Clock Change Grace
-             * @description More grace where the clocks skip or repeat an hour. By default 1 h.
+             * @description Extra grace when the clocks skip or repeat an hour. By default 1 h.
              */
             clock_change_grace?: string | number | null;
             /** Description */
@@ -4461,12 +4449,12 @@ export interface components {
             early?: string | number | null;
             /**
              * Failures
-             * @description How many in a row bring it down; 1.
+             * @description Consecutive failures before it is down; by default 1.
              */
             failures?: number | null;
             /**
              * Grace
-             * @description How long after it was due the first sign may come; up to 366 days. By default one tenth of the interval, bounded to 1 min to 1 h.
+             * @description How late a run's first report may be; up to 366 days. By default one tenth of the interval, bounded to 1 min to 1 h.
              */
             grace?: string | number | null;
             /** Links */
@@ -4483,19 +4471,19 @@ export interface components {
             max_reports?: number | null;
             /**
              * Mention
-             * @description A Slack user id who is mentioned in alerts.
+             * @description A Slack user id to mention in alerts.
              */
             mention?: string | null;
             /**
              * Metadata
-             * @description Anything else, for your own use: up to 16 KiB of JSON, 16 levels.
+             * @description Custom data: up to 16 KiB of JSON, 16 levels.
              */
             metadata?: {
                 [key: string]: unknown;
             } | null;
             /**
              * Misses
-             * @description How many in a row bring it down; 1.
+             * @description Consecutive failures before it is down; by default 1.
              */
             misses?: number | null;
             /** Name */
@@ -4507,34 +4495,34 @@ export interface components {
             outage_after?: string | number | null;
             /**
              * Outage Wait
-             * @description How long it is waited for at least after an outage of Tocsin. By default 5 min.
+             * @description Minimum wait for a report after an outage of Tocsin. By default 5 min.
              */
             outage_wait?: string | number | null;
             /** Owner */
             owner?: string | null;
             /**
              * Parent
-             * @description The monitor without which this one cannot work, by name.
+             * @description The name of the monitor that this one depends on.
              */
             parent?: string | null;
             /**
              * Ping Id
-             * @description The secret part of its address for pings, to keep one that is in use; by default a random UUID.
+             * @description The secret part of the ping URL, to keep an existing one; by default a random UUID.
              */
             ping_id?: string | null;
             /**
              * Post Only
-             * @description Whether pings count only where they are sent by POST: programs that look at every address they come across then report nothing.
+             * @description Count only POST pings, so that link scanners cannot report.
              */
             post_only?: boolean | null;
             /**
              * Reopen Quiet
-             * @description Least time between two messages that it is down again. By default 30 min.
+             * @description Minimum time between notifications of a reopened incident. By default 30 min.
              */
             reopen_quiet?: string | number | null;
             /**
              * Reopen Within
-             * @description Down again within this after a recovery reopens the incident. By default 10 min.
+             * @description Going down within this time after a recovery reopens the incident. By default 10 min.
              */
             reopen_within?: string | number | null;
             /**
@@ -4549,12 +4537,12 @@ export interface components {
             retention?: string | number | null;
             /**
              * Schedule
-             * @description When a sign is due; an interval counts from the last one. Without it only failures and overruns count.
+             * @description When reports are due; an interval counts from the last one. Without it only failures and overruns count.
              */
             schedule?: components["schemas"]["ScheduleIn"] | null;
             /**
              * Slug
-             * @description Finds it beside a ping key; by default its name.
+             * @description Identifies it in URLs with a ping key; by default its name.
              */
             slug?: string | null;
             /**
@@ -4566,13 +4554,13 @@ export interface components {
             tags?: string[] | null;
             /**
              * Title
-             * @description What people call it.
+             * @description The display name.
              */
             title?: string | null;
         };
         /**
          * ReportOut
-         * @description What a monitored program said.
+         * @description A report from a monitored program.
          */
         ReportOut: {
             /**
@@ -4593,7 +4581,7 @@ export interface components {
             run: string;
             /**
              * Size
-             * @description Bytes of what came with it, which is at `…/reports/{id}/body`.
+             * @description Size in bytes of the body at `…/reports/{id}/body`.
              */
             size: number;
             /** Source */
@@ -4605,7 +4593,7 @@ export interface components {
             status: "started" | "succeeded" | "failed" | "heartbeat" | "log";
             /**
              * Told At
-             * @description When it happened, by its own clock.
+             * @description When it happened, by the sender's clock.
              */
             told_at: string | null;
         };
@@ -4631,13 +4619,13 @@ export interface components {
         };
         /**
          * Result
-         * @description What becomes of a job that is put.
+         * @description The result of a `PUT` of a job.
          * @enum {string}
          */
         Result: "created" | "updated" | "unchanged";
         /**
          * RetriesIn
-         * @description Which failed executions: those that fit whatever is given.
+         * @description Selects the failed executions that match every given field.
          */
         RetriesIn: {
             /**
@@ -4662,7 +4650,7 @@ export interface components {
             since: string | null;
             /**
              * Tags
-             * @description The job carries each of these.
+             * @description The job must have all of these tags.
              */
             tags?: string[] | null;
             /**
@@ -4673,27 +4661,27 @@ export interface components {
         };
         /**
          * RetriesOut
-         * @description Failed executions that run again, or would.
+         * @description The result of a bulk retry or its dry run.
          */
         RetriesOut: {
             /**
              * At Most Once
-             * @description Those whose job is delivered at most once: a repeat may do harm.
+             * @description Executions of at-most-once jobs, which may be unsafe to repeat.
              */
             at_most_once: number;
             /**
              * Found
-             * @description Those that were not run again yet; 1,000 at most.
+             * @description Executions not yet retried; at most 1,000.
              */
             found: number;
             /**
              * Jobs
-             * @description Of so many jobs.
+             * @description Number of jobs affected.
              */
             jobs: number;
             /**
              * Left Out
-             * @description Those that did not run: the overlap policy of their job forbade it.
+             * @description Retries that an overlap policy prevented.
              */
             left_out: number;
             /**
@@ -4706,12 +4694,12 @@ export interface components {
         };
         /**
          * RetryIn
-         * @description When a failed attempt is tried again: exponential backoff.
+         * @description The retry policy: exponential backoff.
          */
         RetryIn: {
             /**
              * Factor
-             * @description Each wait is so many times the last.
+             * @description Backoff multiplier.
              */
             factor?: number | null;
             /**
@@ -4721,7 +4709,7 @@ export interface components {
             initial?: string | number | null;
             /**
              * Jitter
-             * @description How far a wait is spread: 0.1 is up to 10 % either way.
+             * @description Random variation of a delay: 0.1 is up to 10 % either way.
              */
             jitter?: number | null;
             /**
@@ -4731,18 +4719,18 @@ export interface components {
             max?: string | number | null;
             /**
              * Max Attempts
-             * @description The first included.
+             * @description Includes the first attempt.
              */
             max_attempts?: number | null;
             /**
              * On
-             * @description What is tried again: `connection`, `dns`, `tls`, `timeout`, `protocol`, `blocked`, and codes as `5xx`, `429`, `500-504`. `too_large` is accepted and matches no call: the size of an answer is no failure.
+             * @description Errors to retry: `connection`, `dns`, `tls`, `timeout`, `protocol`, `blocked`, and codes such as `5xx`, `429`, `500-504`. `too_large` is accepted but never matches.
              */
             on?: string[] | null;
         };
         /**
          * RetryOut
-         * @description When a failed attempt is tried again.
+         * @description The retry policy.
          */
         RetryOut: {
             /** Factor */
@@ -4766,12 +4754,12 @@ export interface components {
         };
         /**
          * RotateIn
-         * @description How a key is given a new secret.
+         * @description Options for rotating a key.
          */
         RotateIn: {
             /**
              * Overlap
-             * @description How long the old secret goes on working; up to 90d, by default 24h.
+             * @description How long the old secret stays valid; up to 90d, by default 24h.
              */
             overlap?: string | number | null;
         };
@@ -4782,13 +4770,13 @@ export interface components {
         RotationIn: {
             /**
              * Overlap
-             * @description How long the key before this one goes on signing; up to 30 days, by default 24 h.
+             * @description How long the previous key also signs; up to 30 days, by default 24 h.
              */
             overlap?: string | number | null;
         };
         /**
          * RuleIn
-         * @description What follows when a job or a monitor goes down; the first rule that fits decides.
+         * @description An alert rule. The first matching rule applies.
          */
         RuleIn: {
             /**
@@ -4801,17 +4789,17 @@ export interface components {
             escalate?: components["schemas"]["EscalationIn"] | null;
             /**
              * Failures
-             * @description How many in a row it takes; 1.
+             * @description Consecutive failures required; by default 1.
              */
             failures?: number | null;
             /**
              * Late
-             * @description Of jobs: a call that leaves later than this is told; by default none.
+             * @description For jobs: alert if a call starts later than this; off by default.
              */
             late?: string | number | null;
             /**
              * Longest Run
-             * @description Of jobs: an execution that takes longer is told; by default none.
+             * @description For jobs: alert if an execution takes longer; off by default.
              */
             longest_run?: string | number | null;
             /**
@@ -4821,7 +4809,7 @@ export interface components {
             on?: ("failed" | "missed" | "late" | "overrun" | "stale" | "never_reported" | "silent")[] | null;
             /**
              * Pause After
-             * @description Pause a job after so many failures in a row.
+             * @description Pause a job after this many consecutive failures.
              */
             pause_after?: number | null;
             /**
@@ -4831,12 +4819,12 @@ export interface components {
             position?: number | null;
             /**
              * Recovered
-             * @description Whether a recovery is told; by default it is.
+             * @description Whether to notify on recovery; by default true.
              */
             recovered?: boolean | null;
             /**
              * Remind
-             * @description How often it is told again until somebody acknowledges it; 5 min up.
+             * @description Reminder interval until acknowledged; at least 5 min.
              */
             remind?: string | number | null;
             /**
@@ -4848,7 +4836,7 @@ export interface components {
         };
         /**
          * RuleList
-         * @description All rules, by name; they are gone through by `position` first.
+         * @description All rules, by name. They are evaluated in order of `position`.
          */
         RuleList: {
             /** Items */
@@ -4858,7 +4846,7 @@ export interface components {
         };
         /**
          * RuleOut
-         * @description What follows when a job or a monitor goes down.
+         * @description An alert rule.
          */
         RuleOut: {
             /** Channels */
@@ -4909,13 +4897,13 @@ export interface components {
             /**
              * Heard At
              * Format: date-time
-             * @description When it was last heard of.
+             * @description The time of its last report.
              * @example 2026-12-24T18:00:00Z
              */
             heard_at: string;
             /**
              * Run
-             * @description As the program calls it; empty where it does not.
+             * @description The program's id for the run; empty if it sent none.
              */
             run: string;
             /**
@@ -5013,7 +5001,7 @@ export interface components {
         };
         /**
          * SchedulerReportOut
-         * @description What such a program said.
+         * @description A report from a registered program.
          */
         SchedulerReportOut: {
             /** Error Message */
@@ -5035,14 +5023,14 @@ export interface components {
         };
         /**
          * ScopeIn
-         * @description Which jobs and monitors are meant: those that fit whatever is given.
+         * @description Selects the jobs and monitors that match every given field.
          */
         ScopeIn: {
             /** Kinds */
             kinds?: ("job" | "monitor")[] | null;
             /**
              * Names
-             * @description `*` stands for any characters.
+             * @description `*` matches any characters.
              */
             names?: string[] | null;
             /**
@@ -5053,7 +5041,7 @@ export interface components {
         };
         /**
          * ScopeOut
-         * @description Which jobs and monitors are meant: those that fit whatever is not empty.
+         * @description Selects the jobs and monitors that match every non-empty field.
          */
         ScopeOut: {
             /** Kinds */
@@ -5065,12 +5053,12 @@ export interface components {
         };
         /**
          * SecretIn
-         * @description The value of a secret, which no answer will ever hold.
+         * @description The value of a secret, which is never returned.
          */
         SecretIn: {
             /**
              * Overlap
-             * @description How long the value before this one goes on signing, where it is a signing key; up to 30 days, by default 0.
+             * @description For a signing key: how long the previous value also signs; up to 30 days, by default 0.
              */
             overlap?: string | number | null;
             /** Value */
@@ -5091,7 +5079,7 @@ export interface components {
             name: string;
             /**
              * Previous Until
-             * @description Until when the value before this one goes on signing.
+             * @description When the previous value stops signing.
              */
             previous_until: string | null;
             /**
@@ -5107,7 +5095,7 @@ export interface components {
             used_by: number;
             /**
              * Version
-             * @description Grows with each change.
+             * @description Increases with each change.
              */
             version: number;
         };
@@ -5136,7 +5124,7 @@ export interface components {
         };
         /**
          * SessionKeyOut
-         * @description The key that somebody is signed in with.
+         * @description The key of a session.
          */
         SessionKeyOut: {
             /** Id */
@@ -5148,20 +5136,20 @@ export interface components {
         };
         /**
          * SessionOut
-         * @description Who is asking, and what they may do.
+         * @description The caller's identity and permissions.
          */
         SessionOut: {
             /** Actions */
             actions: string[];
             /**
              * Auth
-             * @description `off`: everybody who reaches this server may do everything.
+             * @description `off`: authentication is disabled.
              * @enum {string}
              */
             auth: "on" | "off";
             /**
              * Csrf Token
-             * @description What changes must send as `Tocsin-CSRF` that are made with a session; null without one.
+             * @description Send as `Tocsin-CSRF` with each write in a session; null without a session.
              */
             csrf_token: string | null;
             /**
@@ -5169,16 +5157,16 @@ export interface components {
              * @description The end of the session.
              */
             expires_at: string | null;
-            /** @description null where `auth` is `off`. */
+            /** @description null if `auth` is `off`. */
             key: components["schemas"]["SessionKeyOut"] | null;
             /**
              * Namespace
-             * @description That of the key; `*`: all.
+             * @description The key's namespace; `*`: all.
              */
             namespace: string;
             /**
              * Namespaces
-             * @description Those that it reaches.
+             * @description Accessible namespaces.
              */
             namespaces: string[];
             /**
@@ -5196,7 +5184,7 @@ export interface components {
         SettingOut: {
             /**
              * About
-             * @description What it is, and where people find it.
+             * @description What the setting is and where to find its value.
              */
             about: string;
             /** Choices */
@@ -5221,19 +5209,19 @@ export interface components {
             required: boolean;
             /**
              * Secret
-             * @description A credential: answered as `***`.
+             * @description A credential: returned as `***`.
              */
             secret: boolean;
         };
         /**
          * Severity
-         * @description How much an incident matters, from the least to the most.
+         * @description The severity of an incident, from lowest to highest.
          * @enum {string}
          */
         Severity: "info" | "warning" | "critical";
         /**
          * ShownRequestOut
-         * @description A request, filled in; what may be secret is masked.
+         * @description A request with placeholders filled in and sensitive values masked.
          */
         ShownRequestOut: {
             /** Body */
@@ -5249,7 +5237,7 @@ export interface components {
         };
         /**
          * SigningIn
-         * @description What the call is signed with.
+         * @description The signing key of the call.
          */
         SigningIn: {
             /**
@@ -5271,7 +5259,7 @@ export interface components {
             created_at: string;
             /**
              * Previous Until
-             * @description Until when the key before this one goes on signing.
+             * @description When the previous key stops signing.
              */
             previous_until: string | null;
             /**
@@ -5306,7 +5294,7 @@ export interface components {
             created_at: string;
             /**
              * Previous Until
-             * @description Until when the key before this one goes on signing.
+             * @description When the previous key stops signing.
              */
             previous_until: string | null;
             /**
@@ -5325,7 +5313,7 @@ export interface components {
         };
         /**
          * SignInIn
-         * @description What a browser signs in with.
+         * @description Sign-in credentials.
          */
         SignInIn: {
             /** Key */
@@ -5333,7 +5321,7 @@ export interface components {
         };
         /**
          * SilenceIn
-         * @description What is not told meanwhile: once (`starts_at`, `ends_at`), or again and again.
+         * @description Suppresses alerts once (`starts_at`, `ends_at`) or on a schedule.
          */
         SilenceIn: {
             /**
@@ -5350,7 +5338,7 @@ export interface components {
             ends_at?: string | null;
             /**
              * Passes
-             * @description The lowest severity that is told all the same; by default none is.
+             * @description The lowest severity that is still sent; by default none.
              */
             passes?: ("info" | "warning" | "critical") | null;
             /** Reason */
@@ -5379,12 +5367,12 @@ export interface components {
         };
         /**
          * SilenceOut
-         * @description What is not told meanwhile.
+         * @description A period in which alerts are suppressed.
          */
         SilenceOut: {
             /**
              * Active
-             * @description Whether it holds now.
+             * @description Whether it is in effect.
              */
             active: boolean;
             /**
@@ -5414,7 +5402,7 @@ export interface components {
             starts_at: string | null;
             /**
              * Until
-             * @description Until when it holds now; null: it does not, or for ever.
+             * @description End of the current period; null if inactive or unlimited.
              */
             until: string | null;
             /**
@@ -5429,7 +5417,7 @@ export interface components {
         };
         /**
          * State
-         * @description Where an execution is; the last four are final.
+         * @description The state of an execution; the last four are final.
          * @enum {string}
          */
         State: "pending" | "claimed" | "succeeded" | "failed" | "cancelled" | "skipped";
@@ -5467,7 +5455,7 @@ export interface components {
         };
         /**
          * StatusIn
-         * @description What such a program does; other fields are passed over.
+         * @description A registered program's status. Other fields are ignored.
          */
         StatusIn: {
             /** Error Message */
@@ -5508,7 +5496,7 @@ export interface components {
             changed: string | null;
             /**
              * Count
-             * @description How many failures or misses in a row.
+             * @description Consecutive failures or misses.
              */
             count: number;
             /** Error */
@@ -5534,7 +5522,7 @@ export interface components {
             recovered_at: string | null;
             /**
              * Set Aside
-             * @description It left the incident then by a pause, a correction or deletion.
+             * @description Whether a pause, correction or deletion removed it from the incident.
              */
             set_aside: boolean;
             /**
@@ -5551,7 +5539,7 @@ export interface components {
         };
         /**
          * TargetAuth
-         * @description What the `Authorization` header is made of; secrets are named, not shown.
+         * @description Credentials for the `Authorization` header. Secrets appear by name only.
          */
         TargetAuth: {
             /** Password */
@@ -5601,7 +5589,7 @@ export interface components {
             } | null;
             /**
              * Log
-             * @description Write this line (placeholders too), call nothing.
+             * @description Log this line instead of calling. Accepts placeholders.
              */
             log?: string | null;
             /**
@@ -5611,7 +5599,7 @@ export interface components {
             method?: string | null;
             /**
              * Redirects
-             * @description How many are followed; by default 0. A POST that is redirected by 301, 302 or 303 arrives as GET, without its body; 307 and 308 keep both.
+             * @description Maximum redirects to follow; by default 0. 301, 302 and 303 turn a POST into a GET without a body; 307 and 308 keep both.
              */
             redirects?: number | null;
             /** @description By default calls are signed with the key of the namespace. */
@@ -5661,7 +5649,7 @@ export interface components {
         };
         /**
          * TargetSigning
-         * @description What the call is signed with.
+         * @description The signing key of the call.
          */
         TargetSigning: {
             /**
@@ -5672,13 +5660,13 @@ export interface components {
         };
         /**
          * Telling
-         * @description Why a channel is asked to tell of an incident now.
+         * @description The reason for a notification.
          * @enum {string}
          */
         Telling: "opened" | "changed" | "grew" | "reopened" | "reminder" | "escalated" | "acknowledged" | "closed" | "test";
         /**
          * TestOut
-         * @description What became of a test.
+         * @description The result of a test.
          */
         TestOut: {
             /** Arrived */
@@ -5701,7 +5689,7 @@ export interface components {
         };
         /**
          * TimelineOut
-         * @description Past and future on one axis; steps without anything are left out.
+         * @description Past and future on one axis. Empty steps are omitted.
          */
         TimelineOut: {
             /** Ahead */
@@ -5709,7 +5697,7 @@ export interface components {
             /**
              * Complete Since
              * Format: date-time
-             * @description All that ended from here on is counted; of what was before, some may be missing. That is only where a key is limited by tags: its past is counted from the newest 5,000 executions.
+             * @description Counts are complete from here on. Earlier ones can be incomplete for a key limited by tags, which gets the newest 5,000 executions.
              * @example 2026-12-24T18:00:00Z
              */
             complete_since: string;
@@ -5753,7 +5741,7 @@ export interface components {
         };
         /**
          * TotalsOut
-         * @description The sums.
+         * @description Cluster totals.
          */
         TotalsOut: {
             leases: components["schemas"]["LeaseCounts"];
@@ -5793,7 +5781,7 @@ export interface components {
         };
         /**
          * TrialOut
-         * @description What came of a trial; nothing of it is stored.
+         * @description The result of a test call, which is not stored.
          */
         TrialOut: {
             attempt: components["schemas"]["AttemptOut"];
@@ -5801,7 +5789,7 @@ export interface components {
         };
         /**
          * TriggerIn
-         * @description What a trigger may bring along.
+         * @description Options for a manual run.
          */
         TriggerIn: {
             /**
@@ -5812,7 +5800,7 @@ export interface components {
         };
         /**
          * TriggerKind
-         * @description What asked for the execution.
+         * @description The origin of an execution.
          * @enum {string}
          */
         TriggerKind: "schedule" | "manual" | "retry";
@@ -5829,7 +5817,7 @@ export interface components {
         YearOut: {
             /**
              * Findings
-             * @description What people want to know first comes first.
+             * @description Most important first.
              */
             findings: components["schemas"]["FindingOut"][];
             fires: components["schemas"]["RehearsedFiresOut"];
@@ -6044,13 +6032,13 @@ export interface operations {
     listAudit: {
         parameters: {
             query?: {
-                /** @description `job.create`, or `job` for whatever was done to jobs. */
+                /** @description `job.create`, or `job` for all job actions. */
                 action?: string | null;
                 /** @description Id or name. */
                 actor?: string | null;
-                /** @description `next_cursor` of the page before; opaque. */
+                /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
-                /** @description Entries of a page. */
+                /** @description Page size. */
                 limit?: number;
                 /** @description The earliest, included. */
                 since?: string | null;
@@ -6060,7 +6048,7 @@ export interface operations {
                 until?: string | null;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -6123,7 +6111,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -6138,7 +6126,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -6200,7 +6188,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -6215,11 +6203,11 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -6280,7 +6268,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -6294,15 +6282,15 @@ export interface operations {
     putBoard: {
         parameters: {
             query?: {
-                /** @description Only check, and answer what would be. What would change has its next version. */
+                /** @description Validate and return the result without saving. A resource that would change has its next version. */
                 dry_run?: boolean;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -6423,7 +6411,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -6447,18 +6435,18 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description It is gone */
+            /** @description Deleted */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6510,7 +6498,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -6525,7 +6513,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -6587,7 +6575,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -6602,7 +6590,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -6664,7 +6652,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -6679,11 +6667,11 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -6744,7 +6732,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -6758,15 +6746,15 @@ export interface operations {
     putChannel: {
         parameters: {
             query?: {
-                /** @description Only check, and answer what would be. What would change has its next version. */
+                /** @description Validate and return the result without saving. A resource that would change has its next version. */
                 dry_run?: boolean;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -6786,7 +6774,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The channel as it is now */
+            /** @description The updated channel */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6885,7 +6873,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -6909,18 +6897,18 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description The channel is gone */
+            /** @description The channel is deleted */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -6972,7 +6960,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -6986,17 +6974,17 @@ export interface operations {
     listDeliveries: {
         parameters: {
             query?: {
-                /** @description `next_cursor` of the page before; opaque. */
+                /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
-                /** @description Entries of a page. */
+                /** @description Page size. */
                 limit?: number;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -7057,7 +7045,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -7072,18 +7060,18 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description What became of it */
+            /** @description The test result */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7137,7 +7125,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -7152,7 +7140,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -7296,7 +7284,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -7311,7 +7299,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -7418,7 +7406,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -7433,7 +7421,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -7507,7 +7495,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -7521,9 +7509,9 @@ export interface operations {
     echoGet: {
         parameters: {
             query?: {
-                /** @description Answer after so long; up to 10 s. */
+                /** @description Response delay; up to 10 s. */
                 delay?: string;
-                /** @description Answer so many first attempts with 503. */
+                /** @description Respond with 503 to this many attempts first. */
                 fail?: number;
             };
             header?: never;
@@ -7532,7 +7520,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description What was sent */
+            /** @description The request */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7568,7 +7556,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description As `fail` asked for */
+            /** @description The failure requested by `fail` */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -7582,9 +7570,9 @@ export interface operations {
     echoPost: {
         parameters: {
             query?: {
-                /** @description Answer after so long; up to 10 s. */
+                /** @description Response delay; up to 10 s. */
                 delay?: string;
-                /** @description Answer so many first attempts with 503. */
+                /** @description Respond with 503 to this many attempts first. */
                 fail?: number;
             };
             header?: never;
@@ -7593,7 +7581,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description What was sent */
+            /** @description The request */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7629,7 +7617,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description As `fail` asked for */
+            /** @description The failure requested by `fail` */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -7643,7 +7631,7 @@ export interface operations {
     streamEvents: {
         parameters: {
             query?: {
-                /** @description Id or name of the one job. */
+                /** @description Filter by job id or name. */
                 job?: string | null;
                 /** @description As the header, for clients that cannot send it. */
                 last_event_id?: string | null;
@@ -7651,9 +7639,9 @@ export interface operations {
                 types?: string | null;
             };
             header?: {
-                /** @description Go on after this event. */
+                /** @description Resume after this event. */
                 "Last-Event-ID"?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -7661,7 +7649,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The stream; it does not end */
+            /** @description An endless event stream */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7715,7 +7703,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -7729,13 +7717,13 @@ export interface operations {
     listExecutions: {
         parameters: {
             query?: {
-                /** @description `next_cursor` of the page before; opaque. */
+                /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
                 /** @description Of the last attempt. */
                 error_kind?: components["schemas"]["ErrorKind"] | null;
                 /** @description Id or name; a deleted one by id only. */
                 job?: string | null;
-                /** @description Entries of a page. */
+                /** @description Page size. */
                 limit?: number;
                 /** @description Earliest fire time, included. */
                 since?: string | null;
@@ -7743,13 +7731,13 @@ export interface operations {
                 sort?: "fire_time" | "-fire_time";
                 /** @description One of these. */
                 state?: components["schemas"]["State"][];
-                /** @description The job carries each of these. */
+                /** @description The job must have all of these tags. */
                 tag?: string[];
                 /** @description Latest fire time, excluded. */
                 until?: string | null;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -7811,7 +7799,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -7826,7 +7814,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -7844,7 +7832,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description How many */
+            /** @description Counts of executions */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -7925,7 +7913,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -7940,7 +7928,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -8005,7 +7993,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8020,7 +8008,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -8031,7 +8019,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The execution as it is now */
+            /** @description The updated execution */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -8094,7 +8082,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8118,7 +8106,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -8183,7 +8171,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8198,9 +8186,9 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The same key with the same body is answered the same and done once, for 24 hours. */
+                /** @description For 24 hours, a request with the same key and body returns the same result and has no further effect. */
                 "Idempotency-Key"?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -8214,7 +8202,7 @@ export interface operations {
             /** @description The new execution */
             202: {
                 headers: {
-                    /** @description `true` where an earlier request had this Idempotency-Key: nothing was done */
+                    /** @description `true` if this is a replay of an earlier request with the same Idempotency-Key */
                     "Idempotency-Replayed"?: string;
                     [name: string]: unknown;
                 };
@@ -8276,7 +8264,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8299,19 +8287,19 @@ export interface operations {
     listIncidents: {
         parameters: {
             query?: {
-                /** @description `next_cursor` of the page before; opaque. */
+                /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
-                /** @description Entries of a page. */
+                /** @description Page size. */
                 limit?: number;
-                /** @description Only those that still last, or only the others. */
+                /** @description Only open, or only closed incidents. */
                 open?: boolean | null;
-                /** @description Only those that matter so much. */
+                /** @description Filter by severity. */
                 severity?: components["schemas"]["Severity"] | null;
-                /** @description Only those with this job or monitor, by id or name. */
+                /** @description Filter by job or monitor, by id or name. */
                 subject?: string | null;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -8373,7 +8361,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8388,7 +8376,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -8453,7 +8441,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8468,7 +8456,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -8479,7 +8467,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The incident as it is now */
+            /** @description The updated incident */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -8542,7 +8530,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8557,7 +8545,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -8568,7 +8556,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The incident as it is now */
+            /** @description The updated incident */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -8631,7 +8619,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8646,7 +8634,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -8711,7 +8699,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8725,25 +8713,25 @@ export interface operations {
     listJobs: {
         parameters: {
             query?: {
-                /** @description `next_cursor` of the page before; opaque. */
+                /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
                 /** @description Kind of schedule. */
                 kind?: ("cron" | "every" | "at") | null;
                 /** @description How the last execution ended. */
                 last_result?: ("succeeded" | "failed") | null;
-                /** @description Entries of a page. */
+                /** @description Page size. */
                 limit?: number;
-                /** @description With a minus: descending. `last_result` puts those that failed last first; those that never ran come last in either direction, as those without a next fire do. */
+                /** @description Prefix `-` for descending. `last_result` lists failed jobs first. Jobs without a result or a next fire come last in either direction. */
                 sort?: "name" | "-name" | "created_at" | "-created_at" | "updated_at" | "-updated_at" | "next_fire_at" | "-next_fire_at" | "last_result" | "-last_result";
                 /** @description One of these; by default all but deleted ones. */
                 status?: components["schemas"]["JobStatus"][];
-                /** @description The job carries each of these. */
+                /** @description The job must have all of these tags. */
                 tag?: string[];
-                /** @description Is part of the name, the description or the target, whatever the case. */
+                /** @description Case-insensitive search in name, description and target. */
                 text?: string | null;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -8805,7 +8793,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8820,9 +8808,9 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The same key with the same body is answered the same and done once, for 24 hours. */
+                /** @description For 24 hours, a request with the same key and body returns the same result and has no further effect. */
                 "Idempotency-Key"?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -8863,7 +8851,7 @@ export interface operations {
                 headers: {
                     /** @description The job's version, quoted */
                     ETag?: string;
-                    /** @description `true` where an earlier request had this Idempotency-Key: nothing was done */
+                    /** @description `true` if this is a replay of an earlier request with the same Idempotency-Key */
                     "Idempotency-Replayed"?: string;
                     [name: string]: unknown;
                 };
@@ -8952,7 +8940,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -8976,7 +8964,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -9017,7 +9005,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description What became of each job */
+            /** @description The result for each job */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -9114,7 +9102,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -9129,11 +9117,11 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The same key with the same body is answered the same and done once, for 24 hours. */
+                /** @description For 24 hours, a request with the same key and body returns the same result and has no further effect. */
                 "Idempotency-Key"?: string;
-                /** @description `return=minimal`: of lines, only those that were refused are answered, and the last line is. */
+                /** @description `return=minimal`: a stream returns only rejected lines and the summary. */
                 Prefer?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -9186,7 +9174,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description What came of each line, and a summary */
+            /** @description The result of each line, and a summary */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -9203,7 +9191,7 @@ export interface operations {
             /** @description The new jobs, in order */
             201: {
                 headers: {
-                    /** @description `true` where an earlier request had this Idempotency-Key: nothing was done */
+                    /** @description `true` if this is a replay of an earlier request with the same Idempotency-Key */
                     "Idempotency-Replayed"?: string;
                     [name: string]: unknown;
                 };
@@ -9292,7 +9280,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -9316,7 +9304,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -9364,7 +9352,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description What would become of each job */
+            /** @description The expected result for each job */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -9461,7 +9449,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -9475,13 +9463,13 @@ export interface operations {
     listRecent: {
         parameters: {
             query?: {
-                /** @description Executions of each. */
+                /** @description Executions per job. */
                 count?: number;
                 /** @description Ids of jobs. */
                 job?: string[];
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -9489,7 +9477,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description One entry per job, in the order asked for */
+            /** @description One entry per job, in request order */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -9543,7 +9531,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -9558,7 +9546,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -9599,7 +9587,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description What becomes of the fires */
+            /** @description The effects on the fires */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -9689,7 +9677,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -9704,7 +9692,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -9830,7 +9818,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -9854,7 +9842,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -9921,7 +9909,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -9938,9 +9926,9 @@ export interface operations {
             header?: {
                 /** @description Only if the job still has this version, as `"3"`; `*`: any. */
                 "If-Match"?: string;
-                /** @description `*`: only if there is no such job. */
+                /** @description `*`: only if the job does not exist. */
                 "If-None-Match"?: "*";
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -9979,7 +9967,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The job as it is now */
+            /** @description The updated job */
             200: {
                 headers: {
                     /** @description The job's version, quoted */
@@ -10046,7 +10034,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The condition of If-Match or If-None-Match does not hold */
+            /** @description The If-Match or If-None-Match precondition failed */
             412: {
                 headers: {
                     [name: string]: unknown;
@@ -10091,7 +10079,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -10117,7 +10105,7 @@ export interface operations {
             header?: {
                 /** @description Only if the job still has this version, as `"3"`; `*`: any. */
                 "If-Match"?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -10128,7 +10116,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The job is gone */
+            /** @description The job is deleted */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -10171,7 +10159,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The condition of If-Match or If-None-Match does not hold */
+            /** @description The If-Match or If-None-Match precondition failed */
             412: {
                 headers: {
                     [name: string]: unknown;
@@ -10198,7 +10186,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -10224,7 +10212,7 @@ export interface operations {
             header?: {
                 /** @description Only if the job still has this version, as `"3"`; `*`: any. */
                 "If-Match"?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -10262,7 +10250,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The job as it is now */
+            /** @description The updated job */
             200: {
                 headers: {
                     /** @description The job's version, quoted */
@@ -10318,7 +10306,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The condition of If-Match or If-None-Match does not hold */
+            /** @description The If-Match or If-None-Match precondition failed */
             412: {
                 headers: {
                     [name: string]: unknown;
@@ -10363,7 +10351,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -10388,11 +10376,11 @@ export interface operations {
             query?: {
                 /** @description Today included. */
                 days?: number;
-                /** @description Whose days: an IANA name. */
+                /** @description IANA time zone of the days. */
                 timezone?: string;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -10457,7 +10445,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -10474,7 +10462,7 @@ export interface operations {
             header?: {
                 /** @description Only if the job still has this version, as `"3"`; `*`: any. */
                 "If-Match"?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -10485,7 +10473,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The job as it is now */
+            /** @description The updated job */
             200: {
                 headers: {
                     /** @description The job's version, quoted */
@@ -10532,7 +10520,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The condition of If-Match or If-None-Match does not hold */
+            /** @description The If-Match or If-None-Match precondition failed */
             412: {
                 headers: {
                     [name: string]: unknown;
@@ -10559,7 +10547,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -10582,11 +10570,11 @@ export interface operations {
     listJobExecutions: {
         parameters: {
             query?: {
-                /** @description `next_cursor` of the page before; opaque. */
+                /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
                 /** @description Of the last attempt. */
                 error_kind?: components["schemas"]["ErrorKind"] | null;
-                /** @description Entries of a page. */
+                /** @description Page size. */
                 limit?: number;
                 /** @description Earliest fire time, included. */
                 since?: string | null;
@@ -10598,7 +10586,7 @@ export interface operations {
                 until?: string | null;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -10663,7 +10651,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -10680,7 +10668,7 @@ export interface operations {
             header?: {
                 /** @description Only if the job still has this version, as `"3"`; `*`: any. */
                 "If-Match"?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -10691,7 +10679,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The job as it is now */
+            /** @description The updated job */
             200: {
                 headers: {
                     /** @description The job's version, quoted */
@@ -10738,7 +10726,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The condition of If-Match or If-None-Match does not hold */
+            /** @description The If-Match or If-None-Match precondition failed */
             412: {
                 headers: {
                     [name: string]: unknown;
@@ -10765,7 +10753,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -10788,12 +10776,12 @@ export interface operations {
     previewJob: {
         parameters: {
             query?: {
-                /** @description Look from this instant on; by default now. */
+                /** @description Start of the preview; by default now. */
                 after?: string | null;
                 count?: number;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -10858,7 +10846,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -10875,7 +10863,7 @@ export interface operations {
             header?: {
                 /** @description Only if the job still has this version, as `"3"`; `*`: any. */
                 "If-Match"?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -10886,7 +10874,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The job as it is now */
+            /** @description The updated job */
             200: {
                 headers: {
                     /** @description The job's version, quoted */
@@ -10933,7 +10921,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The condition of If-Match or If-None-Match does not hold */
+            /** @description The If-Match or If-None-Match precondition failed */
             412: {
                 headers: {
                     [name: string]: unknown;
@@ -10960,7 +10948,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -10987,7 +10975,7 @@ export interface operations {
                 window?: string;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -11052,7 +11040,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -11067,7 +11055,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -11078,7 +11066,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Its status and what is live */
+            /** @description Its status and live executions */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -11132,7 +11120,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -11147,9 +11135,9 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The same key with the same body is answered the same and done once, for 24 hours. */
+                /** @description For 24 hours, a request with the same key and body returns the same result and has no further effect. */
                 "Idempotency-Key"?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -11174,7 +11162,7 @@ export interface operations {
             /** @description The new execution */
             202: {
                 headers: {
-                    /** @description `true` where an earlier request had this Idempotency-Key: nothing was done */
+                    /** @description `true` if this is a replay of an earlier request with the same Idempotency-Key */
                     "Idempotency-Replayed"?: string;
                     [name: string]: unknown;
                 };
@@ -11263,7 +11251,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -11286,13 +11274,13 @@ export interface operations {
     listKeys: {
         parameters: {
             query?: {
-                /** @description `next_cursor` of the page before; opaque. */
+                /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
-                /** @description Entries of a page. */
+                /** @description Page size. */
                 limit?: number;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -11354,7 +11342,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -11369,7 +11357,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -11469,7 +11457,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -11493,7 +11481,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -11558,7 +11546,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -11573,7 +11561,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -11584,7 +11572,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description It works no more */
+            /** @description The key is revoked */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -11645,7 +11633,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -11669,7 +11657,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -11779,7 +11767,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -11802,21 +11790,21 @@ export interface operations {
     listMonitors: {
         parameters: {
             query?: {
-                /** @description `next_cursor` of the page before; opaque. */
+                /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
                 /** @description One of these. */
                 health?: components["schemas"]["Health"][];
-                /** @description Entries of a page. */
+                /** @description Page size. */
                 limit?: number;
-                /** @description `health`: what needs a look comes first. */
+                /** @description `health`: worst first. */
                 sort?: "name" | "health";
-                /** @description The job carries each of these. */
+                /** @description The job must have all of these tags. */
                 tag?: string[];
-                /** @description Is part of the name, the description or the target, whatever the case. */
+                /** @description Case-insensitive search in name, description and target. */
                 text?: string | null;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -11878,7 +11866,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -11893,7 +11881,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -12009,7 +11997,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -12033,7 +12021,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -12041,7 +12029,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description All of the namespace */
+            /** @description Counts for the namespace */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -12095,7 +12083,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -12110,7 +12098,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -12118,7 +12106,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Up to 10,000 monitors, what needs a look first */
+            /** @description Up to 10,000 monitors, worst health first */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -12172,7 +12160,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -12187,7 +12175,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -12252,7 +12240,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -12266,11 +12254,11 @@ export interface operations {
     putMonitor: {
         parameters: {
             query?: {
-                /** @description Only check, and answer what would be. What would change has its next version. */
+                /** @description Validate and return the result without saving. A resource that would change has its next version. */
                 dry_run?: boolean;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -12299,7 +12287,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The monitor as it is now */
+            /** @description The updated monitor */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -12398,7 +12386,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -12422,7 +12410,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -12433,7 +12421,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The monitor is gone */
+            /** @description The monitor is deleted */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -12485,7 +12473,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -12500,7 +12488,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -12526,7 +12514,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The monitor as it is now */
+            /** @description The updated monitor */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -12616,7 +12604,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -12631,7 +12619,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -12651,7 +12639,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The monitor as it is now */
+            /** @description The updated monitor */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -12732,7 +12720,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -12746,13 +12734,13 @@ export interface operations {
     listReports: {
         parameters: {
             query?: {
-                /** @description `next_cursor` of the page before; opaque. */
+                /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
-                /** @description Entries of a page. */
+                /** @description Page size. */
                 limit?: number;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -12817,7 +12805,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -12832,7 +12820,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -12854,7 +12842,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The monitor after it */
+            /** @description The updated monitor */
             202: {
                 headers: {
                     [name: string]: unknown;
@@ -12944,7 +12932,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -12968,7 +12956,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -12981,7 +12969,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Up to 100 kB of anything */
+            /** @description Up to 100 kB of any type */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -13035,7 +13023,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13050,7 +13038,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -13061,7 +13049,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The monitor as it is now */
+            /** @description The updated monitor */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -13115,7 +13103,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13129,13 +13117,13 @@ export interface operations {
     listTransitions: {
         parameters: {
             query?: {
-                /** @description `next_cursor` of the page before; opaque. */
+                /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
-                /** @description Entries of a page. */
+                /** @description Page size. */
                 limit?: number;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -13200,7 +13188,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13215,7 +13203,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -13223,7 +13211,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description All of them, by name */
+            /** @description Namespaces, by name */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -13277,7 +13265,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13292,7 +13280,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -13354,7 +13342,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13369,11 +13357,11 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -13434,7 +13422,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13448,15 +13436,15 @@ export interface operations {
     putOwner: {
         parameters: {
             query?: {
-                /** @description Only check, and answer what would be. What would change has its next version. */
+                /** @description Validate and return the result without saving. A resource that would change has its next version. */
                 dry_run?: boolean;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -13575,7 +13563,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13599,18 +13587,18 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description It is gone */
+            /** @description Deleted */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -13662,7 +13650,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13677,7 +13665,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -13739,7 +13727,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13754,11 +13742,11 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -13819,7 +13807,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13833,15 +13821,15 @@ export interface operations {
     putRule: {
         parameters: {
             query?: {
-                /** @description Only check, and answer what would be. What would change has its next version. */
+                /** @description Validate and return the result without saving. A resource that would change has its next version. */
                 dry_run?: boolean;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -13963,7 +13951,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -13987,18 +13975,18 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description It is gone */
+            /** @description Deleted */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -14050,7 +14038,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -14065,7 +14053,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -14073,7 +14061,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description All of them */
+            /** @description All programs */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -14127,7 +14115,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -14142,11 +14130,11 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description What the program calls itself. */
+                /** @description The program's own identifier. */
                 scheduler_id: string;
             };
             cookie?: never;
@@ -14207,7 +14195,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -14222,18 +14210,18 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description What the program calls itself. */
+                /** @description The program's own identifier. */
                 scheduler_id: string;
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description It was heard */
+            /** @description The heartbeat is recorded */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -14314,7 +14302,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -14332,11 +14320,11 @@ export interface operations {
                 limit?: number;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description What the program calls itself. */
+                /** @description The program's own identifier. */
                 scheduler_id: string;
             };
             cookie?: never;
@@ -14397,7 +14385,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -14412,11 +14400,11 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description What the program calls itself. */
+                /** @description The program's own identifier. */
                 scheduler_id: string;
             };
             cookie?: never;
@@ -14517,7 +14505,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -14532,7 +14520,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -14641,7 +14629,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -14665,7 +14653,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -14767,7 +14755,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -14782,7 +14770,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -14844,7 +14832,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -14859,7 +14847,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -14867,7 +14855,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description How many were encrypted anew */
+            /** @description The number re-encrypted */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -14930,7 +14918,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -14945,7 +14933,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -15064,7 +15052,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -15087,11 +15075,11 @@ export interface operations {
     deleteSecret: {
         parameters: {
             query?: {
-                /** @description Delete it although jobs use it. */
+                /** @description Delete it even if jobs use it. */
                 force?: boolean;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
@@ -15102,7 +15090,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The secret is gone */
+            /** @description The secret is deleted */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -15163,7 +15151,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -15178,7 +15166,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -15240,7 +15228,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -15269,7 +15257,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Who one is now */
+            /** @description The new session */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -15341,7 +15329,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -15356,9 +15344,9 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The `csrf_token` of the session; every change that is made with a session needs it. */
+                /** @description The session's `csrf_token`. Required for every write in a session. */
                 "Tocsin-CSRF"?: string;
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -15418,7 +15406,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -15442,7 +15430,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -15450,7 +15438,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description What is known of it */
+            /** @description The key, without its value */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -15513,7 +15501,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -15528,7 +15516,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -15599,7 +15587,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -15614,7 +15602,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -15721,7 +15709,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -15736,7 +15724,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -15798,7 +15786,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -15813,11 +15801,11 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -15878,7 +15866,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -15892,15 +15880,15 @@ export interface operations {
     putSilence: {
         parameters: {
             query?: {
-                /** @description Only check, and answer what would be. What would change has its next version. */
+                /** @description Validate and return the result without saving. A resource that would change has its next version. */
                 dry_run?: boolean;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
@@ -16025,7 +16013,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -16049,18 +16037,18 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path: {
-                /** @description Its name. */
+                /** @description Name of the resource. */
                 name: string;
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description It is gone */
+            /** @description Deleted */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -16112,7 +16100,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -16126,13 +16114,13 @@ export interface operations {
     getStats: {
         parameters: {
             query?: {
-                /** @description Minutes are added up to steps of this length, whole minutes up to 1d. */
+                /** @description Step length, in whole minutes up to 1d. */
                 step?: string;
                 /** @description 1m to 7d, such as `1h`. */
                 window?: string;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -16194,7 +16182,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -16216,7 +16204,7 @@ export interface operations {
                 until?: string | null;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -16278,7 +16266,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -16292,9 +16280,9 @@ export interface operations {
     listBands: {
         parameters: {
             query?: {
-                /** @description Id or name: only what concerned it. */
+                /** @description Filter by job id or name. */
                 job?: string | null;
-                /** @description The same for a monitor. */
+                /** @description Filter by monitor id or name. */
                 monitor?: string | null;
                 /** @description By default 30 days before `until`. */
                 since?: string | null;
@@ -16302,7 +16290,7 @@ export interface operations {
                 until?: string | null;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -16364,7 +16352,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -16378,19 +16366,19 @@ export interface operations {
     listLanes: {
         parameters: {
             query?: {
-                /** @description Jobs that are told of. */
+                /** @description Maximum number of jobs. */
                 limit?: number;
                 /** @description Included; up to 14 days ago. By default an hour ago. */
                 since?: string | null;
                 /** @description Length of a step: whole minutes, at most 500 of them in all. */
                 step?: string;
-                /** @description Is part of the name, the description or the target, whatever the case. */
+                /** @description Case-insensitive search in name, description and target. */
                 text?: string | null;
                 /** @description Excluded; up to 60 days ahead. By default in an hour. */
                 until?: string | null;
             };
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -16398,7 +16386,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Those that failed there first, then by name */
+            /** @description Jobs with failures first, then by name */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -16452,7 +16440,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -16467,7 +16455,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description The namespace that the request is about (also as the parameter `namespace`); by default that of the key, and `default` for keys that hold in all. */
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
             path?: never;
@@ -16529,7 +16517,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -16576,7 +16564,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -16596,7 +16584,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Counts, distributions and levels */
+            /** @description Counters, histograms and gauges */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -16623,7 +16611,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The store does not answer; try again */
+            /** @description The database is unavailable; retry */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -16643,7 +16631,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description It fires */
+            /** @description Ready */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -16670,7 +16658,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description It does not; see `checks` */
+            /** @description Not ready; see `checks` */
             503: {
                 headers: {
                     [name: string]: unknown;

@@ -1,6 +1,5 @@
 """The last events in a bounded ring, for readers that come, go and come back.
 
-from tocsin.domain.instant import format_optional
 Nothing is written as JSON before somebody reads it: most of the time nobody does, and there are
 several events per fire.
 """
@@ -19,11 +18,19 @@ from collections.abc import (
 )
 from contextlib import contextmanager
 from dataclasses import dataclass
-from operator import attrgetter
-from typing import Any, TypeAlias, assert_never
+from typing import TypeAlias, assert_never
 
 import orjson
 
+from tocsin.api.events.render import (
+    JOB_ROW,
+    Event,
+    Row,
+    execution_event,
+    job_event,
+    kept_of,
+    reset_event,
+)
 from tocsin.cluster.bus import (
     Bus,
     CallsStarted,
@@ -33,8 +40,7 @@ from tocsin.cluster.bus import (
     NewsLost,
     WorkDue,
 )
-from tocsin.domain.execution import TOLD, Execution, State
-from tocsin.domain.instant import format_instant, format_optional
+from tocsin.domain.execution import State
 from tocsin.services.common.places import Places
 
 HEARTBEAT = 15.0
@@ -50,9 +56,6 @@ MAX_READERS = 256
 MAX_READERS_EACH = 64
 """Of these, with one key."""
 
-MAX_ERROR = 500
-"""Characters of an error that an event shows."""
-
 JOB_TYPES = tuple(
     f"job.{word}"
     for word in ("created", "updated", "paused", "resumed", "cancelled", "completed", "deleted")
@@ -60,9 +63,6 @@ JOB_TYPES = tuple(
 EXECUTION_TYPES = (*(f"execution.{state.value}" for state in State), "execution.started")
 TYPES = (*JOB_TYPES, *EXECUTION_TYPES)
 """Every type of event."""
-
-Row: TypeAlias = tuple[Any, ...] | Execution
-"""What an event is written from, if anybody asks for it."""
 
 Visible: TypeAlias = Callable[[Sequence[str]], Awaitable[Collection[str]]]
 
@@ -90,15 +90,6 @@ class Wanted:
     """The id of the key that is read with."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Event:
-    kind: str
-    namespace: str
-    job_id: str
-    job_name: str
-    data: bytes
-
-
 class _Batch:
     """Events that were published together."""
 
@@ -108,7 +99,7 @@ class _Batch:
         self.first = first
         self._kind = kind
         self._rows = rows
-        self._events: list[_Event] | None = None
+        self._events: list[Event] | None = None
 
     def __len__(self) -> int:
         return len(self._rows)
@@ -121,13 +112,13 @@ class _Batch:
         self._rows += rows
         return True
 
-    def events(self) -> list[_Event]:
+    def events(self) -> list[Event]:
         """The events, written at the first time of asking and then kept for other readers."""
         if self._events is None:
             if self._kind == _RESET:
-                render = _reset_event
+                render = reset_event
             else:
-                render = _job_event if self._kind.startswith("job.") else _execution_event
+                render = job_event if self._kind.startswith("job.") else execution_event
             self._events = [render(self._kind, row) for row in self._rows]
         return self._events
 
@@ -175,12 +166,12 @@ class EventLog:
         match news:
             case ExecutionsChanged(executions=executions):
                 if executions:
-                    self._add("execution", [_kept_of(execution) for execution in executions])
+                    self._add("execution", [kept_of(execution) for execution in executions])
             case CallsStarted(executions=executions):
-                self._add_started([_kept_of(execution) for execution in executions])
+                self._add_started([kept_of(execution) for execution in executions])
             case JobsChanged(change=change, jobs=jobs):
                 if jobs:
-                    self._add(f"job.{change}", [_JOB_ROW(job) for job in jobs])
+                    self._add(f"job.{change}", [JOB_ROW(job) for job in jobs])
             case NewsLost():
                 self._add(_RESET, [(f"{self._incarnation}-{self._next}",)])
             case WorkDue():
@@ -289,7 +280,7 @@ class EventLog:
             seen = await visible(unknown)
             known.update((one, one in seen) for one in unknown)
 
-    def _events(self, position: int, end: int) -> Iterator[tuple[int, _Event]]:
+    def _events(self, position: int, end: int) -> Iterator[tuple[int, Event]]:
         """The events from one position to another, numbered."""
         index = bisect_right(self._batches, position, key=_first_of) - 1
         while position < end:
@@ -330,7 +321,7 @@ async def _set_within(waker: asyncio.Event, seconds: float) -> bool:
     return True
 
 
-def _fits(event: _Event, wanted: Wanted, known: Mapping[str, bool]) -> bool:
+def _fits(event: Event, wanted: Wanted, known: Mapping[str, bool]) -> bool:
     if event.kind == _RESET:
         return True
     if wanted.namespace is not None and wanted.namespace != event.namespace:
@@ -340,105 +331,6 @@ def _fits(event: _Event, wanted: Wanted, known: Mapping[str, bool]) -> bool:
     if wanted.job is not None and wanted.job not in {event.job_id, event.job_name}:
         return False
     return wanted.types is None or event.kind in wanted.types
-
-
-KEPT_EXCERPT = 200
-"""Characters of an answer with which an execution is kept as it is."""
-
-_JOB_ROW: Callable[[Any], tuple[Any, ...]] = attrgetter(
-    "id", "namespace", "name", "status", "version", "updated_at"
-)
-_EXECUTION_ROW: Callable[[Any], tuple[Any, ...]] = attrgetter(*TOLD)
-
-
-def _kept_of(execution: Execution) -> Row:
-    """What is kept of an execution; nearly all of it goes before anybody has read it.
-
-    Itself, which costs nothing, where it is small; else what an event shows of it: it may hold the
-    body that a trigger brought along, and the excerpts of its answers.
-    """
-    attempts = execution.attempts
-    if execution.input is None and (
-        not attempts
-        or (
-            len(attempts) == 1
-            and attempts[0].error is None
-            and (
-                (response := attempts[0].response) is None or len(response.excerpt) <= KEPT_EXCERPT
-            )
-        )
-    ):
-        return execution
-    return _row_of(execution)
-
-
-def _row_of(execution: Execution) -> tuple[Any, ...]:
-    attempts = execution.attempts
-    if not attempts:
-        return (*_EXECUTION_ROW(execution), 0, None, None, None, None, None)
-    first, last = attempts[0], attempts[-1]
-    started = first.started_at
-    return (
-        *_EXECUTION_ROW(execution),
-        len(attempts),
-        started,
-        last.started_at - started + last.duration_ms,
-        last.http_status,
-        last.error_kind,
-        last.error,
-    )
-
-
-def _reset_event(kind: str, row: Any) -> _Event:
-    """News of other nodes was lost: what a reader shows may be behind."""
-    data = {"reason": "news_lost", "last_event_id": row[0]}
-    return _Event(kind, "", "", "", orjson.dumps(data))
-
-
-def _job_event(kind: str, row: Any) -> _Event:
-    job_id, namespace, name, status, version, updated_at = row
-    data = {
-        "id": job_id,
-        "name": name,
-        "status": status,
-        "version": version,
-        "updated_at": format_instant(updated_at),
-    }
-    return _Event(kind, namespace, job_id, name, orjson.dumps(data))
-
-
-def _execution_event(kind: str, row: Row) -> _Event:
-    (
-        execution_id, job_id, job_name, namespace, trigger, fire_time, due, state, reason,
-        available_at, finished_at, skipped_until, skipped_count, retry_of, attempts, started_at,
-        duration, http_status, error_kind, error,
-    ) = _row_of(row) if isinstance(row, Execution) else row  # fmt: skip
-    final = state.final
-    data = {
-        "id": execution_id,
-        "job_id": job_id,
-        "job_name": job_name,
-        "trigger": trigger,
-        "fire_time": format_instant(fire_time),
-        "due": format_instant(due),
-        "state": state,
-        "reason": reason,
-        "available_at": format_optional(available_at),
-        "skipped_until": format_optional(skipped_until),
-        "skipped_count": skipped_count,
-        "retry_of": retry_of,
-        "attempt_count": attempts,
-        "started_at": format_optional(started_at),
-        "finished_at": format_optional(finished_at),
-        "duration_ms": None if duration is None or not final else round(duration, 3),
-        "lateness_ms": None if started_at is None else max(0, started_at - due),
-        "http_status": http_status,
-        "error_kind": error_kind,
-        "error": None if error is None else error[:MAX_ERROR],
-    }
-    if kind == "execution":
-        kind = f"execution.{state.value}"
-    return _Event(kind, namespace, job_id, job_name, orjson.dumps(data))
 
 
 def words_to_types(words: Sequence[str]) -> frozenset[str]:

@@ -1,11 +1,9 @@
 """*Did you mean* for the names of jobs and monitors."""
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from difflib import get_close_matches
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from tocsin.cli.remote.client import Client
+from typing import Any, Protocol
 
 CANDIDATES = 200
 """Names that are compared for each half of what was typed."""
@@ -14,7 +12,13 @@ PATIENCE = 2.0
 """Seconds that a suggestion may take."""
 
 
-def did_you_mean(connect: Callable[..., "Client"], path: str, name: str) -> str | None:
+class _Search(Protocol):
+    def get(self, path: str, *, text: str, limit: int) -> Any: ...
+
+
+def did_you_mean(
+    connect: Callable[..., AbstractContextManager[_Search]], path: str, name: str
+) -> str | None:
     """A sentence with names below a path that are like this one; ``None`` where none is.
 
     Whoever makes one mistake gets one half of the name right: the server looks for either half.

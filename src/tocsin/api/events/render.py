@@ -1,0 +1,131 @@
+"""The data kept for each event, and its rendering as JSON."""
+
+from collections.abc import (
+    Callable,
+)
+from dataclasses import dataclass
+from operator import attrgetter
+from typing import Any, TypeAlias
+
+import orjson
+
+from tocsin.domain.execution import TOLD, Execution
+from tocsin.domain.instant import format_instant, format_optional
+
+MAX_ERROR = 500
+"""Characters of an error that an event shows."""
+
+Row: TypeAlias = tuple[Any, ...] | Execution
+"""What an event is written from, if anybody asks for it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """A rendered event, with the fields that readers filter by."""
+
+    kind: str
+    namespace: str
+    job_id: str
+    job_name: str
+    data: bytes
+
+
+KEPT_EXCERPT = 200
+"""Characters of an answer with which an execution is kept as it is."""
+
+JOB_ROW: Callable[[Any], tuple[Any, ...]] = attrgetter(
+    "id", "namespace", "name", "status", "version", "updated_at"
+)
+_EXECUTION_ROW: Callable[[Any], tuple[Any, ...]] = attrgetter(*TOLD)
+
+
+def kept_of(execution: Execution) -> Row:
+    """What is kept of an execution; nearly all of it goes before anybody has read it.
+
+    Itself, which costs nothing, where it is small; else what an event shows of it: it may hold the
+    body that a trigger brought along, and the excerpts of its answers.
+    """
+    attempts = execution.attempts
+    if execution.input is None and (
+        not attempts
+        or (
+            len(attempts) == 1
+            and attempts[0].error is None
+            and (
+                (response := attempts[0].response) is None or len(response.excerpt) <= KEPT_EXCERPT
+            )
+        )
+    ):
+        return execution
+    return _row_of(execution)
+
+
+def _row_of(execution: Execution) -> tuple[Any, ...]:
+    attempts = execution.attempts
+    if not attempts:
+        return (*_EXECUTION_ROW(execution), 0, None, None, None, None, None)
+    first, last = attempts[0], attempts[-1]
+    started = first.started_at
+    return (
+        *_EXECUTION_ROW(execution),
+        len(attempts),
+        started,
+        last.started_at - started + last.duration_ms,
+        last.http_status,
+        last.error_kind,
+        last.error,
+    )
+
+
+def reset_event(kind: str, row: Any) -> Event:
+    """News of other nodes was lost: what a reader shows may be behind."""
+    data = {"reason": "news_lost", "last_event_id": row[0]}
+    return Event(kind, "", "", "", orjson.dumps(data))
+
+
+def job_event(kind: str, row: Any) -> Event:
+    """Render a change of a job."""
+    job_id, namespace, name, status, version, updated_at = row
+    data = {
+        "id": job_id,
+        "name": name,
+        "status": status,
+        "version": version,
+        "updated_at": format_instant(updated_at),
+    }
+    return Event(kind, namespace, job_id, name, orjson.dumps(data))
+
+
+def execution_event(kind: str, row: Row) -> Event:
+    """Render a change of an execution."""
+    (
+        execution_id, job_id, job_name, namespace, trigger, fire_time, due, state, reason,
+        available_at, finished_at, skipped_until, skipped_count, retry_of, attempts, started_at,
+        duration, http_status, error_kind, error,
+    ) = _row_of(row) if isinstance(row, Execution) else row  # fmt: skip
+    final = state.final
+    data = {
+        "id": execution_id,
+        "job_id": job_id,
+        "job_name": job_name,
+        "trigger": trigger,
+        "fire_time": format_instant(fire_time),
+        "due": format_instant(due),
+        "state": state,
+        "reason": reason,
+        "available_at": format_optional(available_at),
+        "skipped_until": format_optional(skipped_until),
+        "skipped_count": skipped_count,
+        "retry_of": retry_of,
+        "attempt_count": attempts,
+        "started_at": format_optional(started_at),
+        "finished_at": format_optional(finished_at),
+        "duration_ms": None if duration is None or not final else round(duration, 3),
+        "lateness_ms": None if started_at is None else max(0, started_at - due),
+        "http_status": http_status,
+        "error_kind": error_kind,
+        "error": None if error is None else error[:MAX_ERROR],
+    }
+    if kind == "execution":
+        kind = f"execution.{state.value}"
+    return Event(kind, namespace, job_id, job_name, orjson.dumps(data))
