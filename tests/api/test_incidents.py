@@ -1,7 +1,5 @@
 """Finding incidents, and who was told of them."""
 
-from functools import partial
-from itertools import count
 from typing import Any
 
 import pytest
@@ -9,8 +7,6 @@ import pytest
 from tests.api.harness import Api
 from tests.support.build import MINUTE
 from tocsin.domain.alerts.notice import Telling
-from tocsin.domain.alerts.proceed import proceed
-from tocsin.domain.alerts.respond import respond
 from tocsin.services.common.ids import Uuid7
 from tocsin.store.port.alerts import Delivery
 
@@ -18,24 +14,11 @@ INCIDENTS = "/api/v1/incidents"
 CHANNEL = {"kind": "webhook", "settings": {"url": "https://hooks.example/alerts"}}
 
 
-async def raise_alarm(api: Api) -> None:
-    """Let follow from what has happened what follows."""
-    now, new_id = api.clock.now, Uuid7(api.clock)
-    await api.store.alarm(
-        lambda signals, situation, number: respond(
-            signals, situation, now, new_id=new_id, next_number=partial(next, count(number))
-        ),
-        partial(proceed, now=now),
-        now=now,
-    )
-
-
 async def fail(api: Api, name: str, **fields: Any) -> dict[str, Any]:
     """A job that fails, and so opens an incident."""
     job = await api.create(name=name, retry={"max_attempts": 1}, **fields)
     await api.ask("POST", f"/api/v1/jobs/{name}/trigger", status=202)
     await api.run(ok=False)
-    await raise_alarm(api)
     # Long enough for the next one not to join.
     api.clock.now += 30 * MINUTE
     return job

@@ -1,32 +1,19 @@
 """What rules say of jobs: late and long executions, pauses after failures."""
 
 from dataclasses import replace
-from functools import partial
-from itertools import count
 
 import pytest
 
 from tests.api.harness import Api
 from tests.support import build
-from tocsin.domain.alerts.proceed import proceed
-from tocsin.domain.alerts.respond import Pause, respond
+from tocsin.domain.alerts.respond import Pause
 from tocsin.domain.execution import Attempt, ErrorKind, Execution
 from tocsin.domain.settle import settle
 from tocsin.engine.duties.overruns import Overruns
 
 
 async def alarm(api: Api) -> list[Pause]:
-    def decide(signals, situation, number):
-        numbers = count(number)
-        return respond(
-            signals,
-            situation,
-            api.clock.now,
-            new_id=api.context.services.incidents._new_id,
-            next_number=lambda: next(numbers),
-        )
-
-    done = await api.store.alarm(decide, partial(proceed, now=api.clock.now), now=api.clock.now)
+    done = await api.store.alarm(now=api.clock.now)
     return list(done.pauses)
 
 
@@ -62,12 +49,10 @@ async def test_an_execution_that_is_late_or_long_opens_an_incident(api, rule, sl
     await api.create(schedule={"every": "5m"})
     api.clock.now += 300_000
     await run(api, **slow)
-    await alarm(api)
     (incident,) = await open_incidents(api)
     assert (incident["severity"], incident["subjects"][0]["trouble"]) == ("warning", trouble)
     api.clock.now += 300_000
     await run(api)
-    await alarm(api)
     assert not await open_incidents(api)
 
 
@@ -91,11 +76,9 @@ async def test_a_job_that_a_person_pauses_or_deletes_leaves_no_incident(api):
         )
         api.clock.now += 300_000
         await run(api, ok=False)
-        await alarm(api)
         assert len(await open_incidents(api)) == 1
         status = 204 if verb == "DELETE" else 200
         await api.ask(verb, f"/api/v1/jobs/{job['id']}{path}", status=status)
-        await alarm(api)
         assert not await open_incidents(api)
 
 
@@ -107,7 +90,6 @@ async def test_the_limit_of_another_rule_hides_no_lateness(api):
     await api.create(schedule={"every": "5m"})
     api.clock.now += 300_000
     await run(api, late=6_000, took=2_000)
-    await alarm(api)
     (incident,) = await open_incidents(api)
     assert incident["subjects"][0]["error"] == "it began 6s late"
 
@@ -125,7 +107,6 @@ async def test_a_call_that_hangs_is_told_of_once_while_it_is_under_way(api, rule
     for lasted, found in ((limit, 0), (limit + 1, 1), (limit + 2, 0)):
         api.clock.now = began + lasted
         assert await duty.step(api.clock.now) == found
-    await alarm(api)
     (incident,) = await open_incidents(api)
     assert incident["subjects"][0]["trouble"] == "overrun"
 
@@ -148,7 +129,6 @@ async def test_jobs_that_are_late_together_or_refused_by_one_host_are_one_incide
         await api.record(
             settle(claim.execution, attempt, claim.job.spec, now=now, request_written=True)
         )
-        await alarm(api)
     assert [one["down_count"] for one in await open_incidents(api)] == [3]
 
 
@@ -158,6 +138,5 @@ async def test_an_incident_says_what_was_changed_last(api):
     await api.ask("PATCH", f"/api/v1/jobs/{job['id']}", json={"retry": {"max_attempts": 1}})
     api.clock.now += 300_000
     await run(api, ok=False)
-    await alarm(api)
     (incident,) = await open_incidents(api)
     assert incident["subjects"][0]["changed"].endswith(" (retry)")

@@ -127,9 +127,7 @@ class Watching:
         self._monitors = MonitorService(
             store=store, now=lambda: self.now, new_id=self._new_id, most=1_000
         )
-        self._alarm = Alarm(
-            store=store, clock=_Ready(self), new_id=self._new_id, pause=pause_nothing
-        )
+        self._alarm = Alarm(store=store, clock=_Ready(self), pause=pause_nothing)
         self._ids: dict[str, str] = {}
         self._script = sorted(
             (

@@ -5,12 +5,14 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 
 from tests.postgres.test_races import deadlocks  # noqa: F401  # a fixture
+from tests.support import drive
 from tests.support.alert_desk import AlertDesk
-from tests.support.build import HOUR, MINUTE, every
+from tests.support.build import HOUR, MINUTE, NOW, every, fail
 from tests.support.monitors import monitor, report
 from tocsin.domain.monitors.change import begin
 from tocsin.domain.monitors.hear import hear
 from tocsin.domain.monitors.watch import Said
+from tocsin.domain.retry import RetryPolicy
 from tocsin.store.port.monitors import Watched
 from tocsin.store.postgres import PostgresStore
 
@@ -68,4 +70,24 @@ async def test_each_trouble_is_told_once_by_one_node(
     assert sorted(numbers) == list(range(1, len(numbers) + 1))
     stored = [len(await stores[0].list_reports(one.id)) for one in failing]
     assert sum(stored) == len(failing) + NODES * 5 * 20
+    assert deadlocks() == 0
+
+
+async def test_jobs_that_fail_while_they_are_deleted_leave_no_incident_and_no_deadlock(
+    stores: Sequence[PostgresStore],
+    deadlocks: Callable[[], int],  # noqa: F811
+) -> None:
+    desk = await AlertDesk(stores[0]).open()
+    await drive.join(desk.store)
+    for number in range(20):
+        await desk.job(f"job-{number}", retry=RetryPolicy(max_attempts=1))
+    claims = await drive.claim_all(desk.store)
+    for goes, stays in zip(claims[::2], claims[1::2], strict=True):
+        await asyncio.gather(
+            drive.record(stores[1], fail(goes, NOW), fail(stays, NOW)),
+            drive.delete(stores[2], goes.job),
+            desk.fail("import"),
+        )
+    down = {name for names in (await desk.down()).values() for name in names}
+    assert down == {"import", *(one.job.name for one in claims[1::2])}
     assert deadlocks() == 0

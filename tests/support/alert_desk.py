@@ -79,7 +79,7 @@ class AlertDesk:
         store, clock = self.store, self.clock
         new_id = Uuid7(clock.now)
         self.silence = SilenceDuty(store=store, clock=clock)
-        self.alarm = Alarm(store=store, clock=clock, new_id=new_id, pause=pause_nothing)
+        self.alarm = Alarm(store=store, clock=clock, pause=pause_nothing)
         self.outbox = Outbox(
             store=store,
             clock=clock,

@@ -1,14 +1,10 @@
 """What nodes do for monitors and alerts all the time, on a store whose methods return at once."""
 
-from functools import partial
-from itertools import count
 from typing import Any
 
 from tests.support.build import HOUR, MINUTE, NOW, every
 from tests.support.monitors import monitor, report
 from tocsin.domain.alerts.notice import Telling
-from tocsin.domain.alerts.proceed import proceed
-from tocsin.domain.alerts.respond import respond
 from tocsin.domain.monitors.change import begin
 from tocsin.domain.monitors.hear import hear
 from tocsin.domain.monitors.look import look
@@ -39,18 +35,12 @@ def prepare(store: Any) -> None:
 def work(store: Any) -> None:
     """Hear, look, decide and tell."""
     now, new_id = NOW + HOUR, Uuid7(lambda: NOW)
-    numbers = count(1)
     assert store.find_pinged([MONITORS[0].ping_id]) != [None]
     store.hear([(one.id, report(Said.FAILED, NOW)) for one in MONITORS[:2]], hear)
     assert store.next_look() == now
     store.look(look, now=now)
-    assert store.next_alarm(now) == now
-
-    def decide(signals: Any, situation: Any, _: int) -> Any:
-        return respond(signals, situation, now, new_id=new_id, next_number=lambda: next(numbers))
-
-    store.alarm(decide, partial(proceed, now=now), now=now)
-    assert store.next_due() == now
+    assert store.next_alarm(now) is None
+    assert store.next_due() == NOW
     dues = store.take_due(now=now, until=now + MINUTE, limit=10)
     assert len(dues) >= 3
     for due in dues:
@@ -67,4 +57,4 @@ def work(store: Any) -> None:
         )
         store.told(due, reference=None, delivery=delivery)
     store.hear([(one.id, report(Said.SUCCEEDED, now)) for one in MONITORS], hear)
-    store.alarm(decide, partial(proceed, now=now), now=now)
+    store.alarm(now=now)

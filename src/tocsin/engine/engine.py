@@ -166,7 +166,7 @@ class Engine:
             store=store, keep=options.audit_retention, new_id=new_entry_id, trusts=trusts
         )
         self.silence = Silence(store=store, clock=clock)
-        self.alarm = Alarm(store=store, clock=clock, new_id=new_entry_id, pause=pause)
+        self.alarm = Alarm(store=store, clock=clock, pause=pause)
         self.overruns = Overruns(
             store=store, calls=self.dispatcher.calls, policies=lambda: self.alarm.policies
         )

@@ -4,7 +4,7 @@ The store reads what this decision needs and writes what comes of it, in one tra
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from tocsin.domain.alerts.case import Case, Standing, Tell, close, joins, tells_of
@@ -99,11 +99,10 @@ def respond(
     situation: Situation,
     now: Millis,
     *,
-    new_id: Callable[[], str],
-    next_number: Callable[[], int],
+    names: Iterator[tuple[str, int]],
 ) -> Response:
-    """Decide what follows from signals, in their order."""
-    desk = _Desk(situation, now, new_id, next_number)
+    """Decide what follows from signals, in their order; ``names`` are ids and numbers to give."""
+    desk = _Desk(situation, now, names)
     for signal in signals:
         if signal.sign is Sign.DOWN:
             desk.down(signal)
@@ -119,13 +118,11 @@ class _Desk:
         self,
         situation: Situation,
         now: Millis,
-        new_id: Callable[[], str],
-        next_number: Callable[[], int],
+        names: Iterator[tuple[str, int]],
     ) -> None:
         self._situation = situation
         self._now = now
-        self._new_id = new_id
-        self._next_number = next_number
+        self._names = names
         self._cases = {case.id: case for case in situation.cases}
         self._standings = {(one.subject.id, one.case_id): one for one in situation.standings}
         self._places: defaultdict[str, dict[str, None]] = defaultdict(dict)
@@ -282,6 +279,8 @@ class _Desk:
                 case = self._cases[above.case_id]
                 if case.open and case.held is fall.held:
                     return case
+        if cause is None:
+            return None
         return next(
             (
                 case
@@ -295,10 +294,11 @@ class _Desk:
 
     def _open(self, namespace: str, fall: Fall, cause: str | None) -> None:
         now = self._now
+        case_id, number = next(self._names)
         case = Case(
-            id=self._new_id(),
+            id=case_id,
             namespace=namespace,
-            number=self._next_number(),
+            number=number,
             severity=fall.severity,
             cause=cause,
             opened_at=now,

@@ -21,7 +21,7 @@ class Sign(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Signal:
-    """One thing that alerts may follow from, stored in the transaction of its cause."""
+    """One thing that alerts may follow from, in the transaction of its cause."""
 
     kind: SubjectKind
     id: str

@@ -1,14 +1,10 @@
-"""From signals to incidents: who is told of what, one node at a time."""
+"""What alerts do later than their cause: reminders, escalations, ends of silences, pauses."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from functools import partial
-from itertools import count
+from collections.abc import Awaitable, Callable, Mapping
 from typing import TypeAlias
 
 from tocsin.domain.alerts.policy import Policy
-from tocsin.domain.alerts.proceed import proceed
-from tocsin.domain.alerts.respond import Pause, Response, Situation, respond
-from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.alerts.respond import Pause
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock
 from tocsin.store.port import Store
@@ -25,14 +21,11 @@ async def pause_nothing(_: Pause) -> None:
 
 
 class Alarm:
-    """Decides what follows from signals, and from the time that passes."""
+    """Decides what follows from the time that passes, and from signals that were put off."""
 
-    def __init__(
-        self, *, store: Store, clock: Clock, new_id: Callable[[], str], pause: Pauser
-    ) -> None:
+    def __init__(self, *, store: Store, clock: Clock, pause: Pauser) -> None:
         self._store = store
         self._clock = clock
-        self._new_id = new_id
         self._pause = pause
         self._learn_at = float("-inf")
         self.policies: Mapping[str, Policy] = {}
@@ -49,20 +42,9 @@ class Alarm:
         done = 0
         more = due is not None and due <= now
         while more:
-            alarmed = await self._store.alarm(
-                self._respond(now), partial(proceed, now=now), now=now
-            )
+            alarmed = await self._store.alarm(now=now)
             more = alarmed.more
             done += 1
             for pause in alarmed.pauses:
                 await self._pause(pause)
         return done
-
-    def _respond(self, now: Millis) -> Callable[[Sequence[Signal], Situation, int], Response]:
-        def decide(signals: Sequence[Signal], situation: Situation, number: int) -> Response:
-            numbers = count(number)
-            return respond(
-                signals, situation, now, new_id=self._new_id, next_number=lambda: next(numbers)
-            )
-
-        return decide

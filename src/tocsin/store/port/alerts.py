@@ -2,22 +2,17 @@
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
 from tocsin.domain.alerts.case import Case
 from tocsin.domain.alerts.incident import Severity, Subject
 from tocsin.domain.alerts.notice import Telling
 from tocsin.domain.alerts.policy import Policy
 from tocsin.domain.alerts.proceed import Progress
-from tocsin.domain.alerts.respond import Pause, Response, Situation
+from tocsin.domain.alerts.respond import Pause
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis
-
-Responder: TypeAlias = Callable[[Sequence[Signal], Situation, int], Response]
-"""Decides from signals and what is known of them; the number is that of the next incident."""
-
-Proceeder: TypeAlias = Callable[[Case, Sequence[Subject], Policy], Progress]
 
 SHOWN = 50
 """Subjects of an incident that are told and listed, at most; the others are counted."""
@@ -91,14 +86,20 @@ class Delivery:
 
 
 class AlertStore(Protocol):
-    """Incidents and the outbox."""
+    """Incidents and the outbox.
 
-    async def alarm(self, respond: Responder, proceed: Proceeder, *, now: Millis) -> Alarmed:
-        """Take signals, oldest first, and store what follows from them, in one transaction.
+    Every method that ends executions or changes jobs or monitors stores the incidents and notices
+    that follow (``respond``, ``proceed``) in its own transaction. Where deciding on them fails, it
+    stores its signals instead, for ``alarm``.
+    """
 
-        ``respond`` decides on the signals. Then ``proceed`` is called with each case that changed
-        or that time has changed by now, and what it has to tell is written to the outbox. One node
-        at a time does this.
+    def on_alerts(self, listener: Callable[[], None]) -> None:
+        """Name who is called after a commit of this process that left notices or pauses."""
+
+    async def alarm(self, *, now: Millis) -> Alarmed:
+        """Store what follows from stored signals and from the time, and hand out the pauses.
+
+        One node at a time does this. Signals on which it fails stay.
         """
 
     async def learn_limits(self) -> Mapping[str, Policy]:
@@ -108,7 +109,7 @@ class AlertStore(Protocol):
         """Add signals about executions, by their ids; not about those that have ended."""
 
     async def next_alarm(self, now: Millis) -> Millis | None:
-        """When ``alarm`` has something to do next; ``now`` where signals wait."""
+        """When ``alarm`` has something to do next; ``now`` where signals or pauses wait."""
 
     async def list_incidents(self, query: IncidentQuery) -> Sequence[CaseView]:
         """Incidents, newest first."""

@@ -13,11 +13,10 @@ from sqlalchemy import (
 )
 from typing_extensions import override
 
-from tocsin.domain.alerts.case import Case, Tell
+from tocsin.domain.alerts.case import Case
 from tocsin.domain.alerts.notice import NOTICED, Telling
 from tocsin.domain.alerts.policy import Limits, Policy
 from tocsin.domain.alerts.proceed import Progress, reachable, unreachable
-from tocsin.domain.alerts.respond import Pause
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis
@@ -28,14 +27,13 @@ from tocsin.store.port.alerts import (
     Delivery,
     Due,
     IncidentQuery,
-    Proceeder,
-    Responder,
 )
 from tocsin.store.port.documents import DocumentKind
+from tocsin.store.sql.alarming import advance, decide
 from tocsin.store.sql.audit import note
-from tocsin.store.sql.cases import due_cases, store_cases, store_standings
+from tocsin.store.sql.cases import due_cases, store_cases
 from tocsin.store.sql.documents import documents_of
-from tocsin.store.sql.facts import hold_fact, set_fact
+from tocsin.store.sql.facts import hold_fact
 from tocsin.store.sql.ids import first_id, is_id
 from tocsin.store.sql.incident_list import deliveries_of, find_incidents, last_deliveries
 from tocsin.store.sql.notices import (
@@ -50,8 +48,8 @@ from tocsin.store.sql.notices import (
 from tocsin.store.sql.outcomes import NO_LIMITS
 from tocsin.store.sql.part import Part, reading, urgent, writing
 from tocsin.store.sql.policies import policies_of
-from tocsin.store.sql.signals import LAST_INCIDENT, add_signals, take_signals
-from tocsin.store.sql.situation import cases_of, situation_of, views_of
+from tocsin.store.sql.signals import LAST_INCIDENT, add_signals, take_pauses, waiting_subjects
+from tocsin.store.sql.situation import cases_of, views_of
 from tocsin.store.sql.tables import executions
 from tocsin.store.sql.watch_rows import DELIVERY
 from tocsin.store.sql.watch_tables import (
@@ -66,8 +64,11 @@ from tocsin.store.sql.watch_tables import (
     signals,
 )
 
-BATCH = 1_000
-"""Signals of one transaction, at most."""
+BATCH = 500
+"""Subjects whose stored signals one transaction takes, at most."""
+
+FAULTS = 3
+"""Subjects on which it fails before it leaves the rest to the next."""
 
 DUE = 200
 """Incidents that time has changed, of one transaction at most."""
@@ -89,38 +90,20 @@ class SqlAlerts(Part, AlertStore):
 
     @override
     @urgent
-    def alarm(
-        self, conn: Connection, respond: Responder, proceed: Proceeder, *, now: Millis
-    ) -> Alarmed:
-        last = int(hold_fact(conn, LAST_INCIDENT, "0"))
-        found = take_signals(conn, BATCH)
-        changed: dict[str, Case] = {}
-        tells: list[Tell] = []
-        pauses: Sequence[Pause] = ()
-        if found:
-            situation = situation_of(conn, self._statements, self._cache, found)
-            response = respond(found, situation, last + 1)
-            newest = max((one.number for one in response.cases), default=0)
-            if newest > last:
-                set_fact(conn, LAST_INCIDENT, str(newest), if_value=str(last))
-            store_standings(conn, response.standings)
-            changed = {one.id: one for one in response.cases}
-            tells += response.tells
-            pauses = response.pauses
-        due = due_cases(conn, now, DUE)
-        for one in due:
-            changed.setdefault(one.id, one)
-        if changed:
-            store_cases(conn, list(changed.values()))
-            policies = policies_of(conn)
-            for view in views_of(conn, list(changed.values())):
-                down = [one for one in view.subjects if one.recovered_at is None]
-                progress = proceed(view.case, down, policies.get(view.case.namespace, Policy()))
-                tells += progress.tells
-                changed[view.case.id] = progress.case
-            store_cases(conn, list(changed.values()))
-            store_tells(conn, tells, now)
-        return Alarmed(more=len(found) == BATCH or len(due) == DUE, pauses=pauses)
+    def alarm(self, conn: Connection, *, now: Millis) -> Alarmed:
+        hold_fact(conn, LAST_INCIDENT, "0")
+        ids = waiting_subjects(conn, BATCH)
+        done = bool(ids) and decide(conn, self._statements, self._cache, ids, now)
+        if len(ids) > 1 and not done:
+            # One by one, each time from another place: what fails holds up no other.
+            start, faults = now % len(ids), 0
+            for one in ids[start:] + ids[:start]:
+                faults += not decide(conn, self._statements, self._cache, [one], now)
+                if faults == FAULTS:
+                    break
+        if due := due_cases(conn, now, DUE):
+            advance(conn, due, policies_of(conn), now)
+        return Alarmed(more=done or len(due) == DUE, pauses=take_pauses(conn))
 
     @override
     @reading
@@ -240,6 +223,7 @@ class SqlAlerts(Part, AlertStore):
         self, conn: Connection, dues: Sequence[Due], *, was: Millis, until: Millis
     ) -> None:
         if dues:
+            hold_fact(conn, LAST_INCIDENT, "0")  # As all do that wait for several notices.
             taken = [(one.view.case.id, one.channel) for one in dues]
             conn.execute(KEEP, [{"of": of, "to": to, "was": was, "at": until} for of, to in taken])
 

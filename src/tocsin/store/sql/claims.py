@@ -118,7 +118,9 @@ class SqlClaims(Part, ClaimStore):
             conn, [result_of(incarnation, result) for result in batch]
         )
         if outcomes.count(_YES) == len(outcomes):
-            note_ended(conn, self._statements, batch, node=incarnation, limits=self._cache.limits)
+            note_ended(
+                conn, self._statements, batch, node=incarnation, limits=self._cache.limits, now=now
+            )
             return Recorded(stored=batch, rejected=[])
         missed = [
             result
@@ -150,5 +152,7 @@ class SqlClaims(Part, ClaimStore):
             ):
                 write_attempts(conn, result)
         if ended:
-            note_ended(conn, self._statements, ended, node=incarnation, limits=self._cache.limits)
+            note_ended(
+                conn, self._statements, ended, node=incarnation, limits=self._cache.limits, now=now
+            )
         return Recorded(stored=stored, rejected=rejected)

@@ -246,6 +246,9 @@ class SqlJobs(Part, JobStore):
         if timer is not None:
             self._statements.insert_timers(conn, [timer_row(timer)])
         ended: list[Execution] = []
+        if job.status is JobStatus.DELETED:
+            # A failure that is being recorded would open an incident that nothing closes.
+            self._statements.lock_live(conn, [job.id])
         if job.spec.overlap is Overlap.ALLOW:
             # Nothing is behind anything any more, and might never be alone.
             conn.execute(_WAIT_NO_LONGER, {"of_job": job.id})

@@ -240,7 +240,7 @@ class SqlMonitors(Part, MonitorStore):
                 conn.execute(_COUNT, {"key": key, "count": total})
         if rows:
             self._statements.update_watches(conn, rows)
-        _tell(conn, steps)
+        _tell(conn, steps, reports[-1][1].at if reports else 0)
         return heard
 
     @override
@@ -259,7 +259,7 @@ class SqlMonitors(Part, MonitorStore):
                     continue
                 step = look(watched.monitor, watched.watch, now, known)
                 steps.append((watched.monitor, watched.watch, step))
-            _follow(conn, steps)
+            _follow(conn, steps, now)
         if len(rows) == limit:
             return len(rows), now
         return len(rows), conn.execute(_NEXT).scalar()
@@ -295,7 +295,7 @@ class SqlMonitors(Part, MonitorStore):
             step = change(watched.monitor, watched.watch, now)
             if step is not None:
                 steps.append((watched.monitor, watched.watch, step))
-        _follow(conn, steps)
+        _follow(conn, steps, now)
         return rows[-1].id if len(rows) == CHUNK else None
 
     @override
@@ -370,7 +370,9 @@ def _readable(row: Any) -> Watched | StoreCorrupt:
         return error
 
 
-def _follow(conn: Connection, steps: Sequence[tuple[Monitor, Watch, Step]]) -> None:
+def _follow(
+    conn: Connection, steps: Sequence[tuple[Monitor, Watch, Step]], now: Millis = 0
+) -> None:
     """Store what follows for monitors, one step each."""
     rows = [
         {"key": monitor.id, **_row_of(step.watch)}
@@ -379,13 +381,13 @@ def _follow(conn: Connection, steps: Sequence[tuple[Monitor, Watch, Step]]) -> N
     ]
     if rows:
         conn.execute(_SAVE, rows)
-    _tell(conn, steps)
+    _tell(conn, steps, now)
 
 
-def _tell(conn: Connection, steps: Sequence[tuple[Monitor, Watch, Step]]) -> None:
+def _tell(conn: Connection, steps: Sequence[tuple[Monitor, Watch, Step]], now: Millis) -> None:
     """Write the changes of health into the history, and tell the alerts."""
     add_transitions(conn, [(of.id, one) for of, _, step in steps for one in step.transitions])
-    add_signals(conn, [one for _, _, step in steps for one in step.signals])
+    add_signals(conn, [one for _, _, step in steps for one in step.signals], now=now)
 
 
 def _row_of(watch: Watch) -> dict[str, Any]:

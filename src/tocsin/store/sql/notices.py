@@ -22,6 +22,7 @@ from tocsin.domain.alerts.notice import Telling, merged
 from tocsin.domain.instant import Millis
 from tocsin.store.port.alerts import Delivery
 from tocsin.store.sql.put import put
+from tocsin.store.sql.signals import Raised
 from tocsin.store.sql.watch_rows import DELIVERY
 from tocsin.store.sql.watch_tables import BEHIND, deliveries, incidents, notices
 
@@ -96,6 +97,7 @@ def store_tells(conn: Connection, tells: Sequence[Tell], now: Millis) -> None:
     """Add to the outbox; who has yet to tell something tells the present state, once."""
     if not tells:
         return
+    conn.info[Raised].leaves_work = True
     ids = {tell.case_id for tell in tells}
     known = {
         (row.incident_id, row.channel): dict(row._mapping)

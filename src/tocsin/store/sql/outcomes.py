@@ -39,11 +39,12 @@ def note_ended(
     node: str = NOBODY,
     running: AbstractSet[str] = frozenset(),
     limits: Limits = NO_LIMITS,
+    now: Millis = 0,
 ) -> None:
     """Count executions that have just ended, and note the health of their jobs.
 
     What was skipped of the jobs that are ``running`` in its place was not missed. ``limits`` say
-    what is late, or long.
+    what is late, or long. ``now`` is given where they may have ended a while ago.
     """
     tallies: dict[tuple[Millis, str], Tally] = {}
     last: dict[str, Execution] = {}
@@ -88,9 +89,10 @@ def note_ended(
         statements.write_tally(conn, minute, counter, dump_json(tally.to_json()))
     if last:
         delayed = {} if limits is NO_LIMITS else _delayed(last, failures, limits)
-        _note_health(
+        signals = _note_health(
             conn, statements, last, failures, began, mended=mended, passing=passing, delayed=delayed
         )
+        add_signals(conn, signals, now=now)
     if missed:
         add_signals(conn, [miss(missed[job_id]) for job_id in sorted(missed)])
 
@@ -105,8 +107,8 @@ def _note_health(
     mended: dict[str, Execution],
     passing: Sequence[Signal],
     delayed: Mapping[str, Signal],
-) -> None:
-    """Note how jobs are, and tell the alerts of those that fail, and of those that recovered."""
+) -> list[Signal]:
+    """Note how jobs are; returns the signals of those that fail, and of those that recovered."""
     if mended:
         # One that succeeded between two failures begins to count anew.
         statements.set_health(conn, _healths(mended, {}, {}))
@@ -120,7 +122,7 @@ def _note_health(
     signals += delayed.values()
     well = [job_id for job_id in last if job_id not in failures and job_id not in delayed]
     signals += [recovery(last[job_id]) for job_id in sorted(in_trouble(conn, well))]
-    add_signals(conn, signals)
+    return signals
 
 
 def _delayed(

@@ -1,17 +1,29 @@
-"""Signals: what alerts have yet to look at, written in the transaction of its cause."""
+"""Signals: gathered during the transaction of their cause, and decided on at its end.
+
+The table has only those on which that failed, and the pauses that rules ask for.
+"""
 
 from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
 
 from sqlalchemy import Connection, bindparam, delete, exists, func, select, text
 from sqlalchemy.dialects import postgresql, sqlite
 
+from tocsin.domain.alerts.respond import Pause
 from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.instant import Millis
 from tocsin.store.sql.ids import CHUNK
-from tocsin.store.sql.watch_rows import SIGNAL
+from tocsin.store.sql.watch_rows import SIGNAL, Codec
 from tocsin.store.sql.watch_tables import STILL_DOWN, incident_subjects, signals
 
 LAST_INCIDENT = "last_incident"
-"""The fact that says how many incidents there were; whoever changes one holds it meanwhile."""
+"""The fact that says how many incidents there were; whoever changes one holds it meanwhile.
+
+Who holds it waits for no row of a job, an execution or a monitor, so it closes no circle of locks.
+"""
+
+_PAUSE = Codec(Pause)
+_PAUSING = "pause"
 
 # Both dialects know the clause, but SQLAlchemy has it on each one's own insert only.
 _ADD = {
@@ -23,16 +35,38 @@ _ANY_TROUBLE = select(
     exists(select(signals.c.at))
     | exists(select(incident_subjects.c.subject_id).where(text(STILL_DOWN)))
 )
+_WAITS = signals.c.sign != _PAUSING
+_TAKE = (
+    delete(signals)
+    .where(_WAITS, signals.c.subject_id.in_(bindparam("ids", expanding=True)))
+    .returning(signals.c.at, signals.c.data)
+)
 
 
-def add_signals(conn: Connection, found: Sequence[Signal]) -> None:
-    """Tell the alerts; they hear of each subject in the order of these calls.
+@dataclass(slots=True)
+class Raised:
+    """What one transaction means for alerts; ``Connection.info`` has it under this class."""
+
+    signals: list[Signal] = field(default_factory=list)
+    now: Millis = 0
+    leaves_work: bool = False
+    """Whether there is something to send or to pause after the commit."""
+
+
+def add_signals(conn: Connection, found: Sequence[Signal], *, now: Millis = 0) -> None:
+    """Tell the alerts, which decide before the commit; ``now`` where it is later than these."""
+    if found:
+        raised: Raised = conn.info[Raised]
+        raised.signals += found
+        raised.now = max(raised.now, now, *(one.at for one in found))
+
+
+def store_signals(conn: Connection, found: Sequence[Signal]) -> None:
+    """Keep signals for later, those of each subject in the order of these calls.
 
     Clocks differ, and a report may come late: what happened first need not have the smaller
     instant. Whoever changes a subject holds its row, so nobody else adds a signal of it meanwhile.
     """
-    if not found:
-        return
     last = _waiting(conn, {signal.id for signal in found})
     rows = []
     for signal in found:
@@ -68,20 +102,34 @@ def in_trouble(conn: Connection, ids: Collection[str]) -> set[str]:
     return found
 
 
-def take_signals(conn: Connection, limit: int) -> list[Signal]:
-    """The oldest signals, which are deleted."""
-    rows = conn.execute(
-        select(signals).order_by(signals.c.at, signals.c.subject_id, signals.c.sign).limit(limit)
-    ).all()
-    if rows:
-        conn.execute(
-            _TAKE, [{"of": row.at, "subject": row.subject_id, "kind": row.sign} for row in rows]
-        )
-    return SIGNAL.read_all(row.data for row in rows)
+def waiting_subjects(conn: Connection, limit: int) -> list[str]:
+    """The subjects of the oldest stored signals."""
+    oldest = select(signals.c.subject_id).where(_WAITS).order_by(signals.c.at).limit(limit)
+    return list(dict.fromkeys(conn.scalars(oldest)))
 
 
-_TAKE = delete(signals).where(
-    signals.c.at == bindparam("of"),
-    signals.c.subject_id == bindparam("subject"),
-    signals.c.sign == bindparam("kind"),
-)
+def take_signals(conn: Connection, ids: Sequence[str]) -> list[Signal]:
+    """The stored signals of some subjects, oldest first, which are deleted."""
+    rows = [
+        (row.at, row.data)
+        for start in range(0, len(ids), CHUNK)
+        for row in conn.execute(_TAKE, {"ids": ids[start : start + CHUNK]})
+    ]
+    return SIGNAL.read_all(data for _, data in sorted(rows))
+
+
+def store_pauses(conn: Connection, pauses: Sequence[Pause]) -> None:
+    """Ask for jobs to be paused, each once."""
+    if pauses:
+        rows = [
+            {"at": 0, "subject_id": one.job_id, "sign": _PAUSING, "data": _PAUSE.dump(one)}
+            for one in pauses
+        ]
+        conn.execute(_ADD[conn.dialect.name], rows)
+        conn.info[Raised].leaves_work = True
+
+
+def take_pauses(conn: Connection) -> list[Pause]:
+    """The pauses that were asked for, which are deleted."""
+    asked = delete(signals).where(signals.c.at == 0, ~_WAITS).returning(signals.c.data)
+    return _PAUSE.read_all(conn.scalars(asked))

@@ -1,9 +1,12 @@
 """The store on a SQL database, put together from its parts."""
 
+from collections.abc import Callable
+
 from typing_extensions import override
 
 from tocsin.store.port import Store
 from tocsin.store.sql.access import SqlAccess
+from tocsin.store.sql.alarming import Alarming
 from tocsin.store.sql.alerts import SqlAlerts
 from tocsin.store.sql.claims import SqlClaims
 from tocsin.store.sql.documents import SqlDocuments
@@ -39,7 +42,13 @@ class SqlStore(
     def __init__(
         self, database: Database, statements: Statements, *, cached_jobs: int = CACHED_JOBS
     ) -> None:
-        super().__init__(database, statements, JobCache(cached_jobs))
+        cache = JobCache(cached_jobs)
+        self._alarming = Alarming(database, statements, cache)
+        super().__init__(self._alarming, statements, cache)
+
+    @override
+    def on_alerts(self, listener: Callable[[], None]) -> None:
+        self._alarming.on_work = listener
 
     @override
     async def open(self) -> None:

@@ -133,7 +133,7 @@ outages = Table(
 
 # --- alerts -------------------------------------------------------------------------------------
 
-# What alerts have yet to look at, written with its cause. `at` is its place among the others: about
+# What alerts have put off, and pauses that rules ask for. `at` is its place among the others: about
 # its instant, and greater than that of any earlier one of its subject.
 signals = Table(
     "signals",

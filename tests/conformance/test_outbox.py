@@ -1,0 +1,174 @@
+"""The change, its incident and its messages are one transaction, on every path and store."""
+
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+import pytest
+
+from tests.conformance.test_alerts import desk, sql, store_kind  # noqa: F401  # fixtures
+from tests.support import build, drive
+from tests.support.alert_desk import AlertDesk
+from tests.support.build import DAY, HOUR, NOW, every
+from tests.support.monitors import report
+from tocsin.domain.job import DeliveryMode, Misfire, MisfirePolicy
+from tocsin.domain.monitors.hear import hear
+from tocsin.domain.monitors.look import look
+from tocsin.domain.monitors.watch import Said
+from tocsin.domain.retry import RetryPolicy
+from tocsin.store.sql import alarming
+
+# ruff: noqa: F811  # the fixtures
+
+
+async def says(desk: AlertDesk, said: Said, *names: str) -> None:
+    """Monitors report, and no duty runs."""
+    desk.clock.pass_by(1)
+    for name in names:
+        if name not in desk.known:
+            await desk.monitor(name)
+    now = desk.clock.now()
+    await desk.store.hear([(desk.known[name].id, report(said, now)) for name in names], hear)
+
+
+async def outbox(desk: AlertDesk) -> list[str]:
+    return [row[0] for row in await sql(desk.store, "SELECT telling FROM notices")]
+
+
+async def reported(desk: AlertDesk) -> None:
+    await says(desk, Said.FAILED, "it")
+
+
+async def silent(desk: AlertDesk) -> None:
+    await desk.monitor("it", schedule=every(HOUR))
+    await desk.store.look(look, now=NOW + DAY)
+
+
+async def recorded(desk: AlertDesk) -> None:
+    await desk.job("it", retry=RetryPolicy(max_attempts=1))
+    await drive.record(desk.store, build.fail(await drive.claim_one(desk.store), NOW))
+
+
+async def lost(desk: AlertDesk) -> None:
+    await desk.job("it", delivery=DeliveryMode.AT_MOST_ONCE)
+    await drive.claim_one(desk.store)
+    await desk.store.leave("inc-a")
+    await drive.rescue_all(desk.store)
+
+
+async def missed(desk: AlertDesk) -> None:
+    await desk.job("it", schedule=every(DAY), misfire=Misfire(policy=MisfirePolicy.SKIP))
+    await drive.claim(desk.store, NOW + DAY + HOUR)
+
+
+@pytest.mark.parametrize("fall", [reported, silent, recorded, lost, missed])
+async def test_a_fall_and_a_deletion_need_no_second_transaction(
+    desk: AlertDesk, fall: Callable[[AlertDesk], Awaitable[None]]
+) -> None:
+    hints = []
+    desk.store.on_alerts(lambda: hints.append(1))
+    await drive.join(desk.store)
+    await fall(desk)
+    assert (await desk.down(), await outbox(desk), len(hints)) == ({1: ["it"]}, ["opened"], 1)
+    if fall in {reported, silent}:
+        await desk.store.delete_monitor(desk.known["it"].id, now=NOW + 2 * DAY)
+    else:
+        await drive.delete(desk.store, desk.known["it"], now=NOW + 2 * DAY)
+    assert (await desk.down(), await outbox(desk)) == ({}, ["closed"])
+    assert await sql(desk.store, "SELECT * FROM signals") == []
+
+
+async def test_an_incident_opens_by_the_clock_of_the_server(desk: AlertDesk) -> None:
+    one = await desk.monitor("it")
+    await desk.store.hear([(one.id, report(Said.FAILED, NOW + HOUR, told_at=NOW + 1))], hear)
+    assert [view.case.opened_at for view in await desk.incidents()] == [NOW + HOUR]
+
+
+async def test_what_is_well_does_not_reach_the_alerts(
+    desk: AlertDesk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await reported(desk)
+    decided = []
+    monkeypatch.setattr(alarming, "decide", lambda *args, **_: decided.append(args))
+    await says(desk, Said.SUCCEEDED, "well")
+    await drive.join(desk.store)
+    await desk.job("fine")
+    await drive.record(desk.store, build.succeed(await drive.claim_one(desk.store), NOW))
+    assert decided == []
+
+
+async def test_a_transaction_that_fails_at_its_end_leaves_nothing(
+    desk: AlertDesk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    decide = alarming.decide
+
+    def dies(*args: Any, **more: Any) -> None:
+        assert decide(*args, **more)
+        raise RuntimeError("before the commit")
+
+    monkeypatch.setattr(alarming, "decide", dies)
+    with pytest.raises(RuntimeError):
+        await reported(desk)
+    await says(desk, Said.SUCCEEDED, "other")
+    assert await desk.store.list_transitions(desk.known["it"].id) == []
+    assert (await desk.incidents(), await outbox(desk)) == ([], [])
+
+
+@pytest.mark.parametrize(
+    "fault", [lambda *_: 1 / 0, lambda conn, *_: conn.exec_driver_sql("BAD")], ids=["python", "sql"]
+)
+async def test_a_fault_in_the_alerts_loses_no_result_and_no_alert(
+    desk: AlertDesk, monkeypatch: pytest.MonkeyPatch, fault: Any
+) -> None:
+    await drive.join(desk.store)
+    with monkeypatch.context() as broken:
+        broken.setattr(alarming, "store_tells", fault)
+        await recorded(desk)
+        await desk.look()
+    assert [one.state for one in await drive.executions(desk.store)] == ["failed"]
+    assert await desk.incidents() == []
+    await desk.look()
+    assert (await desk.down(), desk.news()) == ({1: ["it"]}, ["ops opened it"])
+
+
+async def test_a_subject_on_which_alerts_fail_holds_up_no_other(
+    desk: AlertDesk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    respond = alarming.respond
+
+    def picky(signals: Any, situation: Any, *args: Any, **more: Any) -> Any:
+        assert desk.known["bad"].id not in situation.known
+        return respond(signals, situation, *args, **more)
+
+    monkeypatch.setattr(alarming, "respond", picky)
+    await says(desk, Said.FAILED, "bad", "good")
+    await desk.look()
+    assert desk.news() == ["ops opened good"]
+
+
+async def test_signals_that_an_earlier_version_stored_come_first(desk: AlertDesk) -> None:
+    for name in ("stays", "goes"):
+        of = (await desk.monitor(name)).id
+        data = f'{{"kind":"monitor","id":"{of}","sign":"down","at":{NOW},"trouble":"failed"}}'
+        await sql(desk.store, f"INSERT INTO signals VALUES ({NOW}, '{of}', 'down', '{data}')")
+    await desk.delete("goes")
+    assert desk.news() == ["ops opened stays"]
+
+
+async def test_a_recovery_does_not_overtake_a_failure_that_was_put_off(
+    desk: AlertDesk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as broken:
+        broken.delattr(alarming, "respond")
+        await reported(desk)
+    await says(desk, Said.SUCCEEDED, "it")
+    await desk.look()
+    assert [view.case.closing for view in await desk.incidents()] == ["recovered"]
+
+
+async def test_a_pause_is_handed_out_once(desk: AlertDesk) -> None:
+    await desk.rule(pause_after=1)
+    await drive.join(desk.store)
+    await recorded(desk)
+    assert await desk.store.next_alarm(NOW) == NOW
+    (pause,) = (await desk.store.alarm(now=NOW)).pauses
+    assert (pause.job_id, await desk.store.next_alarm(NOW)) == (desk.known["it"].id, None)
