@@ -7,7 +7,7 @@ from urllib.parse import quote
 import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.groups import Group
+from tocsin.cli.common.groups import group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server, one_of
 
 if TYPE_CHECKING:
@@ -27,13 +27,7 @@ _ACTIONS = (
     "admin",
 )
 
-app = typer.Typer(
-    cls=Group,
-    help="Create, list, rotate and revoke API keys.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings={"help_option_names": ["-h", "--help"]},
-)
+app = group("Create, list, rotate and revoke API keys.")
 
 Database: TypeAlias = Annotated[
     str | None,

@@ -6,25 +6,11 @@ from urllib.parse import quote
 
 import typer
 
-from tocsin.cli.common.groups import Group
+from tocsin.cli.common.groups import group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 
-_SETTINGS = {"help_option_names": ["-h", "--help"]}
-
-app = typer.Typer(
-    cls=Group,
-    help="Manage the secrets that calls use.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings=_SETTINGS,
-)
-signing_app = typer.Typer(
-    cls=Group,
-    help="Manage the key that signs calls.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings=_SETTINGS,
-)
+app = group("Manage the secrets that calls use.")
+signing_app = group("The key that calls are signed with.")
 
 SecretName = Annotated[
     str, typer.Argument(metavar="NAME", help="Name of the secret.", show_default=False)

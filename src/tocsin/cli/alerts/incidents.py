@@ -6,16 +6,10 @@ from urllib.parse import quote
 
 import typer
 
-from tocsin.cli.common.groups import Group
+from tocsin.cli.common.groups import group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 
-app = typer.Typer(
-    cls=Group,
-    help="Inspect, acknowledge and close incidents.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings={"help_option_names": ["-h", "--help"]},
-)
+app = group("Inspect, acknowledge and close incidents.")
 
 Ref = Annotated[
     str, typer.Argument(metavar="NUMBER", help="Number or id of the incident.", show_default=False)

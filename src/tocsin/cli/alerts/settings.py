@@ -5,10 +5,8 @@ from urllib.parse import quote
 
 import typer
 
-from tocsin.cli.common.groups import Group
+from tocsin.cli.common.groups import group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
-
-_SETTINGS = {"help_option_names": ["-h", "--help"]}
 
 Name = Annotated[str, typer.Argument(metavar="NAME", show_default=False)]
 File = Annotated[
@@ -19,13 +17,7 @@ File = Annotated[
 
 def _group(word: str, about: str) -> typer.Typer:
     """The commands that all four have."""
-    app = typer.Typer(
-        cls=Group,
-        help=about,
-        no_args_is_help=True,
-        rich_markup_mode="rich",
-        context_settings=_SETTINGS,
-    )
+    app = group(about)
     path = f"/{word}s"
 
     @app.command("list", help=f"List the {word}s.")

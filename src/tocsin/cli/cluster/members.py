@@ -7,16 +7,10 @@ from urllib.parse import quote
 import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.groups import Group
+from tocsin.cli.common.groups import group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 
-app = typer.Typer(
-    cls=Group,
-    help="Manage a replicated cluster.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings={"help_option_names": ["-h", "--help"]},
-)
+app = group("Look after a replicated cluster.")
 
 
 @app.command()

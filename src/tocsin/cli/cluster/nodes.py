@@ -3,18 +3,10 @@
 from collections.abc import Mapping
 from typing import Any
 
-import typer
-
-from tocsin.cli.common.groups import Group
+from tocsin.cli.common.groups import group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 
-app = typer.Typer(
-    cls=Group,
-    help="Inspect the nodes of the cluster.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings={"help_option_names": ["-h", "--help"]},
-)
+app = group("Inspect the nodes of the cluster.")
 
 
 @app.callback()

@@ -8,6 +8,11 @@ from typer.core import TyperGroup
 
 HELP = ["-h", "--help"]
 
+READING = "Look"
+WRITING = "Define"
+STEERING = "Steer"
+"""The panels in the help of a group."""
+
 ALIASES = {
     "ls": "list",
     "get": "show",
@@ -83,6 +88,17 @@ class Group(TyperGroup):
         name = ALIASES.get(word, word)
         groups = (group for group, one in self.commands.items() if name in _names_of(one))
         return next((f"{group} {name}" for group in groups), None)
+
+
+def group(about: str) -> typer.Typer:
+    """A group of commands below ``tocsin``."""
+    return typer.Typer(
+        cls=Group,
+        help=about,
+        no_args_is_help=True,
+        rich_markup_mode="rich",
+        context_settings={"help_option_names": HELP},
+    )
 
 
 def _names_of(group: Any) -> Any:

@@ -7,6 +7,7 @@ import typer
 
 DEFAULT_SERVER = "http://127.0.0.1:8080"
 
+ABOUT = "About it"
 COMMON = "Common options"
 SCHEDULE = "Schedule (one of --cron, --every, --at)"
 
@@ -27,6 +28,36 @@ AsJson: TypeAlias = Annotated[
         "--json",
         help="Print the API's JSON; lists have one item per line.",
         rich_help_panel=COMMON,
+    ),
+]
+
+Limit: TypeAlias = Annotated[
+    int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")
+]
+Everything: TypeAlias = Annotated[bool, typer.Option("--all", "-a", help="Show all of them.")]
+WithTag: TypeAlias = Annotated[
+    list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Only with this tag.")
+]
+Yes: TypeAlias = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask.")]
+Wait: TypeAlias = Annotated[
+    bool, typer.Option("--wait", "-w", help="Wait for the end, and fail where the execution fails.")
+]
+ExecutionKey: TypeAlias = Annotated[
+    str | None,
+    typer.Option(metavar="KEY", help="With the same key again, the same execution is answered."),
+]
+
+Description: TypeAlias = Annotated[
+    str | None, typer.Option(help="A sentence about it.", metavar="TEXT", rich_help_panel=ABOUT)
+]
+Tags: TypeAlias = Annotated[
+    list[str] | None,
+    typer.Option("--tag", "-t", help="A tag; repeatable.", metavar="TAG", rich_help_panel=ABOUT),
+]
+Metadata: TypeAlias = Annotated[
+    list[str] | None,
+    typer.Option(
+        help="Anything else, for your own use; repeatable.", metavar="K=V", rich_help_panel=ABOUT
     ),
 ]
 

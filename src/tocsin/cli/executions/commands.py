@@ -4,32 +4,35 @@ from typing import Annotated
 
 import typer
 
-from tocsin.cli.common.groups import Group
+from tocsin.cli.common.groups import READING, STEERING, group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     AsJson,
+    Everything,
+    ExecutionKey,
     ExecutionRef,
     ExecutionRefs,
+    Limit,
     Server,
+    Wait,
     one_of,
 )
 from tocsin.cli.executions.tail import tail
-from tocsin.cli.jobs.commands import for_each, report_new
+from tocsin.cli.jobs.commands import report_new
 from tocsin.cli.jobs.parameters import JobOption, OfJob, one_job
-
-app = typer.Typer(
-    cls=Group,
-    help="Inspect, cancel and retry executions.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings={"help_option_names": ["-h", "--help"]},
+from tocsin.cli.remote.verbs import (
+    NEWEST,
+    Cells,
+    Item,
+    for_each,
+    list_items,
+    show_item,
 )
 
-_READING = "Look"
-_STEERING = "Steer"
+app = group("Inspect, cancel and retry executions.")
 
 
-@app.command("list", rich_help_panel=_READING)
+@app.command("list", rich_help_panel=READING)
 def list_executions(
     *,
     job: OfJob = None,
@@ -67,18 +70,15 @@ def list_executions(
         str | None,
         typer.Option(metavar="INSTANT|DURATION", help="Latest fire time, exclusive."),
     ] = None,
-    limit: Annotated[
-        int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")
-    ] = 25,
-    everything: Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")] = False,
+    limit: Limit = 25,
+    everything: Everything = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """List executions, newest first."""
-    from tocsin.cli.common.times import now_ms, relative
-    from tocsin.cli.display.output import Listing, note, outcome, print_json_lines, took
+    """List executions, the newest fire times first."""
+    from tocsin.cli.common.times import relative
+    from tocsin.cli.display.output import Listing, outcome, took
     from tocsin.cli.jobs.definition import past_instant
-    from tocsin.cli.remote.client import Client
 
     params = {
         "job": one_job(job, job_option),
@@ -88,52 +88,41 @@ def list_executions(
         "since": past_instant("--since", since),
         "until": past_instant("--until", until),
     }
-    with Client(server) as client:
-        found = client.pages("/executions", limit=None if everything else limit, **params)
-        if as_json:
-            print_json_lines(found)
-            return
-        now = now_ms()
-        table = Listing(
-            "ID", "JOB", "FIRE TIME", "RESULT", "TRIES", "TOOK",
-            flexible=("JOB", "RESULT"), spare=("TRIES", "TOOK"), right=("TRIES", "TOOK"),
-        )  # fmt: skip
-        shown = 0
-        for execution in found:
-            shown += 1
-            table.add(
-                execution["id"],
-                execution["job_name"],
-                relative(execution["fire_time"], now),
-                outcome(execution, now),
-                str(execution.get("attempt_count") or ""),
-                took(execution),
-            )
-    table.print("there are no such executions")
-    if shown == limit and not everything:
-        note(f"the newest {limit}; -n or --all show more")
+
+    def row(execution: Item, now: int) -> Cells:
+        return (
+            execution["id"],
+            execution["job_name"],
+            relative(execution["fire_time"], now),
+            outcome(execution, now),
+            str(execution.get("attempt_count") or ""),
+            took(execution),
+        )
+
+    table = Listing(
+        "ID", "JOB", "FIRE TIME", "RESULT", "TRIES", "TOOK",
+        flexible=("JOB", "RESULT"), spare=("TRIES", "TOOK"), right=("TRIES", "TOOK"),
+    )  # fmt: skip
+    list_items(
+        server, "/executions", params, table, row,
+        limit=None if everything else limit, as_json=as_json,
+        nothing="there are no such executions", cut=NEWEST,
+    )  # fmt: skip
 
 
-@app.command(rich_help_panel=_READING)
+@app.command(rich_help_panel=READING)
 def show(execution: ExecutionRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show an execution with its attempts, timings and last response."""
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.remote.client import Client, execution_path
+    """Show an execution with its attempts, their timings and the last answer."""
+    from tocsin.cli.jobs.sheets import print_execution
+    from tocsin.cli.remote.client import execution_path
 
-    with Client(server) as client:
-        found = client.get(execution_path(execution))
-    if as_json:
-        print_json(found)
-    else:
-        from tocsin.cli.jobs.sheets import print_execution
-
-        print_execution(found)
+    show_item(server, execution_path(execution), print_execution, as_json=as_json)
 
 
-app.command(rich_help_panel=_READING)(tail)
+app.command(rich_help_panel=READING)(tail)
 
 
-@app.command(rich_help_panel=_STEERING)
+@app.command(rich_help_panel=STEERING)
 def cancel(
     executions: ExecutionRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False
 ) -> None:
@@ -153,19 +142,11 @@ def cancel(
         for_each(executions, cancel_one)
 
 
-@app.command(rich_help_panel=_STEERING)
+@app.command(rich_help_panel=STEERING)
 def retry(
     execution: ExecutionRef,
-    wait: Annotated[
-        bool,
-        typer.Option("--wait", "-w", help="Wait for the result, and fail if the execution fails."),
-    ] = False,
-    idempotency_key: Annotated[
-        str | None,
-        typer.Option(
-            metavar="KEY", help="Repeating the command with this key returns the same execution."
-        ),
-    ] = None,
+    wait: Wait = False,
+    idempotency_key: ExecutionKey = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:

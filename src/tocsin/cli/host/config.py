@@ -4,16 +4,10 @@ from typing import Annotated
 
 import typer
 
-from tocsin.cli.common.groups import Group
+from tocsin.cli.common.groups import group
 from tocsin.cli.common.parameters import AsJson
 
-app = typer.Typer(
-    cls=Group,
-    help="Inspect the settings of a node.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings={"help_option_names": ["-h", "--help"]},
-)
+app = group("Inspect the settings of a node.")
 
 
 @app.callback()

@@ -7,18 +7,12 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.groups import HELP, Group
+from tocsin.cli.common.groups import group
 
 if TYPE_CHECKING:
     from tocsin.store.transfer.ends import End
 
-app = typer.Typer(
-    cls=Group,
-    help="Move the data between PostgreSQL and SQLite.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings={"help_option_names": HELP},
-)
+app = group("Move the data between PostgreSQL and SQLite.")
 
 
 @app.command()

@@ -1,39 +1,39 @@
 """``tocsin jobs``: the commands on jobs that are already there."""
 
-import sys
 import time
-from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from tocsin.cli.apply.file import apply
-from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.groups import Group
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server, one_of
+from tocsin.cli.common.failure import ExitCode
+from tocsin.cli.common.groups import READING, STEERING, WRITING, group
+from tocsin.cli.common.parameters import (
+    DEFAULT_SERVER,
+    AsJson,
+    Everything,
+    ExecutionKey,
+    Limit,
+    Server,
+    Wait,
+    WithTag,
+    Yes,
+    one_of,
+)
 from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.parameters import JobRef, JobRefs
 from tocsin.cli.jobs.preview import preview
 from tocsin.cli.jobs.stream import import_jobs
 from tocsin.cli.jobs.update import update
+from tocsin.cli.remote.verbs import FIRST, Cells, Item, delete_each, for_each, list_items, show_item
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
-app = typer.Typer(
-    cls=Group,
-    help="Create, inspect and change jobs.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings={"help_option_names": ["-h", "--help"]},
-)
-
-_READING = "Look"
-_WRITING = "Define"
-_STEERING = "Steer"
+app = group("Create, inspect and change jobs.")
 
 
-@app.command("list", rich_help_panel=_READING)
+@app.command("list", rich_help_panel=READING)
 def list_jobs(
     *,
     text: Annotated[
@@ -54,9 +54,7 @@ def list_jobs(
             autocompletion=one_of("active", "paused", "completed", "cancelled"),
         ),
     ] = None,
-    tag: Annotated[
-        list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Filter by tag.")
-    ] = None,
+    tag: WithTag = None,
     kind: Annotated[
         str | None,
         typer.Option(
@@ -81,25 +79,20 @@ def list_jobs(
             "descending.",
         ),
     ] = None,
-    limit: Annotated[
-        int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")
-    ] = 100,
-    everything: Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")] = False,
+    limit: Limit = 100,
+    everything: Everything = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """List jobs."""
-    from tocsin.cli.common.times import now_ms, relative
+    from tocsin.cli.common.times import relative
     from tocsin.cli.display.output import (
         Listing,
-        note,
         outcome,
-        print_json_lines,
         schedule_words,
         state,
         target_words,
     )
-    from tocsin.cli.remote.client import Client
 
     params = {
         "text": text,
@@ -109,97 +102,75 @@ def list_jobs(
         "last_result": last_result,
         "sort": sort,
     }
-    with Client(server) as client:
-        jobs = client.pages("/jobs", limit=None if everything else limit, **params)
-        if as_json:
-            print_json_lines(jobs)
-            return
-        now = now_ms()
-        table = Listing(
-            "NAME", "STATUS", "SCHEDULE", "TARGET", "NEXT", "LAST",
-            flexible=("TARGET", "SCHEDULE", "NAME"), spare=("TARGET",),
-        )  # fmt: skip
-        shown = 0
-        for job in jobs:
-            shown += 1
-            table.add(
-                job["name"],
-                state(job["status"]),
-                schedule_words(job["schedule"]),
-                target_words(job["target"]),
-                relative(job.get("next_fire_at"), now),
-                outcome(job["last_execution"], now) if job.get("last_execution") else "",
-            )
-    table.print("there are no such jobs")
-    if shown == limit and not everything:
-        note(f"the first {limit}; --all shows all")
+
+    def row(job: Item, now: int) -> Cells:
+        return (
+            job["name"],
+            state(job["status"]),
+            schedule_words(job["schedule"]),
+            target_words(job["target"]),
+            relative(job.get("next_fire_at"), now),
+            outcome(job["last_execution"], now) if job.get("last_execution") else "",
+        )
+
+    table = Listing(
+        "NAME", "STATUS", "SCHEDULE", "TARGET", "NEXT", "LAST",
+        flexible=("TARGET", "SCHEDULE", "NAME"), spare=("TARGET",),
+    )  # fmt: skip
+    list_items(
+        server, "/jobs", params, table, row,
+        limit=None if everything else limit, as_json=as_json,
+        nothing="there are no such jobs", cut=FIRST,
+    )  # fmt: skip
 
 
-@app.command(rich_help_panel=_READING)
+@app.command(rich_help_panel=READING)
 def show(job: JobRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a job with its schedule, policies and last result."""
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.remote.client import Client, job_path
+    from tocsin.cli.jobs.sheets import print_job
+    from tocsin.cli.remote.client import job_path
 
-    with Client(server) as client:
-        found = client.get(job_path(job))
-    if as_json:
-        print_json(found)
-    else:
-        from tocsin.cli.jobs.sheets import print_job
-
-        print_job(found)
+    show_item(server, job_path(job), print_job, as_json=as_json)
 
 
-app.command(rich_help_panel=_READING)(preview)
-app.command(rich_help_panel=_WRITING)(create)
-app.command("update", rich_help_panel=_WRITING)(update)
-app.command(rich_help_panel=_WRITING)(apply)
-app.command("import", rich_help_panel=_WRITING)(import_jobs)
+app.command(rich_help_panel=READING)(preview)
+app.command(rich_help_panel=WRITING)(create)
+app.command("update", rich_help_panel=WRITING)(update)
+app.command(rich_help_panel=WRITING)(apply)
+app.command("import", rich_help_panel=WRITING)(import_jobs)
 
 
-@app.command(rich_help_panel=_STEERING)
+@app.command(rich_help_panel=STEERING)
 def pause(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Pause jobs and cancel their pending executions."""
     _on_each(server, jobs, "pause", "paused", as_json)
 
 
-@app.command(rich_help_panel=_STEERING)
+@app.command(rich_help_panel=STEERING)
 def resume(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Resume paused jobs. Fires missed during the pause do not run."""
     _on_each(server, jobs, "resume", "resumed", as_json)
 
 
-@app.command(rich_help_panel=_STEERING)
+@app.command(rich_help_panel=STEERING)
 def cancel(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Cancel jobs and their pending executions. Definitions and history are kept."""
     _on_each(server, jobs, "cancel", "cancelled", as_json)
 
 
-@app.command(rich_help_panel=_STEERING)
+@app.command(rich_help_panel=STEERING)
 def delete(
     jobs: JobRefs,
-    yes: Annotated[bool, typer.Option("--yes", "-y", help="Skip confirmation.")] = False,
+    yes: Yes = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Delete jobs. Asks for confirmation on a terminal."""
-    from tocsin.cli.display.output import say
-    from tocsin.cli.remote.client import Client, job_path
+    """Delete jobs; on a terminal it asks first."""
+    from tocsin.cli.remote.client import job_path
 
-    if not yes and sys.stdin.isatty() and sys.stdout.isatty():
-        what = jobs[0] if len(jobs) == 1 else f"{len(jobs)} jobs"
-        if not typer.confirm(f"Delete {what}?"):
-            raise CommandFailed("nothing was deleted")
-    with Client(server) as client:
-
-        def delete_one(ref: str) -> None:
-            client.call("DELETE", job_path(ref))
-            say(f"deleted {ref}")
-
-        for_each(jobs, delete_one)
+    delete_each(server, jobs, job_path, "jobs", yes=yes)
 
 
-@app.command(rich_help_panel=_STEERING)
+@app.command(rich_help_panel=STEERING)
 def trigger(
     *,
     job: JobRef,
@@ -212,16 +183,8 @@ def trigger(
             help="JSON body for this run; @FILE reads a file, @- standard input.",
         ),
     ] = None,
-    wait: Annotated[
-        bool,
-        typer.Option("--wait", "-w", help="Wait for the result, and fail if the execution fails."),
-    ] = False,
-    idempotency_key: Annotated[
-        str | None,
-        typer.Option(
-            metavar="KEY", help="Repeating the command with this key returns the same execution."
-        ),
-    ] = None,
+    wait: Wait = False,
+    idempotency_key: ExecutionKey = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
@@ -267,28 +230,6 @@ def wait_for_end(client: "Client", execution: dict[str, Any]) -> dict[str, Any]:
         pause_s = min(pause_s * 1.5, 1.0)
         execution = client.get(execution_path(execution["id"]))
     return execution
-
-
-def for_each(refs: Sequence[str], act: Callable[[str], None]) -> None:
-    """Do it to each, going on where one is refused.
-
-    Raises ``CommandFailed`` at the end where any was refused; with the code of all if it is one.
-    """
-    failures: list[tuple[str, CommandFailed]] = []
-    for ref in refs:
-        try:
-            act(ref)
-        except CommandFailed as failure:
-            if failure.exit_code is ExitCode.UNREACHABLE or len(refs) == 1:
-                raise
-            failures.append((ref, failure))
-    if failures:
-        codes = {failure.exit_code for _, failure in failures}
-        raise CommandFailed(
-            f"{len(failures)} of {len(refs)} failed",
-            exit_code=codes.pop() if len(codes) == 1 else ExitCode.FAILED,
-            details=[f"{ref}: {failure.message}" for ref, failure in failures],
-        )
 
 
 def _on_each(server: str, refs: list[str], action: str, done: str, as_json: bool) -> None:

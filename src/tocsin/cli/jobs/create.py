@@ -1,29 +1,31 @@
 """``tocsin jobs create``."""
 
 from collections.abc import Mapping
-from dataclasses import fields
 from typing import Annotated, Any
 
 import typer
 
 from tocsin.cli.common.parameters import (
+    ABOUT,
     DEFAULT_SERVER,
     Anchor,
     AsJson,
     At,
     Cron,
+    Description,
     EndsAt,
     Every,
     Jitter,
+    Metadata,
     Server,
     StartsAt,
+    Tags,
     Timezone,
     one_of,
 )
 
 TARGET = "Target (one of --url, --log)"
 POLICIES = "Policies"
-ABOUT = "About the job"
 
 
 def create(
@@ -214,24 +216,9 @@ def create(
             autocompletion=one_of("at-least-once", "at-most-once"),
         ),
     ] = None,
-    description: Annotated[
-        str | None,
-        typer.Option(help="A short description.", metavar="TEXT", rich_help_panel=ABOUT),
-    ] = None,
-    tag: Annotated[
-        list[str] | None,
-        typer.Option(
-            "--tag", "-t", help="A tag; repeatable.", metavar="TAG", rich_help_panel=ABOUT
-        ),
-    ] = None,
-    metadata: Annotated[
-        list[str] | None,
-        typer.Option(
-            help="Custom metadata; repeatable.",
-            metavar="K=V",
-            rich_help_panel=ABOUT,
-        ),
-    ] = None,
+    description: Description = None,
+    tag: Tags = None,
+    metadata: Metadata = None,
     idempotency_key: Annotated[
         str | None,
         typer.Option(
@@ -280,9 +267,7 @@ def definition_of(given: Mapping[str, Any], *, partly: bool = False) -> dict[str
         words,
     )
 
-    schedule = ScheduleOptions(
-        **{field.name: given[field.name] for field in fields(ScheduleOptions)}
-    )
+    schedule = ScheduleOptions.among(given)
 
     def text_of(option: str, value: str | None) -> str | None:
         return None if value is None else read_text(option, value)

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from typing import Any
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
@@ -66,6 +66,11 @@ class ScheduleOptions:
     starts_at: str | None = None
     ends_at: str | None = None
     jitter: str | None = None
+
+    @classmethod
+    def among(cls, given: Mapping[str, Any]) -> "ScheduleOptions":
+        """From all options of a command, by name."""
+        return cls(**{field.name: given[field.name] for field in fields(cls)})
 
     @property
     def given(self) -> bool:

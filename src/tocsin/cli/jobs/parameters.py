@@ -5,20 +5,9 @@ from typing import Annotated, TypeAlias
 import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.parameters import DEFAULT_SERVER
+from tocsin.cli.remote.verbs import names_at
 
-
-def job_names(context: typer.Context, incomplete: str) -> list[str]:
-    """The completion of a job's name: asks the server, and stays silent where it cannot."""
-    from tocsin.cli.remote.client import Client
-
-    try:
-        with Client(context.params.get("server") or DEFAULT_SERVER, timeout=1.0) as client:
-            jobs = client.get("/jobs", limit=100, text=incomplete)["items"]
-    except Exception:  # noqa: BLE001  # a completion must never print anything
-        return []
-    return [job["name"] for job in jobs if job["name"].startswith(incomplete)]
-
+job_names = names_at("/jobs")
 
 JobRef: TypeAlias = Annotated[
     str,

@@ -58,16 +58,7 @@ def preview(
     from tocsin.cli.jobs.definition import OPTIONS, ScheduleOptions, instant, usage
     from tocsin.cli.remote.client import Client, ServerRefused, job_path
 
-    schedule = ScheduleOptions(
-        cron=cron,
-        every=every,
-        at=at,
-        timezone=timezone,
-        anchor=anchor,
-        starts_at=starts_at,
-        ends_at=ends_at,
-        jitter=jitter,
-    )
+    schedule = ScheduleOptions.among(locals())
     if job is not None and schedule.given:
         raise usage("a job or a schedule, not both")
     if job is None and not schedule.given:

@@ -1,36 +1,34 @@
 """``tocsin monitors``."""
 
-import sys
 from typing import Annotated, Any
 
 import typer
 
 from tocsin.cli.apply.file import apply_as_monitors
 from tocsin.cli.common.failure import CommandFailed
-from tocsin.cli.common.groups import Group
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server, one_of
-from tocsin.cli.jobs.commands import for_each
+from tocsin.cli.common.groups import READING, STEERING, WRITING, group
+from tocsin.cli.common.parameters import (
+    DEFAULT_SERVER,
+    AsJson,
+    Everything,
+    Limit,
+    Server,
+    WithTag,
+    Yes,
+    one_of,
+)
 from tocsin.cli.monitors.create import create, update
 from tocsin.cli.monitors.healthchecks import import_healthchecks
 from tocsin.cli.monitors.parameters import MonitorRef, MonitorRefs, monitor_path
 from tocsin.cli.monitors.reports import output, reports, transitions
+from tocsin.cli.remote.verbs import FIRST, Cells, Item, delete_each, for_each, list_items, show_item
 
 HEALTHS = ("new", "up", "late", "down", "unknown", "paused")
 
-app = typer.Typer(
-    cls=Group,
-    help="Monitor jobs that run elsewhere.",
-    no_args_is_help=True,
-    rich_markup_mode="rich",
-    context_settings={"help_option_names": ["-h", "--help"]},
-)
-
-_READING = "Look"
-_WRITING = "Define"
-_STEERING = "Steer"
+app = group("Watch what runs elsewhere.")
 
 
-@app.command("list", rich_help_panel=_READING)
+@app.command("list", rich_help_panel=READING)
 def list_monitors(
     *,
     text: Annotated[
@@ -47,9 +45,7 @@ def list_monitors(
             autocompletion=one_of(*HEALTHS),
         ),
     ] = None,
-    tag: Annotated[
-        list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Filter by tag.")
-    ] = None,
+    tag: WithTag = None,
     sort: Annotated[
         str | None,
         typer.Option(
@@ -58,64 +54,49 @@ def list_monitors(
             autocompletion=one_of("name", "health"),
         ),
     ] = None,
-    limit: Annotated[
-        int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")
-    ] = 100,
-    everything: Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")] = False,
+    limit: Limit = 100,
+    everything: Everything = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """List monitors."""
-    from tocsin.cli.common.times import now_ms, relative
-    from tocsin.cli.display.output import Listing, ago, note, print_json_lines, schedule_words
+    from tocsin.cli.common.times import relative
+    from tocsin.cli.display.output import Listing, ago, schedule_words
     from tocsin.cli.monitors import sheets as monitors_sheets
-    from tocsin.cli.remote.client import Client
 
     params = {"text": text, "health": health, "tag": tag, "sort": sort}
-    with Client(server) as client:
-        monitors = client.pages("/monitors", limit=None if everything else limit, **params)
-        if as_json:
-            print_json_lines(monitors)
-            return
-        now = now_ms()
-        table = Listing(
-            "NAME", "HEALTH", "FOR", "SCHEDULE", "DUE", "LAST REPORT",
-            flexible=("SCHEDULE", "NAME"), spare=("LAST REPORT", "SCHEDULE"),
-        )  # fmt: skip
-        shown = 0
-        for monitor in monitors:
-            shown += 1
-            schedule = monitor.get("schedule")
-            table.add(
-                monitor["name"],
-                monitors_sheets.health(monitor),
-                ago(monitor.get("since"), now),
-                schedule_words(schedule) if schedule else "",
-                relative(monitor.get("due_at"), now),
-                relative(monitor.get("last_report_at"), now),
-            )
-    table.print("there are no such monitors")
-    if shown == limit and not everything:
-        note(f"the first {limit}; --all shows all")
+
+    def row(monitor: Item, now: int) -> Cells:
+        schedule = monitor.get("schedule")
+        return (
+            monitor["name"],
+            monitors_sheets.health(monitor),
+            ago(monitor.get("since"), now),
+            schedule_words(schedule) if schedule else "",
+            relative(monitor.get("due_at"), now),
+            relative(monitor.get("last_report_at"), now),
+        )
+
+    table = Listing(
+        "NAME", "HEALTH", "FOR", "SCHEDULE", "DUE", "LAST REPORT",
+        flexible=("SCHEDULE", "NAME"), spare=("LAST REPORT", "SCHEDULE"),
+    )  # fmt: skip
+    list_items(
+        server, "/monitors", params, table, row,
+        limit=None if everything else limit, as_json=as_json,
+        nothing="there are no such monitors", cut=FIRST,
+    )  # fmt: skip
 
 
-@app.command(rich_help_panel=_READING)
+@app.command(rich_help_panel=READING)
 def show(monitor: MonitorRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show a monitor's schedule, health and live runs."""
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.remote.client import Client
+    """Show a monitor with what is expected, its health and its live runs."""
+    from tocsin.cli.monitors.sheets import print_monitor
 
-    with Client(server) as client:
-        found = client.get(monitor_path(monitor))
-    if as_json:
-        print_json(found)
-    else:
-        from tocsin.cli.monitors.sheets import print_monitor
-
-        print_monitor(found)
+    show_item(server, monitor_path(monitor), print_monitor, as_json=as_json)
 
 
-@app.command(rich_help_panel=_READING)
+@app.command(rich_help_panel=READING)
 def preview(
     monitor: MonitorRef,
     count: Annotated[
@@ -147,16 +128,16 @@ def preview(
         print_preview(shown)
 
 
-app.command(rich_help_panel=_READING)(reports)
-app.command(rich_help_panel=_READING)(output)
-app.command(rich_help_panel=_READING)(transitions)
-app.command(rich_help_panel=_WRITING)(create)
-app.command("update", rich_help_panel=_WRITING)(update)
-app.command("apply", rich_help_panel=_WRITING)(apply_as_monitors)
-app.command("import-healthchecks", rich_help_panel=_WRITING)(import_healthchecks)
+app.command(rich_help_panel=READING)(reports)
+app.command(rich_help_panel=READING)(output)
+app.command(rich_help_panel=READING)(transitions)
+app.command(rich_help_panel=WRITING)(create)
+app.command("update", rich_help_panel=WRITING)(update)
+app.command("apply", rich_help_panel=WRITING)(apply_as_monitors)
+app.command("import-healthchecks", rich_help_panel=WRITING)(import_healthchecks)
 
 
-@app.command(rich_help_panel=_STEERING)
+@app.command(rich_help_panel=STEERING)
 def pause(
     monitors: MonitorRefs,
     until: Annotated[
@@ -175,33 +156,20 @@ def pause(
     _on_each(server, monitors, "pause", "paused", body=body, as_json=as_json)
 
 
-@app.command(rich_help_panel=_STEERING)
+@app.command(rich_help_panel=STEERING)
 def resume(monitors: MonitorRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Resume paused monitors. The next report or deadline sets their health."""
     _on_each(server, monitors, "resume", "resumed", body=None, as_json=as_json)
 
 
-@app.command(rich_help_panel=_STEERING)
+@app.command(rich_help_panel=STEERING)
 def delete(
     monitors: MonitorRefs,
-    yes: Annotated[bool, typer.Option("--yes", "-y", help="Skip confirmation.")] = False,
+    yes: Yes = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Delete monitors and their history. Asks for confirmation on a terminal."""
-    from tocsin.cli.display.output import say
-    from tocsin.cli.remote.client import Client
-
-    if not yes and sys.stdin.isatty() and sys.stdout.isatty():
-        what = monitors[0] if len(monitors) == 1 else f"{len(monitors)} monitors"
-        if not typer.confirm(f"Delete {what}?"):
-            raise CommandFailed("nothing was deleted")
-    with Client(server) as client:
-
-        def delete_one(ref: str) -> None:
-            client.call("DELETE", monitor_path(ref))
-            say(f"deleted {ref}")
-
-        for_each(monitors, delete_one)
+    """Delete monitors with their history; on a terminal it asks first."""
+    delete_each(server, monitors, monitor_path, "monitors", yes=yes)
 
 
 def _on_each(

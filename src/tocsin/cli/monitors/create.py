@@ -3,22 +3,25 @@
 import inspect
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import fields
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from tocsin.cli.common.parameters import (
+    ABOUT,
     DEFAULT_SERVER,
     Anchor,
     AsJson,
     At,
     Cron,
+    Description,
     EndsAt,
     Every,
     Jitter,
+    Metadata,
     Server,
     StartsAt,
+    Tags,
     Timezone,
 )
 from tocsin.cli.common.signatures import taking
@@ -29,7 +32,6 @@ if TYPE_CHECKING:
 
 EXPECTED = "What is expected"
 TOLD = "Who is told, and of what"
-ABOUT = "About the monitor"
 
 OPTIONS = {
     "grace": "--grace",
@@ -150,24 +152,9 @@ def create(
         str | None,
         typer.Option(help="Display name.", metavar="TEXT", rich_help_panel=ABOUT),
     ] = None,
-    description: Annotated[
-        str | None,
-        typer.Option(help="A short description.", metavar="TEXT", rich_help_panel=ABOUT),
-    ] = None,
-    tag: Annotated[
-        list[str] | None,
-        typer.Option(
-            "--tag", "-t", help="A tag; repeatable.", metavar="TAG", rich_help_panel=ABOUT
-        ),
-    ] = None,
-    metadata: Annotated[
-        list[str] | None,
-        typer.Option(
-            help="Custom metadata; repeatable.",
-            metavar="K=V",
-            rich_help_panel=ABOUT,
-        ),
-    ] = None,
+    description: Description = None,
+    tag: Tags = None,
+    metadata: Metadata = None,
     ping_id: Annotated[
         str | None,
         typer.Option(
@@ -269,9 +256,7 @@ def definition_of(given: Mapping[str, Any]) -> dict[str, Any]:
     """A definition from the options of ``create``, by name; raises ``CommandFailed``."""
     from tocsin.cli.jobs.definition import ScheduleOptions, pairs, without_none
 
-    schedule = ScheduleOptions(
-        **{field.name: given[field.name] for field in fields(ScheduleOptions)}
-    )
+    schedule = ScheduleOptions.among(given)
     links = pairs("--link", given["link"], "=") or {}
     plain = ("name", "grace", "longest_run", "stale_after", "failures", "misses", "parent")
     told = ("owner", "mention", "title", "description", "resume_on_report", "post_only")

@@ -5,19 +5,9 @@ from urllib.parse import quote
 
 import typer
 
-from tocsin.cli.common.parameters import DEFAULT_SERVER
+from tocsin.cli.remote.verbs import names_at
 
-
-def monitor_names(context: typer.Context, incomplete: str) -> list[str]:
-    """The completion of a monitor's name: asks the server, and stays silent where it cannot."""
-    from tocsin.cli.remote.client import Client
-
-    try:
-        with Client(context.params.get("server") or DEFAULT_SERVER, timeout=1.0) as client:
-            monitors = client.get("/monitors", limit=100, text=incomplete)["items"]
-    except Exception:  # noqa: BLE001  # a completion must never print anything
-        return []
-    return [one["name"] for one in monitors if one["name"].startswith(incomplete)]
+monitor_names = names_at("/monitors")
 
 
 def monitor_path(ref: str) -> str:

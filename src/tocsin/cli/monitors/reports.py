@@ -6,11 +6,20 @@ from typing import Annotated, Any
 import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.common.parameters import (
+    DEFAULT_SERVER,
+    AsJson,
+    Everything,
+    Limit,
+    Server,
+)
 from tocsin.cli.monitors.parameters import MonitorRef, monitor_path
-
-Limit = Annotated[int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")]
-Everything = Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")]
+from tocsin.cli.remote.verbs import (
+    NEWEST,
+    Cells,
+    Item,
+    list_items,
+)
 
 _STYLES = {"succeeded": "green", "failed": "bold red", "started": "cyan"}
 
@@ -25,37 +34,30 @@ def reports(
     """List a monitor's reports, newest first."""
     from rich.text import Text
 
-    from tocsin.cli.common.times import milliseconds, now_ms, relative
-    from tocsin.cli.display.output import Listing, note, print_json_lines
-    from tocsin.cli.remote.client import Client
+    from tocsin.cli.common.times import milliseconds, relative
+    from tocsin.cli.display.output import Listing
 
-    with Client(server) as client:
-        path = f"{monitor_path(monitor)}/reports"
-        found = client.pages(path, limit=None if everything else limit)
-        if as_json:
-            print_json_lines(found)
-            return
-        now = now_ms()
-        table = Listing(
-            "AT", "", "REPORT", "TOOK", "OUTPUT", "ERROR",
-            flexible=("ERROR",), spare=("OUTPUT",), right=("TOOK", "OUTPUT"),
-        )  # fmt: skip
-        shown = 0
-        for report in found:
-            shown += 1
-            at = str(report.get("told_at") or report.get("at"))
-            status = str(report.get("status"))
-            table.add(
-                at,
-                relative(at, now),
-                Text(status, style=_STYLES.get(status, "dim")),
-                milliseconds(report.get("duration_ms")),
-                _size(report.get("size") or 0),
-                _reason(report),
-            )
-    table.print("nothing was reported yet")
-    if shown == limit and not everything:
-        note(f"the newest {limit}; -n or --all show more")
+    def row(report: Item, now: int) -> Cells:
+        at = str(report.get("told_at") or report.get("at"))
+        status = str(report.get("status"))
+        return (
+            at,
+            relative(at, now),
+            Text(status, style=_STYLES.get(status, "dim")),
+            milliseconds(report.get("duration_ms")),
+            _size(report.get("size") or 0),
+            _reason(report),
+        )
+
+    table = Listing(
+        "AT", "", "REPORT", "TOOK", "OUTPUT", "ERROR",
+        flexible=("ERROR",), spare=("OUTPUT",), right=("TOOK", "OUTPUT"),
+    )  # fmt: skip
+    list_items(
+        server, f"{monitor_path(monitor)}/reports", {}, table, row,
+        limit=None if everything else limit, as_json=as_json,
+        nothing="nothing was reported yet", cut=NEWEST,
+    )  # fmt: skip
 
 
 def output(
@@ -94,34 +96,27 @@ def transitions(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """List a monitor's health changes, newest first."""
-    from tocsin.cli.common.times import now_ms, relative
-    from tocsin.cli.display.output import Listing, note, print_json_lines
+    """List how the health of a monitor changed, the newest first."""
+    from tocsin.cli.common.times import relative
+    from tocsin.cli.display.output import Listing
     from tocsin.cli.monitors.sheets import health
-    from tocsin.cli.remote.client import Client
 
-    with Client(server) as client:
-        path = f"{monitor_path(monitor)}/transitions"
-        found = client.pages(path, limit=None if everything else limit)
-        if as_json:
-            print_json_lines(found)
-            return
-        now = now_ms()
-        table = Listing("AT", "", "BEFORE", "HEALTH", "DETAIL", flexible=("DETAIL",))
-        shown = 0
-        for change in found:
-            shown += 1
-            at = str(change.get("at"))
-            table.add(
-                at,
-                relative(at, now),
-                str(change.get("before")),
-                health(change),
-                str(change.get("detail") or ""),
-            )
-    table.print("its health has not changed yet")
-    if shown == limit and not everything:
-        note(f"the newest {limit}; -n or --all show more")
+    def row(change: Item, now: int) -> Cells:
+        at = str(change.get("at"))
+        return (
+            at,
+            relative(at, now),
+            str(change.get("before")),
+            health(change),
+            str(change.get("detail") or ""),
+        )
+
+    table = Listing("AT", "", "BEFORE", "HEALTH", "DETAIL", flexible=("DETAIL",))
+    list_items(
+        server, f"{monitor_path(monitor)}/transitions", {}, table, row,
+        limit=None if everything else limit, as_json=as_json,
+        nothing="its health has not changed yet", cut=NEWEST,
+    )  # fmt: skip
 
 
 def _reason(report: dict[str, Any]) -> str:

@@ -1,0 +1,120 @@
+"""What commands do alike for jobs, monitors and executions."""
+
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, TypeAlias
+
+import typer
+
+from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.parameters import DEFAULT_SERVER
+
+if TYPE_CHECKING:
+    from rich.text import Text
+
+    from tocsin.cli.display.output import Listing
+
+Item: TypeAlias = dict[str, Any]
+Cells: TypeAlias = Sequence["str | Text"]
+
+FIRST = "the first {}; --all shows all"
+NEWEST = "the newest {}; -n or --all show more"
+
+
+def names_at(path: str) -> Callable[[typer.Context, str], list[str]]:
+    """The completion of a name: asks the server, and stays silent where it cannot."""
+
+    def complete(context: typer.Context, incomplete: str) -> list[str]:
+        from tocsin.cli.remote.client import Client
+
+        try:
+            with Client(context.params.get("server") or DEFAULT_SERVER, timeout=1.0) as client:
+                found = client.get(path, limit=100, text=incomplete)["items"]
+        except Exception:  # noqa: BLE001  # a completion must never print anything
+            return []
+        return [one["name"] for one in found if one["name"].startswith(incomplete)]
+
+    return complete
+
+
+def list_items(
+    server: str,
+    path: str,
+    params: Mapping[str, Any],
+    table: "Listing",
+    row: Callable[[Item, int], Cells],
+    *,
+    limit: int | None,
+    nothing: str,
+    cut: str,
+    as_json: bool,
+) -> None:
+    """Print a list; ``row`` gets an item and the time, and ``cut`` is said at the limit."""
+    from tocsin.cli.common.times import now_ms
+    from tocsin.cli.display.output import note, print_json_lines
+    from tocsin.cli.remote.client import Client
+
+    with Client(server) as client:
+        found = client.pages(path, limit=limit, **params)
+        if as_json:
+            print_json_lines(found)
+            return
+        now, shown = now_ms(), 0
+        for item in found:
+            shown += 1
+            table.add(*row(item, now))
+    table.print(nothing)
+    if shown == limit:
+        note(cut.format(limit))
+
+
+def show_item(server: str, path: str, sheet: Callable[[Item], None], *, as_json: bool) -> None:
+    """Print one item."""
+    from tocsin.cli.display.output import print_json
+    from tocsin.cli.remote.client import Client
+
+    with Client(server) as client:
+        found = client.get(path)
+    (print_json if as_json else sheet)(found)
+
+
+def delete_each(
+    server: str, refs: Sequence[str], path_of: Callable[[str], str], plural: str, *, yes: bool
+) -> None:
+    """Delete some; on a terminal it asks first, unless the answer is ``yes`` already."""
+    from tocsin.cli.display.output import say
+    from tocsin.cli.remote.client import Client
+
+    if not yes and sys.stdin.isatty() and sys.stdout.isatty():
+        what = refs[0] if len(refs) == 1 else f"{len(refs)} {plural}"
+        if not typer.confirm(f"Delete {what}?"):
+            raise CommandFailed("nothing was deleted")
+    with Client(server) as client:
+
+        def delete_one(ref: str) -> None:
+            client.call("DELETE", path_of(ref))
+            say(f"deleted {ref}")
+
+        for_each(refs, delete_one)
+
+
+def for_each(refs: Sequence[str], act: Callable[[str], None]) -> None:
+    """Do it to each, going on where one is refused.
+
+    Raises ``CommandFailed`` at the end where any was refused; with the code of all if it is one.
+    """
+    failures: list[tuple[str, CommandFailed]] = []
+    for ref in refs:
+        try:
+            act(ref)
+        except CommandFailed as failure:
+            if failure.exit_code is ExitCode.UNREACHABLE or len(refs) == 1:
+                raise
+            failures.append((ref, failure))
+    if failures:
+        codes = {failure.exit_code for _, failure in failures}
+        raise CommandFailed(
+            f"{len(failures)} of {len(refs)} failed",
+            exit_code=codes.pop() if len(codes) == 1 else ExitCode.FAILED,
+            details=[f"{ref}: {failure.message}" for ref, failure in failures],
+        )
