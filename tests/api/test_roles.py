@@ -69,6 +69,7 @@ NEEDS = {
     ("DELETE", "/api/v1/monitors/{ref}"): "define",
     ("POST", "/api/v1/monitors/{ref}/pause"): "pause",
     ("POST", "/api/v1/monitors/{ref}/resume"): "resume",
+    ("POST", "/api/v1/monitors/{ref}/cancel"): "cancel",
     ("POST", "/api/v1/monitors/{ref}/reports"): "ping",
     **{
         (method, f"{prefix}/schedulers/{path}"): "ping"

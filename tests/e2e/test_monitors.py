@@ -137,11 +137,15 @@ def test_a_monitor_is_created_paused_changed_and_deleted(visit: VisitFactory, no
     # What somebody else changes while the form is open stays.
     page.get_by_role("link", name="Edit").click()
     page.get_by_role("textbox", name="Title").fill("Backup of db-1")
+    page.get_by_text("Fine tuning").click()
+    page.get_by_role("textbox", name="Reports kept").fill("50")
+    page.get_by_role("textbox", name="Outage of Tocsin").fill("2m")
     node.client.patch("/api/v1/monitors/backup", json={"tags": ["db"]}).raise_for_status()
     page.get_by_role("button", name="Save changes").click()
     expect(page.locator("h1")).to_contain_text("Backup of db-1")
     changed = node.get("/monitors/backup")
     assert (changed["tags"], changed["grace"]) == (["db"], "20m")
+    assert (changed["max_reports"], changed["outage_after"]) == (50, "2m")
 
     page.get_by_role("button", name="More").click()
     page.get_by_role("menuitem", name="Delete").click()
@@ -238,3 +242,18 @@ def test_a_pause_stands_between_the_runs(visit: VisitFactory, node: Tocsin) -> N
     node.client.get(ping).raise_for_status()
     page = visit().open("/monitors/interrupted")
     expect(page.locator(".runs > li")).to_contain_text(["Succeeded", "Paused by", "Succeeded"])
+
+
+def test_a_run_is_cancelled_and_a_pause_before_it_is_shown(
+    visit: VisitFactory, node: Tocsin
+) -> None:
+    ping = node.post("/monitors", {"name": "stuck"})["ping_url"]
+    for verb in ("pause", "resume"):
+        node.post(f"/monitors/stuck/{verb}", expect=200)
+    node.client.get(f"{ping}/start").raise_for_status()
+    page = visit().open("/monitors/stuck")
+    runs = page.get_by_role("region", name="Runs")
+    expect(runs).to_contain_text("Paused by")
+    page.get_by_role("button", name="Cancel run").click()
+    page.get_by_role("button", name="Stop waiting").click()
+    expect(runs).to_contain_text("No end reported")

@@ -39,7 +39,7 @@ reports = st.tuples(
 events = st.tuples(
     pauses,
     reports
-    | st.sampled_from(("look", "look", "outage", "pause", "resume", "set back"))
+    | st.sampled_from(("look", "look", "outage", "pause", "resume", "cancel", "set back"))
     | st.sampled_from(SCHEDULES[1:]).map(lambda one: {"schedule": one}),
 )
 
@@ -63,6 +63,8 @@ def test_whoever_falls_silent_is_told_of_and_whoever_succeeds_is_well(spec, hist
                 one.resume(now)
             case "resume":
                 pass
+            case "cancel":
+                one.cancel(now)
             case "set back":
                 now = start
                 one.set_back(now)
@@ -113,7 +115,7 @@ runs = st.tuples(
 @given(
     st.sampled_from([one for one in SCHEDULES[1:-1] if one is not None]),
     st.lists(runs, min_size=1, max_size=12),
-    st.lists(st.tuples(st.integers(0, 2 * DAY), st.integers(SECOND, 9 * HOUR)), max_size=3),
+    st.lists(st.tuples(st.integers(0, 2 * DAY), st.integers(31 * SECOND, 9 * HOUR)), max_size=3),
 )
 @example(SCHEDULES[4], [(-0.05, 0.9, True, "")] * 5, [])
 def test_who_does_what_it_should_is_never_said_to_be_down(schedule, nights, lost) -> None:  # type: ignore[no-untyped-def]

@@ -9,7 +9,7 @@ from uuid import NAMESPACE_URL, uuid5
 from tests.support.build import NOW
 from tocsin.domain.alerts.signal import Sign, Signal
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.change import begin, pause, resume, revise, set_back
+from tocsin.domain.monitors.change import begin, cancel, pause, resume, revise, set_back
 from tocsin.domain.monitors.hear import hear
 from tocsin.domain.monitors.look import look
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
@@ -84,6 +84,10 @@ class Watching:
 
     def resume(self, now: Millis) -> "Watching":
         return self.take(resume(self.monitor, self.watch, now))
+
+    def cancel(self, now: Millis, run: str | None = None) -> "Watching":
+        step = cancel(self.monitor, self.watch, now, run)
+        return self if step is None else self.take(step)
 
     def revise(self, now: Millis, **fields: Any) -> "Watching":
         """Its definition is changed."""

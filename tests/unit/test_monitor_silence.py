@@ -247,3 +247,20 @@ def test_a_monitor_says_how_long_an_outage_is(
 ) -> None:
     one = Watching(NIGHTLY, outage_after=own).succeed(NOW)
     assert one.look(DUE + HOUR, outage(DUE, DUE + seconds * 1_000)).health is health
+
+
+def test_a_cancelled_run_raises_no_alarm_and_the_next_is_still_expected() -> None:
+    one = Watching(NIGHTLY, longest_run=HOUR).start(DUE, "a").cancel(DUE + MINUTE)
+    one.beat(DUE + 2 * MINUTE, "a").fail(DUE + 3 * MINUTE, "a").look(DUE + DAY)
+    assert (one.watch.runs, one.signs) == ((), [])
+    assert one.look(DUE + DAY + HOUR).watch.trouble is Trouble.MISSED
+
+
+def test_a_cancelled_run_is_forgiven_the_fire_time_that_it_outlasted() -> None:
+    one = Watching(NIGHTLY, longest_run=2 * DAY).start(DUE).cancel(DUE + DAY + MINUTE)
+    assert one.look(DUE + 2 * DAY).signs == []
+
+
+def test_cancelling_a_run_hides_neither_another_nor_a_failure() -> None:
+    one = Watching(longest_run=HOUR).start(NOW, "a").start(NOW, "b").cancel(NOW + 1, "a")
+    assert one.look(NOW + HOUR).cancel(NOW + HOUR).health is Health.DOWN

@@ -888,6 +888,26 @@ export interface paths {
         patch: operations["patchMonitor"];
         trace?: never;
     };
+    "/api/v1/monitors/{ref}/cancel": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Stop waiting for the live runs of a monitor
+         * @description They raise no alarm any more. The program is not stopped; the health stays.
+         */
+        post: operations["cancelMonitorRuns"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/monitors/{ref}/pause": {
         parameters: {
             query?: never;
@@ -3541,7 +3561,7 @@ export interface components {
             } | null;
             /**
              * Misses
-             * @description Consecutive failures before it is down; by default 1.
+             * @description Consecutive misses before it is down; by default 1.
              */
             misses?: number | null;
             /**
@@ -3823,7 +3843,7 @@ export interface components {
             } | null;
             /**
              * Misses
-             * @description Consecutive failures before it is down; by default 1.
+             * @description Consecutive misses before it is down; by default 1.
              */
             misses?: number | null;
             /** Name */
@@ -4483,7 +4503,7 @@ export interface components {
             } | null;
             /**
              * Misses
-             * @description Consecutive failures before it is down; by default 1.
+             * @description Consecutive misses before it is down; by default 1.
              */
             misses?: number | null;
             /** Name */
@@ -12579,6 +12599,98 @@ export interface operations {
             };
             /** @description Unsupported media type */
             415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    cancelMonitorRuns: {
+        parameters: {
+            query?: {
+                /** @description Only this run. */
+                run?: string | null;
+            };
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a monitor. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The monitor as it is now */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MonitorOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -1,9 +1,11 @@
+import { Fragment } from "react";
 import { Link } from "react-router";
 import type { MonitorOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { count } from "../lib/text";
 import { span } from "../lib/time";
+import { TUNING } from "./tuning";
 
 /** What is expected of a monitor, in words. */
 export function Expectation({ monitor }: { monitor: MonitorOut }) {
@@ -26,6 +28,18 @@ export function Expectation({ monitor }: { monitor: MonitorOut }) {
           {count(failures, "failure")}
           {monitor.schedule && ` or ${count(misses, "miss", "misses")}`} in a row
         </dd>
+        {monitor.stale_after && (
+          <>
+            <dt>Heartbeats</dt>
+            <dd>At least every {monitor.stale_after}</dd>
+          </>
+        )}
+        {TUNING.filter(([field]) => monitor[field]).map(([field, label]) => (
+          <Fragment key={field}>
+            <dt>{label}</dt>
+            <dd>{monitor[field]}</dd>
+          </Fragment>
+        ))}
         <dt>Told</dt>
         <dd>
           {monitor.channels === null

@@ -1,5 +1,11 @@
 import { Button, Menu } from "@mantine/core";
-import { IconDots, IconPencil, IconPlayerPlay, IconTrash } from "@tabler/icons-react";
+import {
+  IconDots,
+  IconPencil,
+  IconPlayerPlay,
+  IconPlayerStop,
+  IconTrash,
+} from "@tabler/icons-react";
 import { Link, useNavigate } from "react-router";
 import { SilenceMenu } from "../alerts/SilenceMenu";
 import type { MonitorOut } from "../api/schema";
@@ -15,7 +21,7 @@ import { useMonitorActions } from "./useMonitorActions";
 export function MonitorHead({ monitor }: { monitor: MonitorOut }) {
   const navigate = useNavigate();
   const { refusal } = useSession();
-  const { pause, resume, askToRemove } = useMonitorActions(
+  const { pause, resume, askToCancel, askToRemove } = useMonitorActions(
     monitor,
     () => void navigate("/monitors"),
   );
@@ -43,6 +49,20 @@ export function MonitorHead({ monitor }: { monitor: MonitorOut }) {
         </div>
       </div>
       <div className="actions">
+        {monitor.runs.length > 0 && (
+          <Guarded reason={refusal("operator")}>
+            {(disabled) => (
+              <Button
+                variant="default"
+                leftSection={<IconPlayerStop size={15} aria-hidden="true" />}
+                disabled={disabled}
+                onClick={askToCancel}
+              >
+                {monitor.runs.length > 1 ? "Cancel runs" : "Cancel run"}
+              </Button>
+            )}
+          </Guarded>
+        )}
         <Guarded reason={refusal("operator")}>
           {(disabled) =>
             paused ? (

@@ -4,19 +4,21 @@ import { useQuery } from "@tanstack/react-query";
 import { Fragment, type ReactNode, useId, useState } from "react";
 import { bandsQuery } from "../api/queries";
 import type { BandOut } from "../api/schema";
-import { BandsAbove } from "../components/Bands";
+import { BandsAbove, BandsBelow } from "../components/Bands";
 import { Code } from "../components/Code";
 import { Panel } from "../components/Panel";
 import { Problem } from "../components/Problem";
 import { ClockTime, RelTime } from "../components/Time";
 import { beganBetween, NONE } from "../lib/bands";
+import { serverTime } from "../lib/clock";
 import { count } from "../lib/text";
-import { millis } from "../lib/time";
+import { DAY, millis } from "../lib/time";
 import type { Tone } from "../lib/words";
 import { outputQuery } from "./queries";
 import type { Told } from "./runs";
 
 const SHOWN = 10;
+const YEAR = 366 * DAY;
 
 const size = { size: 14, stroke: 2.25, "aria-hidden": true } as const;
 
@@ -31,17 +33,26 @@ const STATES: Record<Told["status"], { label: string; tone: Tone; icon: ReactNod
 /** What a monitored program did, newest first, with what came with its reports. */
 export function RunList({
   monitor,
+  createdAt,
   runs,
   more,
 }: {
   monitor: string;
+  createdAt: string;
   runs: readonly Told[];
   /** Reads older ones; `null` where there are none. */
   more: { read: () => void; pending: boolean } | null;
 }) {
   const [shown, setShown] = useState(SHOWN);
   const hidden = runs.length > shown;
-  const bands = useQuery(bandsQuery({ monitor })).data?.items ?? NONE;
+  const oldest = began(runs.slice(0, shown).at(-1));
+  const from = hidden || more ? oldest : Math.min(oldest, Date.parse(createdAt));
+  // By whole days, so that not each new run asks anew.
+  const day = Math.floor(Math.max(from, serverTime.now() - YEAR) / DAY) * DAY;
+  const found = useQuery(bandsQuery({ monitor, since: new Date(day).toISOString() }));
+  const bands = (found.data?.items ?? NONE).filter(
+    ({ until }) => !until || Date.parse(until) > from,
+  );
   return (
     <Panel title="Runs" flush>
       {runs.length === 0 ? (
@@ -61,6 +72,7 @@ export function RunList({
           ))}
         </ul>
       )}
+      <BandsBelow bands={beganBetween(bands, oldest, 0)} />
       {(hidden || more) && (
         <div className="blank">
           <Button

@@ -2,6 +2,7 @@ import type { MonitorIn, MonitorOut } from "../api/schema";
 import { fromCron } from "../lib/cron";
 import { EMPTY, type Form, scheduleForm, scheduleFrom } from "../lib/form";
 import { randomUuid } from "../lib/uuid";
+import { eachTuned, TUNING, type Tuned } from "./tuning";
 
 interface LinkRow {
   /** A key for its row. */
@@ -11,7 +12,7 @@ interface LinkRow {
 }
 
 /** What is typed about a monitor: text as it is typed. */
-export interface MonitorForm {
+export interface MonitorForm extends Record<Tuned, string> {
   name: string;
   title: string;
   description: string;
@@ -29,6 +30,8 @@ export interface MonitorForm {
   channels: string[];
   parent: string;
   links: LinkRow[];
+  post_only: boolean;
+  resume_on_report: boolean;
 }
 
 export const NEW_MONITOR: MonitorForm = {
@@ -48,6 +51,9 @@ export const NEW_MONITOR: MonitorForm = {
   channels: [],
   parent: "",
   links: [],
+  ...eachTuned(() => ""),
+  post_only: false,
+  resume_on_report: false,
 };
 
 export function linkRow(title = "", url = ""): LinkRow {
@@ -76,6 +82,9 @@ export function formOf(monitor: MonitorOut): MonitorForm {
     channels: [...(monitor.channels ?? [])],
     parent: monitor.parent ?? "",
     links: monitor.links.map((link) => linkRow(link.title, link.url)),
+    ...eachTuned((field) => String(monitor[field] ?? "")),
+    post_only: monitor.post_only,
+    resume_on_report: monitor.resume_on_report,
   };
 }
 
@@ -99,6 +108,10 @@ export function definitionOf(form: MonitorForm): MonitorIn {
     links: form.links
       .filter((link) => link.title.trim() || link.url.trim())
       .map((link) => ({ title: link.title.trim() || "Link", url: link.url.trim() })),
+    ...eachTuned((field) => text(form[field])),
+    max_reports: number(form.max_reports),
+    post_only: form.post_only,
+    resume_on_report: form.resume_on_report,
   };
 }
 
@@ -139,4 +152,5 @@ export const SHOWN_FIELDS = [
   "channels",
   "parent",
   "links",
+  ...TUNING.map(([field]) => field),
 ] as const;

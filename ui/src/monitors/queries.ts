@@ -113,6 +113,8 @@ export const monitorChanges = {
     ),
   resume: (ref: string) =>
     take(api.POST("/api/v1/monitors/{ref}/resume", { params: { path: { ref } } })),
+  cancel: (ref: string) =>
+    take(api.POST("/api/v1/monitors/{ref}/cancel", { params: { path: { ref } } })),
   remove: async (ref: string) => {
     await takeWhole(api.DELETE("/api/v1/monitors/{ref}", { params: { path: { ref } } }));
   },

@@ -45,6 +45,7 @@ it("names what Kubernetes and GitHub take as a name", () => {
 it.each([
   [{ cron: "*/5 8-18 * * MON-FRI" }, "*/5 8-18 * * MON-FRI"],
   [{ cron: "0  2 * * *" }, "0 2 * * *"],
+  [{ cron: "@hourly" }, "0 * * * *"],
   // Seconds, and the last day of a month, are nothing that a crontab knows.
   [{ cron: "30 0 2 * * *" }, null],
   [{ cron: "0 2 L * *" }, null],

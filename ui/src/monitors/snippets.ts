@@ -26,8 +26,8 @@ const HIDDEN = "https://…/ping/…";
 type Writer = (of: Reported & { ping: string; cron: string }) => Omit<Snippet, "label">;
 
 const WRITERS: Record<string, Writer> = {
-  crontab: ({ ping, cron }) => ({
-    hint: "Put both calls around the command of the line.",
+  crontab: ({ ping, cron, timezone }) => ({
+    hint: `Put both calls around the command of the line. Cron goes by the time zone of its machine; this monitor by ${timezone}.`,
     text: `${cron} ${CURL} ${ping}/start; ${COMMAND}; ${CURL} ${ping}/$?`,
   }),
 
@@ -180,6 +180,7 @@ function Send-Ping($End, $Text) {
 Send-Ping "/start"
 try {
   & C:\\path\\to\\job.ps1
+  if ($LASTEXITCODE) { throw "exit status $LASTEXITCODE" }
 } catch {
   Send-Ping "/fail" $_
   throw
@@ -191,8 +192,26 @@ Send-Ping`,
 /** How a program reports to a monitor, for each place where such programs run. */
 export function snippetsFor(of: Reported): Snippet[] {
   const filled = { ...of, ping: of.ping ?? HIDDEN, cron: of.cron ?? "0 2 * * *" };
-  return Object.entries(WRITERS).map(([label, write]) => ({ label, ...write(filled) }));
+  return Object.entries(WRITERS).map(([label, write]) => {
+    const { hint, text } = write(filled);
+    const example = of.cron === null && text.includes(filled.cron);
+    return {
+      label,
+      text,
+      hint: example ? `${hint} The schedule is an example: write your own.` : hint,
+    };
+  });
 }
+
+const MACROS: Record<string, string> = {
+  "@hourly": "0 * * * *",
+  "@daily": "0 0 * * *",
+  "@midnight": "0 0 * * *",
+  "@weekly": "0 0 * * 0",
+  "@monthly": "0 0 1 * *",
+  "@yearly": "0 0 1 1 *",
+  "@annually": "0 0 1 1 *",
+};
 
 const PART = String.raw`(\*|(\d+|[a-z]{3})(-(\d+|[a-z]{3}))?)(/\d+)?`;
 const FIELD = new RegExp(`^${PART}(,${PART})*$`, "i");
@@ -200,7 +219,8 @@ const FIELD = new RegExp(`^${PART}(,${PART})*$`, "i");
 /** A schedule as each cron understands it: five fields, and nothing that only some know. */
 export function crontabOf(schedule: { cron?: string; every?: string } | null): string | null {
   if (schedule?.every) return intervalOf(parseDuration(schedule.every) / 60_000);
-  const fields = schedule?.cron?.trim().split(/\s+/) ?? [];
+  const cron = schedule?.cron?.trim() ?? "";
+  const fields = (MACROS[cron.toLowerCase()] ?? cron).split(/\s+/);
   return fields.length === 5 && fields.every((one) => FIELD.test(one)) ? fields.join(" ") : null;
 }
 

@@ -25,6 +25,11 @@ export function useMonitorActions(monitor: MonitorOut, onRemoved: () => void) {
     onSuccess: learn,
     onError: complain,
   });
+  const cancel = useMutation({
+    mutationFn: () => monitorChanges.cancel(monitor.id),
+    onSuccess: learn,
+    onError: complain,
+  });
   const remove = useMutation({
     mutationFn: () => monitorChanges.remove(monitor.id),
     onSuccess: () => {
@@ -38,6 +43,18 @@ export function useMonitorActions(monitor: MonitorOut, onRemoved: () => void) {
   return {
     pause,
     resume,
+    askToCancel: () =>
+      modals.openConfirmModal({
+        title: `Stop waiting for ${monitor.name}?`,
+        children: (
+          <Text size="sm">
+            What runs now raises no alarm if it never ends. The program is not stopped, and its next
+            run is expected as usual.
+          </Text>
+        ),
+        labels: { confirm: "Stop waiting", cancel: "Keep waiting" },
+        onConfirm: () => cancel.mutate(),
+      }),
     askToRemove: () =>
       modals.openConfirmModal({
         title: `Delete ${monitor.name}?`,

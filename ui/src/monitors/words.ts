@@ -63,7 +63,7 @@ function troubleOf(monitor: Facts, when: (at: string | null) => string): string 
     failed: failures > 1 ? `Failing since ${since}, ${failures} in a row` : `Failed ${since}`,
     missed: `Missed the run of ${when(monitor.due_at)}`,
     overrun: `Running too long since ${since}`,
-    stale: `No heartbeat since ${since}`,
+    stale: `Stale since ${since}: its heartbeats stopped`,
   };
   return known[monitor.reason as Trouble] ?? `Down since ${since}`;
 }
@@ -79,7 +79,7 @@ export function reasonOf(health: string, reason: string | null): string {
     silent: "it was due while Tocsin did not run",
   };
   if (reason !== null) return known[reason as Trouble] ?? reason;
-  return health === "up" ? "a run succeeded" : health === "late" ? "nothing heard when due" : "";
+  return health === "up" ? "it reported" : health === "late" ? "nothing heard when due" : "";
 }
 
 /** `38m`, or `under 1s`: a length of time in a list. */

@@ -65,32 +65,30 @@ function Found({ monitor }: { monitor: MonitorOut }) {
         <MonitorState monitor={monitor} />
         <div className="grid cols-main">
           <div className="grid">
-            {!first && (
-              <>
-                <Durations runs={runs} />
-                {reports.error && !reports.data ? (
-                  <Problem error={reports.error} retry={() => void reports.refetch()} />
-                ) : (
-                  <RunList
-                    monitor={monitor.id}
-                    runs={runs}
-                    more={
-                      reports.hasNextPage
-                        ? {
-                            read: () => void reports.fetchNextPage(),
-                            pending: reports.isFetchingNextPage,
-                          }
-                        : null
-                    }
-                  />
-                )}
-              </>
+            {first && <Snippets monitor={monitor} />}
+            <Durations runs={runs} />
+            {reports.error && !reports.data ? (
+              <Problem error={reports.error} retry={() => void reports.refetch()} />
+            ) : (
+              <RunList
+                monitor={monitor.id}
+                createdAt={monitor.created_at}
+                runs={runs}
+                more={
+                  reports.hasNextPage
+                    ? {
+                        read: () => void reports.fetchNextPage(),
+                        pending: reports.isFetchingNextPage,
+                      }
+                    : null
+                }
+              />
             )}
-            <Snippets monitor={monitor} />
+            {!first && <Snippets monitor={monitor} />}
           </div>
           <div className="grid">
             <Expectation monitor={monitor} />
-            {!first && <HealthLog monitor={monitor} />}
+            {monitor.health !== "new" && <HealthLog monitor={monitor} />}
           </div>
         </div>
       </div>

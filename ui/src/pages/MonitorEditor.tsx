@@ -20,6 +20,7 @@ import { ExpectationFields } from "../monitors/ExpectationFields";
 import { changesOf, definitionOf, formOf, NEW_MONITOR, SHOWN_FIELDS } from "../monitors/form";
 import { monitorPath } from "../monitors/paths";
 import { MONITORS, monitorChanges, monitorQuery } from "../monitors/queries";
+import { TuningFields } from "../monitors/TuningFields";
 import "../monitors/monitors.css";
 import { NotFound } from "./NotFound";
 
@@ -231,6 +232,7 @@ function Editor(props: { monitor: MonitorOut | null }) {
             <p>Who is told, and what helps them.</p>
             <CareFields form={form} set={set} errors={errors} />
           </section>
+          <TuningFields form={form} set={set} errors={errors} />
           <div className="editor-foot">
             <Guarded reason={refusal("editor")}>
               {(disabled) => (

@@ -21,14 +21,17 @@ def monitor_json(watched: Watched, now: Millis, *, ping_base: str | None) -> dic
         shown["schedule"]["description"] = spec.schedule.describe()
     due = watch.due_at
     paused = watch.health is Health.PAUSED
+    health = watch.health_at(now)
     return {
         "id": monitor.id,
         "name": monitor.name,
         **shown,
         "slug": monitor.slug,
         "status": "paused" if paused else "active",
-        "health": watch.health_at(now),
-        "since": format_instant(watch.since),
+        "health": health,
+        "since": format_instant(
+            max(watch.since, due or 0) if health is Health.LATE else watch.since
+        ),
         "reason": watch.trouble,
         "error": watch.error,
         "failures_in_a_row": watch.failures,

@@ -75,6 +75,7 @@ class HistoryQuery(BaseModel):
     cursor: CursorText = None
 
 
+RunQuery: TypeAlias = Annotated[str | None, Query(max_length=100, description="Only this run.")]
 FilterQuery: TypeAlias = Annotated[MonitorFilter, Query()]
 PageQuery: TypeAlias = Annotated[HistoryQuery, Query()]
 
@@ -237,6 +238,18 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @needs(Action.RESUME)
     async def resume_monitor(ref: MonitorRef, request: Request) -> Response:
         return answer(await of(request).resume(ref), request)
+
+    @app.post(
+        f"{_ONE}/cancel",
+        tags=["monitors"],
+        summary="Stop waiting for the live runs of a monitor",
+        description="They raise no alarm any more. The program is not stopped; the health stays.",
+        operation_id="cancelMonitorRuns",
+        responses=answers(200, MonitorOut, "The monitor as it is now", 404, 409),
+    )
+    @needs(Action.CANCEL)
+    async def cancel_runs(ref: MonitorRef, request: Request, run: RunQuery = None) -> Response:
+        return answer(await of(request).cancel(ref, run=run), request)
 
     @app.post(
         f"{_ONE}/reports",

@@ -10,7 +10,7 @@ from tocsin.cli.common.groups import group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 
 app = group("Manage the secrets that calls use.")
-signing_app = group("The key that calls are signed with.")
+signing_app = group("Manage the key that signs calls.")
 
 SecretName = Annotated[
     str, typer.Argument(metavar="NAME", help="Name of the secret.", show_default=False)

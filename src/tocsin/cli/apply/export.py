@@ -77,7 +77,7 @@ def _definition(kind: str, one: Mapping[str, Any]) -> tuple[str, dict[str, Any] 
     definition |= {
         field: value if field == "metadata" else _written(value)
         for field, value in one.items()
-        if field not in (*ANSWER_FIELDS[kind], "name") and not _says_nothing(kind, value)
+        if field not in (*ANSWER_FIELDS[kind], "name") and not _says_nothing(kind, field, value)
     }
     remark = ""
     if kind == "channels":
@@ -89,9 +89,10 @@ def _definition(kind: str, one: Mapping[str, Any]) -> tuple[str, dict[str, Any] 
     return remark, definition
 
 
-def _says_nothing(kind: str, value: Any) -> bool:
-    """Whether a field may be left out; in settings an empty list can mean nobody."""
-    return value is None or (kind in {"jobs", "monitors"} and value in ("", [], {}))
+def _says_nothing(kind: str, field: str, value: Any) -> bool:
+    """Whether a field may be left out; in settings and as channels, an empty list is nobody."""
+    empty = kind in {"jobs", "monitors"} and field != "channels" and value in ("", [], {})
+    return value is None or empty
 
 
 def _written(value: Any) -> Any:

@@ -79,6 +79,11 @@ def apply_file(file: str, *, bare: str, dry_run: bool, server: str, as_json: boo
             from tocsin.cli.apply.monitors import apply_monitors
 
             done += apply_monitors(client, monitors, advance, dry_run=dry_run)
+    conclude(done, dry_run=dry_run, as_json=as_json)
+
+
+def conclude(done: Sequence[Applied], *, dry_run: bool, as_json: bool) -> None:
+    """Say what became of each, and end with an error where something was refused."""
     if as_json:
         from tocsin.cli.display.output import print_json_lines
 

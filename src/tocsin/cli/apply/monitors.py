@@ -30,7 +30,7 @@ def apply_monitors(
 
     def apply_one(monitor: Definition) -> Applied:
         name = monitor["name"]
-        before = _find(client, name)
+        before = find_monitor(client, name)
         try:
             if dry_run:
                 after = _would_be(monitor, before)
@@ -102,7 +102,8 @@ def _differing(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]
     return [*changes, "ping_id"] if before.get("ping_url") != after.get("ping_url") else changes
 
 
-def _find(client: "Client", name: str) -> Definition | None:
+def find_monitor(client: "Client", name: str) -> Definition | None:
+    """The monitor of this name; ``None`` where there is none."""
     try:
         found: Definition = client.get(monitor_path(name))
     except CommandFailed as failure:

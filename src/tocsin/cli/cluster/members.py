@@ -10,7 +10,7 @@ from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.common.groups import group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 
-app = group("Look after a replicated cluster.")
+app = group("Manage a replicated cluster.")
 
 
 @app.command()

@@ -7,7 +7,7 @@ import typer
 
 DEFAULT_SERVER = "http://127.0.0.1:8080"
 
-ABOUT = "About it"
+ABOUT = "Details"
 COMMON = "Common options"
 SCHEDULE = "Schedule (one of --cron, --every, --at)"
 
@@ -34,21 +34,23 @@ AsJson: TypeAlias = Annotated[
 Limit: TypeAlias = Annotated[
     int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")
 ]
-Everything: TypeAlias = Annotated[bool, typer.Option("--all", "-a", help="Show all of them.")]
+Everything: TypeAlias = Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")]
 WithTag: TypeAlias = Annotated[
-    list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Only with this tag.")
+    list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Filter by tag.")
 ]
-Yes: TypeAlias = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask.")]
+Yes: TypeAlias = Annotated[bool, typer.Option("--yes", "-y", help="Skip confirmation.")]
 Wait: TypeAlias = Annotated[
-    bool, typer.Option("--wait", "-w", help="Wait for the end, and fail where the execution fails.")
+    bool, typer.Option("--wait", "-w", help="Wait for the result, and fail if the execution fails.")
 ]
 ExecutionKey: TypeAlias = Annotated[
     str | None,
-    typer.Option(metavar="KEY", help="With the same key again, the same execution is answered."),
+    typer.Option(
+        metavar="KEY", help="Repeating the command with this key returns the same execution."
+    ),
 ]
 
 Description: TypeAlias = Annotated[
-    str | None, typer.Option(help="A sentence about it.", metavar="TEXT", rich_help_panel=ABOUT)
+    str | None, typer.Option(help="A short description.", metavar="TEXT", rich_help_panel=ABOUT)
 ]
 Tags: TypeAlias = Annotated[
     list[str] | None,
@@ -56,9 +58,7 @@ Tags: TypeAlias = Annotated[
 ]
 Metadata: TypeAlias = Annotated[
     list[str] | None,
-    typer.Option(
-        help="Anything else, for your own use; repeatable.", metavar="K=V", rich_help_panel=ABOUT
-    ),
+    typer.Option(help="Custom metadata; repeatable.", metavar="K=V", rich_help_panel=ABOUT),
 ]
 
 

@@ -20,14 +20,7 @@ from tocsin.cli.common.parameters import (
 from tocsin.cli.executions.tail import tail
 from tocsin.cli.jobs.commands import report_new
 from tocsin.cli.jobs.parameters import JobOption, OfJob, one_job
-from tocsin.cli.remote.verbs import (
-    NEWEST,
-    Cells,
-    Item,
-    for_each,
-    list_items,
-    show_item,
-)
+from tocsin.cli.remote.verbs import NEWEST, Cells, Item, for_each, list_items, show_item
 
 app = group("Inspect, cancel and retry executions.")
 
@@ -75,7 +68,7 @@ def list_executions(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """List executions, the newest fire times first."""
+    """List executions, newest first."""
     from tocsin.cli.common.times import relative
     from tocsin.cli.display.output import Listing, outcome, took
     from tocsin.cli.jobs.definition import past_instant
@@ -112,7 +105,7 @@ def list_executions(
 
 @app.command(rich_help_panel=READING)
 def show(execution: ExecutionRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show an execution with its attempts, their timings and the last answer."""
+    """Show an execution with its attempts, timings and last response."""
     from tocsin.cli.jobs.sheets import print_execution
     from tocsin.cli.remote.client import execution_path
 

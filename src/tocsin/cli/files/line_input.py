@@ -38,7 +38,7 @@ async def pieces(source: BinaryIO, path: str) -> AsyncIterator[bytes]:
         piece += more
     encoding = json.detect_encoding(piece)
     decoder = codecs.getincrementaldecoder(encoding)(errors="replace")
-    if _is_document(decoder.decode(piece)):
+    if is_document(decoder.decode(piece)):
         raise unusable(
             f"{where_of(path)} is one document, and not a job on each line: "
             f"use 'tocsin jobs apply -f {path}'"
@@ -55,9 +55,9 @@ async def pieces(source: BinaryIO, path: str) -> AsyncIterator[bytes]:
         piece = await read()
 
 
-def _is_document(start: str) -> bool:
-    """Whether a text that begins so is JSON or YAML over several lines, or a list of jobs."""
-    lines = [line.strip() for line in start.splitlines() if line.strip()]
+def is_document(start: str) -> bool:
+    """Whether a text that begins so is JSON or YAML over several lines, or a list."""
+    lines = [line.strip() for line in start.splitlines() if line.strip()[:1] not in {"", "#"}]
     if not lines:
         return False
     try:
@@ -71,5 +71,7 @@ def _is_document(start: str) -> bool:
     except RecursionError:
         return False
     return isinstance(value, list) or (
-        isinstance(value, dict) and isinstance(value.get("jobs"), list) and "schedule" not in value
+        isinstance(value, dict)
+        and isinstance(value.get("jobs", value.get("monitors")), list)
+        and "schedule" not in value
     )

@@ -86,13 +86,7 @@ def list_jobs(
 ) -> None:
     """List jobs."""
     from tocsin.cli.common.times import relative
-    from tocsin.cli.display.output import (
-        Listing,
-        outcome,
-        schedule_words,
-        state,
-        target_words,
-    )
+    from tocsin.cli.display.output import Listing, outcome, schedule_words, state, target_words
 
     params = {
         "text": text,
@@ -164,7 +158,7 @@ def delete(
     yes: Yes = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Delete jobs; on a terminal it asks first."""
+    """Delete jobs. Asks for confirmation on a terminal."""
     from tocsin.cli.remote.client import job_path
 
     delete_each(server, jobs, job_path, "jobs", yes=yes)

@@ -5,7 +5,7 @@ from typing import Annotated, Any
 import typer
 
 from tocsin.cli.apply.file import apply_as_monitors
-from tocsin.cli.common.failure import CommandFailed
+from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.common.groups import READING, STEERING, WRITING, group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
@@ -19,13 +19,14 @@ from tocsin.cli.common.parameters import (
 )
 from tocsin.cli.monitors.create import create, update
 from tocsin.cli.monitors.healthchecks import import_healthchecks
+from tocsin.cli.monitors.lines import import_monitors
 from tocsin.cli.monitors.parameters import MonitorRef, MonitorRefs, monitor_path
 from tocsin.cli.monitors.reports import output, reports, transitions
 from tocsin.cli.remote.verbs import FIRST, Cells, Item, delete_each, for_each, list_items, show_item
 
 HEALTHS = ("new", "up", "late", "down", "unknown", "paused")
 
-app = group("Watch what runs elsewhere.")
+app = group("Monitor jobs that run elsewhere.")
 
 
 @app.command("list", rich_help_panel=READING)
@@ -90,7 +91,7 @@ def list_monitors(
 
 @app.command(rich_help_panel=READING)
 def show(monitor: MonitorRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show a monitor with what is expected, its health and its live runs."""
+    """Show a monitor's schedule, health and live runs."""
     from tocsin.cli.monitors.sheets import print_monitor
 
     show_item(server, monitor_path(monitor), print_monitor, as_json=as_json)
@@ -134,6 +135,7 @@ app.command(rich_help_panel=READING)(transitions)
 app.command(rich_help_panel=WRITING)(create)
 app.command("update", rich_help_panel=WRITING)(update)
 app.command("apply", rich_help_panel=WRITING)(apply_as_monitors)
+app.command("import", rich_help_panel=WRITING)(import_monitors)
 app.command("import-healthchecks", rich_help_panel=WRITING)(import_healthchecks)
 
 
@@ -163,17 +165,71 @@ def resume(monitors: MonitorRefs, server: Server = DEFAULT_SERVER, as_json: AsJs
 
 
 @app.command(rich_help_panel=STEERING)
+def cancel(
+    monitors: MonitorRefs,
+    run: Annotated[str | None, typer.Option(metavar="ID", help="Only this run.")] = None,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
+) -> None:
+    """Stop waiting for live runs, so that they raise no alarm; the program is not stopped."""
+    done = "cancelled the live runs of" if run is None else "cancelled a run of"
+    _on_each(server, monitors, "cancel", done, body=None, as_json=as_json, run=run)
+
+
+@app.command(rich_help_panel=STEERING)
+def trigger(
+    monitor: MonitorRef,
+    *,
+    status: Annotated[
+        str | None,
+        typer.Option(
+            "--status",
+            "-s",
+            metavar="STATUS",
+            help="started, succeeded, failed, heartbeat or log.",
+            autocompletion=one_of("started", "succeeded", "failed", "heartbeat", "log"),
+        ),
+    ] = None,
+    message: Annotated[
+        str | None,
+        typer.Option(
+            "--message", "-m", metavar="TEXT", help="Kept with the report; of a failure, its error."
+        ),
+    ] = None,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
+) -> None:
+    """Report a run by hand: one that you made yourself, or a failure to try the alerts."""
+    from tocsin.cli.remote.client import ServerRefused
+
+    if status is None:
+        # No default: who thinks that this starts a backup must not see it marked as done.
+        raise CommandFailed(
+            f"{monitor} runs elsewhere, so Tocsin cannot start it",
+            exit_code=ExitCode.USAGE,
+            hint=f"Run it:           tocsin exec --monitor {monitor} -- COMMAND\n"
+            f"Report by hand:   tocsin monitors trigger {monitor} --status succeeded",
+        )
+    error = (message or "reported by hand") if status == "failed" else None
+    body = {"status": status, "message": message, "error": error}
+    try:
+        _on_each(server, [monitor], "reports", "reported to", body=body, as_json=as_json)
+    except ServerRefused as refused:
+        raise refused.naming({"status": "--status", "error": "--message"}) from None
+
+
+@app.command(rich_help_panel=STEERING)
 def delete(
     monitors: MonitorRefs,
     yes: Yes = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Delete monitors with their history; on a terminal it asks first."""
+    """Delete monitors and their history. Asks for confirmation on a terminal."""
     delete_each(server, monitors, monitor_path, "monitors", yes=yes)
 
 
 def _on_each(
-    server: str, refs: list[str], action: str, done: str, *, body: Any, as_json: bool
+    server: str, refs: list[str], action: str, done: str, *, body: Any, as_json: bool, **params: Any
 ) -> None:
     from tocsin.cli.display.output import print_json
     from tocsin.cli.monitors.sheets import print_saved
@@ -182,7 +238,7 @@ def _on_each(
     with Client(server) as client:
 
         def act(ref: str) -> None:
-            monitor = client.call("POST", f"{monitor_path(ref)}/{action}", body=body)
+            monitor = client.call("POST", f"{monitor_path(ref)}/{action}", body=body, params=params)
             if as_json:
                 print_json(monitor)
             else:

@@ -25,29 +25,34 @@ from tocsin.cli.common.parameters import (
     Timezone,
 )
 from tocsin.cli.common.signatures import taking
-from tocsin.cli.monitors.parameters import MonitorRef
+from tocsin.cli.monitors.parameters import DURATIONS, MonitorRef
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 EXPECTED = "What is expected"
 TOLD = "Who is told, and of what"
+FINE = "Fine tuning"
 
-OPTIONS = {
-    "grace": "--grace",
-    "longest_run": "--longest-run",
-    "stale_after": "--stale-after",
-    "failures": "--failures",
-    "misses": "--misses",
-    "title": "--title",
-    "owner": "--owner",
-    "mention": "--mention",
+DEFAULT = "default"
+"""In place of a duration: the monitor has none of its own."""
+
+_PLAIN = (
+    *DURATIONS,
+    *("failures", "misses", "max_reports", "parent", "resume_on_report", "post_only"),
+    *("owner", "mention", "title", "description", "ping_id", "slug"),
+)
+"""Fields that an option of the same name sets."""
+
+OPTIONS = {name: f"--{name.replace('_', '-')}" for name in _PLAIN} | {
     "links": "--link",
     "channels": "--channel",
-    "parent": "--parent",
-    "ping_id": "--ping-id",
 }
-"""The option that sets each field that jobs have not."""
+"""The option that sets each field."""
+
+
+def _duration(about: str, panel: str = FINE) -> Any:
+    return typer.Option(help=about, metavar="DURATION", rich_help_panel=panel)
 
 
 def create(
@@ -63,27 +68,21 @@ def create(
     jitter: Jitter = None,
     grace: Annotated[
         str | None,
-        typer.Option(
-            help="How late a run's first report may be. Default: a tenth of the interval, 1 min "
-            "to 1 h.",
-            metavar="DURATION",
-            rich_help_panel=EXPECTED,
+        _duration(
+            "How late a run's first report may be. Default: a tenth of the interval, 1 min to 1 h.",
+            EXPECTED,
         ),
     ] = None,
     longest_run: Annotated[
         str | None,
-        typer.Option(
-            help="Maximum duration of a run. Default: until the next deadline, at most 24 h.",
-            metavar="DURATION",
-            rich_help_panel=EXPECTED,
+        _duration(
+            "Maximum duration of a run. Default: until the next deadline, at most 24 h.", EXPECTED
         ),
     ] = None,
     stale_after: Annotated[
         str | None,
-        typer.Option(
-            help="How long a run may be silent. Default: 10 min if it sends heartbeats.",
-            metavar="DURATION",
-            rich_help_panel=EXPECTED,
+        _duration(
+            "How long a run may be silent. Default: 10 min if it sends heartbeats.", EXPECTED
         ),
     ] = None,
     failures: Annotated[
@@ -95,7 +94,7 @@ def create(
     misses: Annotated[
         int | None,
         typer.Option(
-            help="Consecutive failures before the monitor is down.", rich_help_panel=EXPECTED
+            help="Consecutive misses before the monitor is down.", rich_help_panel=EXPECTED
         ),
     ] = None,
     parent: Annotated[
@@ -163,6 +162,40 @@ def create(
             rich_help_panel=ABOUT,
         ),
     ] = None,
+    slug: Annotated[
+        str | None,
+        typer.Option(
+            help="Its name in URLs with a ping key. Default: NAME.",
+            metavar="TEXT",
+            rich_help_panel=ABOUT,
+        ),
+    ] = None,
+    early: Annotated[
+        str | None,
+        _duration("How early a success counts. Default: a tenth of the interval, at most 5 min."),
+    ] = None,
+    clock_change_grace: Annotated[
+        str | None, _duration("More grace where clocks skip or repeat an hour. Default: 1 h.")
+    ] = None,
+    outage_after: Annotated[
+        str | None,
+        _duration("An outage of Tocsin longer than this excuses silence. Default: 30 s."),
+    ] = None,
+    outage_wait: Annotated[
+        str | None, _duration("Minimum wait for a report after an outage. Default: 5 min.")
+    ] = None,
+    reopen_within: Annotated[
+        str | None, _duration("Down again within this reopens the incident. Default: 10 min.")
+    ] = None,
+    reopen_quiet: Annotated[
+        str | None, _duration("Minimum time between alerts on reopening. Default: 30 min.")
+    ] = None,
+    max_reports: Annotated[
+        int | None, typer.Option(help="Reports to keep. Default: 1,000.", rich_help_panel=FINE)
+    ] = None,
+    retention: Annotated[
+        str | None, _duration("How long history is kept. Default: the server's, 30 days.")
+    ] = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
@@ -180,7 +213,7 @@ def create(
 
 
 def _update(*, monitor: str, server: str, as_json: bool, **given: Any) -> None:
-    """Update the given fields of a monitor.
+    """Update the given fields of a monitor. 'default' resets a duration.
 
     tocsin monitors update nightly-import --grace 30m
     """
@@ -188,7 +221,7 @@ def _update(*, monitor: str, server: str, as_json: bool, **given: Any) -> None:
     from tocsin.cli.monitors.parameters import monitor_path
     from tocsin.cli.remote.client import Client
 
-    change = definition_of({"name": None, **given})
+    change = definition_of(given)
     if not change:
         raise usage("say what to change: --every 30s, --grace 10m; --help lists all options")
     schedule = change.get("schedule", {})
@@ -258,16 +291,15 @@ def definition_of(given: Mapping[str, Any]) -> dict[str, Any]:
 
     schedule = ScheduleOptions.among(given)
     links = pairs("--link", given["link"], "=") or {}
-    plain = ("name", "grace", "longest_run", "stale_after", "failures", "misses", "parent")
-    told = ("owner", "mention", "title", "description", "resume_on_report", "post_only")
-    return without_none(
-        {name: given[name] for name in (*plain, *told)}
+    reset = {name: None for name in DURATIONS if given[name] == DEFAULT}
+    chosen = without_none(
+        {name: given.get(name) for name in ("name", *_PLAIN)}
         | {
             "schedule": schedule.to_json(partly=True) or None,
             "links": [{"title": title, "url": url} for title, url in links.items()] or None,
             "channels": given["channel"] or None,
             "tags": given["tag"] or None,
             "metadata": pairs("--metadata", given["metadata"], "="),
-            "ping_id": given.get("ping_id"),
         }
     )
+    return chosen | reset

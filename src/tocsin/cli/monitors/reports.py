@@ -6,20 +6,9 @@ from typing import Annotated, Any
 import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.parameters import (
-    DEFAULT_SERVER,
-    AsJson,
-    Everything,
-    Limit,
-    Server,
-)
+from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Everything, Limit, Server
 from tocsin.cli.monitors.parameters import MonitorRef, monitor_path
-from tocsin.cli.remote.verbs import (
-    NEWEST,
-    Cells,
-    Item,
-    list_items,
-)
+from tocsin.cli.remote.verbs import NEWEST, Cells, Item, list_items
 
 _STYLES = {"succeeded": "green", "failed": "bold red", "started": "cyan"}
 
@@ -96,7 +85,7 @@ def transitions(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """List how the health of a monitor changed, the newest first."""
+    """List a monitor's health changes, newest first."""
     from tocsin.cli.common.times import relative
     from tocsin.cli.display.output import Listing
     from tocsin.cli.monitors.sheets import health

@@ -7,7 +7,8 @@ from typing import Any
 from rich.text import Text
 
 from tocsin.cli.common.times import milliseconds, now_ms, relative
-from tocsin.cli.display.output import Sheet, console, exact, schedule_words
+from tocsin.cli.display.output import Sheet, console, exact, one_line, schedule_words
+from tocsin.cli.monitors.parameters import DURATIONS
 
 HEALTH_STYLES = {
     "new": "cyan",
@@ -73,6 +74,8 @@ def print_monitor(monitor: Mapping[str, Any]) -> None:
     for run in monitor.get("runs") or ():
         heard = relative(run.get("heard_at"), now)
         table.add("Running", f"since {exact(run.get('started_at'), now)}, heard {heard}")
+        if run.get("run"):
+            table.add("", Text(f"run {one_line(run['run'])}", style="dim"))
     if at := monitor.get("last_report_at"):
         took = monitor.get("last_duration_ms")
         spent = f", a run took {milliseconds(took)}" if took is not None else ""
@@ -88,17 +91,8 @@ def print_monitor(monitor: Mapping[str, Any]) -> None:
 
 def _add_limits(table: Sheet, monitor: Mapping[str, Any]) -> None:
     limits = [
-        f"{words} {monitor[name]}"
-        for name, words in (
-            ("grace", "grace"),
-            ("longest_run", "longest run"),
-            ("stale_after", "stale after"),
-            ("early", "early"),
-            ("clock_change_grace", "clock change grace"),
-            ("outage_wait", "outage wait"),
-            ("reopen_within", "reopen within"),
-            ("reopen_quiet", "reopen quiet"),
-        )
+        f"{name.replace('_', ' ')} {monitor[name]}"
+        for name in (*DURATIONS, "max_reports")
         if monitor.get(name)
     ]
     limits += [

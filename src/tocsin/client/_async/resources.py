@@ -201,6 +201,11 @@ class AsyncMonitors:
         """Expect it again."""
         return Monitor.of(await self._transport.call("POST", _path("monitors", ref, "resume")))
 
+    async def cancel(self, ref: str, run: str | None = None) -> Monitor:
+        """Stop waiting for its live runs, or for one; raises ``Conflict`` where there is none."""
+        path = _path("monitors", ref, "cancel")
+        return Monitor.of(await self._transport.call("POST", path, params=given({"run": run})))
+
     async def delete(self, ref: str) -> None:
         """Delete a monitor with its history."""
         await self._transport.call("DELETE", _path("monitors", ref))

@@ -198,6 +198,11 @@ class Monitors:
         """Expect it again."""
         return Monitor.of(self._transport.call("POST", _path("monitors", ref, "resume")))
 
+    def cancel(self, ref: str, run: str | None = None) -> Monitor:
+        """Stop waiting for its live runs, or for one; raises ``Conflict`` where there is none."""
+        path = _path("monitors", ref, "cancel")
+        return Monitor.of(self._transport.call("POST", path, params=given({"run": run})))
+
     def delete(self, ref: str) -> None:
         """Delete a monitor with its history."""
         self._transport.call("DELETE", _path("monitors", ref))

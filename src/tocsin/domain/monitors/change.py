@@ -8,7 +8,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.expect import deadline_of, first_due
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.outcome import next_look, signal, turn
-from tocsin.domain.monitors.watch import Step, Transition, Watch
+from tocsin.domain.monitors.watch import ENDED_KEPT, Step, Transition, Watch
 
 PAUSED_BY = "paused by "
 """How the detail of a pause begins."""
@@ -43,6 +43,26 @@ def resume(monitor: Monitor, watch: Watch, now: Millis) -> Step:
         told=False,
     )
     return turn(monitor, watch, after, Health.UNKNOWN, now, detail="resumed")
+
+
+def cancel(monitor: Monitor, watch: Watch, now: Millis, run_id: str | None = None) -> Step | None:
+    """Stop waiting for a live run, or for all of them; ``None`` where there is none.
+
+    Its health stays: a run that was cancelled has neither failed nor succeeded.
+    """
+    over = [run for run in watch.runs if run_id in {None, run.id}]
+    if not over:
+        return None
+    due = watch.due_at
+    if due is not None and due <= now and not all(run.given_up for run in over):
+        due = first_due(monitor.spec, now)  # A fire time that the run outlasted is forgiven.
+    after = replace(
+        watch,
+        due_at=due,
+        runs=tuple(run for run in watch.runs if run not in over),
+        ended=(*watch.ended, *(run.id for run in over if run.id))[-ENDED_KEPT:],
+    )
+    return Step(watch=replace(after, look_at=next_look(monitor.spec, after)))
 
 
 def revise(monitor: Monitor, before: MonitorSpec, watch: Watch, now: Millis) -> Step:

@@ -7,9 +7,9 @@ from typing import Any, TypeAlias
 from uuid import uuid4
 
 from tocsin.domain.audit import AuditEntry, Subject
-from tocsin.domain.errors import InvalidInput, NotFound, StoreCorrupt
+from tocsin.domain.errors import Conflict, InvalidInput, NotFound, StoreCorrupt
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.change import begin, pause, resume, revise
+from tocsin.domain.monitors.change import begin, cancel, pause, resume, revise
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health, Monitor, Origin
 from tocsin.domain.monitors.watch import Report, Step, Transition
@@ -183,6 +183,22 @@ class MonitorService(Scoped):
             return watched.monitor, resume(watched.monitor, watched.watch, now)
 
         return await self._change(ref, decide, "monitor.resume")
+
+    async def cancel(self, ref: str, *, run: str | None = None) -> Watched:
+        """Stop waiting for a live run, or for all; raises ``Conflict`` where there is none."""
+
+        def decide(watched: Watched, now: Millis) -> tuple[Monitor, Step]:
+            step = cancel(watched.monitor, watched.watch, now, run)
+            if step is None:
+                which = "" if run is None else f" {run!r}"
+                raise Conflict(
+                    f"{watched.monitor.name} has no live run{which}; to expect nothing more of it, "
+                    "pause it",
+                    code="wrong_status",
+                )
+            return watched.monitor, step
+
+        return await self._change(ref, decide, "monitor.cancel")
 
     async def delete(self, ref: str) -> None:
         """Delete a monitor with its history; raises ``NotFound``."""

@@ -117,7 +117,7 @@ class MonitorIn(TypedDict, total=False):
     ]
     misses: Annotated[
         int | None,
-        Field(ge=1, le=100, description="Consecutive failures before it is down; by default 1."),
+        Field(ge=1, le=100, description="Consecutive misses before it is down; by default 1."),
     ]
     resume_on_report: Annotated[
         bool | None,

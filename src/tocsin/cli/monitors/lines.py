@@ -1,0 +1,108 @@
+"""``tocsin monitors import``: monitors from lines of JSON, each for itself."""
+
+import json
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from tocsin.cli.apply.applied import Applied, Outcome
+from tocsin.cli.apply.file import conclude, progress
+from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.monitors.parameters import monitor_path
+
+if TYPE_CHECKING:
+    from tocsin.cli.remote.client import Client
+
+
+def import_monitors(
+    file: Annotated[
+        str,
+        typer.Argument(
+            metavar="FILE|-",
+            help="A monitor on each line, as JSON; - reads standard input.",
+            show_default=False,
+        ),
+    ],
+    keep_addresses: Annotated[
+        bool,
+        typer.Option(
+            "--keep-addresses", help="Keep the UUID of each ping_url, to move to another server."
+        ),
+    ] = False,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
+) -> None:
+    """Create monitors from NDJSON; an invalid line does not stop the others.
+
+    It reads what 'monitors list --all --json' prints. Unlike 'apply' it changes no monitor that
+    exists, so an import that broke off can be repeated.
+    """
+    from tocsin.cli.files.line_input import is_document
+    from tocsin.cli.files.text_input import read_input, unusable, where_of
+    from tocsin.cli.remote.client import Client
+
+    text = read_input(file)
+    lines = {number: line for number, line in enumerate(text.split("\n"), 1) if line.strip()}
+    if not lines:
+        raise unusable(f"there are no monitors in {where_of(file)}")
+    if is_document(text):
+        raise unusable(
+            f"{where_of(file)} is one document, and not a monitor on each line: "
+            f"use 'tocsin monitors apply -f {file}'"
+        )
+    done = []
+    with Client(server) as client, progress(len(lines), quiet=as_json) as advance:
+        for number, line in lines.items():
+            try:
+                done.append(_create(client, _parsed(line), keep_address=keep_addresses))
+            except CommandFailed as failure:
+                if failure.exit_code in {ExitCode.UNREACHABLE, ExitCode.DENIED}:
+                    raise
+                done.append(Applied.refused(f"line {number}", "monitor", failure))
+            advance()
+    conclude(done, dry_run=False, as_json=as_json)
+
+
+def _parsed(line: str) -> Any:
+    from tocsin.cli.files.text_input import unusable
+    from tocsin.domain.json_mistakes import RepeatedKey, no_repeated_keys
+
+    try:
+        return json.loads(line, object_pairs_hook=no_repeated_keys)
+    except json.JSONDecodeError as error:
+        raise unusable(f"column {error.colno}: it is not JSON: {error.msg}") from None
+    except RepeatedKey as error:
+        raise unusable(f"it has the key {error} twice") from None
+    except (ValueError, RecursionError) as error:
+        raise unusable(f"it cannot be read: {error}") from None
+
+
+def _create(client: "Client", item: Any, *, keep_address: bool) -> Applied:
+    from tocsin.cli.apply.monitors import find_monitor
+    from tocsin.cli.files.definitions import MONITORS, definition_of
+    from tocsin.cli.files.text_input import unusable
+    from tocsin.cli.remote.client import ServerRefused
+
+    definition = definition_of(item, MONITORS, "it")
+    name = definition["name"]
+    if keep_address and "ping_id" not in definition:
+        if not item.get("ping_url"):
+            raise unusable(
+                "it has no ping_url to keep; list the monitors with a key that may report"
+            )
+        definition["ping_id"] = str(item["ping_url"]).rpartition("/")[2]
+    try:
+        client.call("POST", "/monitors", body=definition)
+    except ServerRefused as refused:
+        if refused.is_name_taken and find_monitor(client, name) is not None:
+            return Applied(name=name, kind="monitor", outcome=Outcome.UNCHANGED)
+        raise
+    if item.get("status") == "paused":
+        try:
+            until = {"until": item.get("paused_until")}
+            client.call("POST", f"{monitor_path(name)}/pause", body=until)
+        except ServerRefused as refused:
+            if refused.status != 422:  # Otherwise the pause is over by now.
+                raise
+    return Applied(name=name, kind="monitor", outcome=Outcome.CREATED)
