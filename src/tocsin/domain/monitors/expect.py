@@ -1,6 +1,6 @@
 """When a sign of a monitor is due, and by when it must have come."""
 
-from tocsin.domain.instant import HOUR, MINUTE, Millis
+from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.monitors.model import (
     LONGEST_RUN,
     MAX_GRACE,
@@ -40,6 +40,8 @@ def due_after(spec: MonitorSpec, sign: Millis) -> Millis | None:
     schedule = spec.schedule
     if due is None or schedule is None or isinstance(schedule.kind, Every):
         return due
+    if spec.early is None and sign < due - MAX_EARLY:
+        return due  # Too early for any interval, which need not be computed then.
     return schedule.next_after(due) if sign >= open_from(spec, due) else due
 
 
@@ -125,4 +127,5 @@ def _clocks_change(schedule: Schedule, due: Millis) -> bool:
     if not isinstance(schedule.kind, Cron):
         return False
     offsets = zone_offsets(schedule.timezone)
-    return offsets.offset_at(max(0, due - HOUR)) != offsets.offset_at(due + HOUR)
+    before, after = offsets.stretch(max(0, due - HOUR) // SECOND), (due + HOUR) // SECOND
+    return after >= before.end and offsets.stretch(after).offset != before.offset

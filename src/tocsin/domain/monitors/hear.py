@@ -1,6 +1,6 @@
 """What follows from a report."""
 
-from dataclasses import replace
+from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.signal import Sign
@@ -10,7 +10,6 @@ from tocsin.domain.monitors.expect import due_after, due_after_run, run_limit, s
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.outcome import signal, turn
 from tocsin.domain.monitors.watch import ENDED_KEPT, RUNS_KEPT, Report, Run, Said, Step, Watch
-from tocsin.domain.revise import revise
 
 LONGEST_ERROR = 500
 
@@ -35,16 +34,16 @@ def hear(monitor: Monitor, watch: Watch, report: Report) -> Step:
         return _resumed(monitor, watch, report)
     if report.said is Said.LOG:
         if report.pending:
-            watch = revise(watch, pending_at=at, details=report.details or watch.details)
+            watch = replace(watch, pending_at=at, details=report.details or watch.details)
         return Step(watch=watch)
     if _is_known(watch, report):
         return Step(watch=watch)
     if _is_old(watch, report):
         return _old(monitor, watch, report)
     if watch.heard_at is None or at >= watch.heard_at:
-        watch = revise(watch, heard_at=at, by_its_clock=report.told_at is not None)
+        watch = replace(watch, heard_at=at, by_its_clock=report.told_at is not None)
     if report.details is not None or watch.pending_at is not None:
-        watch = revise(watch, details=report.details or watch.details, pending_at=None)
+        watch = replace(watch, details=report.details or watch.details, pending_at=None)
     match report.said:
         case Said.STARTED:
             return _started(monitor, watch, report, at)
@@ -60,13 +59,15 @@ def _is_known(watch: Watch, report: Report) -> bool:
     """Whether it was sent twice, or is about a run that has ended."""
     if report.run:
         return report.run in watch.ended
+    if report.told_at is None:
+        return False
     last = {
         Said.STARTED: watch.began_at,
         Said.HEARTBEAT: watch.beat_at,
         Said.SUCCEEDED: watch.succeeded_at,
         Said.FAILED: watch.failed_at,
     }
-    return report.told_at is not None and report.told_at == last[report.said]
+    return report.told_at == last[report.said]
 
 
 def _resumed(monitor: Monitor, watch: Watch, report: Report) -> Step:
@@ -91,7 +92,7 @@ def _old(monitor: Monitor, watch: Watch, report: Report) -> Step:
     if report.said not in {Said.SUCCEEDED, Said.FAILED}:
         return Step(watch=watch)
     _, rest = _end(watch, report, by=report.happened_at)
-    after = revise(watch, runs=rest.runs, ended=rest.ended)
+    after = replace(watch, runs=rest.runs, ended=rest.ended)
     return turn(monitor, watch, after, watch.health, watch.since, trouble=watch.trouble)
 
 
@@ -111,7 +112,7 @@ def _begun(monitor: Monitor, watch: Watch, report: Report, at: Millis) -> Watch:
     """The state with one more run."""
     beats = report.said is Said.HEARTBEAT
     run = Run(id=report.run, started_at=at, heard_at=report.at, beats=beats)
-    return revise(
+    return replace(
         watch,
         runs=(*watch.runs, run)[-RUNS_KEPT:],
         due_at=_later(watch, due_after(monitor.spec, at)),
@@ -122,7 +123,7 @@ def _begun(monitor: Monitor, watch: Watch, report: Report, at: Millis) -> Watch:
 
 def _heartbeat(monitor: Monitor, watch: Watch, report: Report, at: Millis) -> Step:
     found = _run_of(watch, report)
-    after = revise(watch, beat_at=at)
+    after = replace(watch, beat_at=at)
     if found is None:
         if report.run:
             after = _begun(monitor, after, report, at)  # Its start was not heard.
@@ -131,7 +132,7 @@ def _heartbeat(monitor: Monitor, watch: Watch, report: Report, at: Millis) -> St
     # What takes too long is told once, however often it is heard of.
     given_up = found.given_up and not revived and run_limit(monitor.spec, found) <= at
     alive = replace(found, heard_at=report.at, beats=True, given_up=given_up)
-    after = revise(after, runs=tuple(alive if run is found else run for run in watch.runs))
+    after = replace(after, runs=tuple(alive if run is found else run for run in watch.runs))
     if watch.health is Health.DOWN and revived and not _another_is_stale(monitor, after):
         return _recovered(monitor, watch, after, at)
     return _alive(monitor, watch, after, at)
@@ -147,7 +148,7 @@ def _another_is_stale(monitor: Monitor, watch: Watch) -> bool:
 def _succeeded(monitor: Monitor, watch: Watch, report: Report, at: Millis) -> Step:
     began, after = _end(watch, report, by=report.at)
     due_at = _later(watch, due_after_run(monitor.spec, began, at))
-    after = revise(after, due_at=due_at, succeeded_at=at)
+    after = replace(after, due_at=due_at, succeeded_at=at)
     if watch.failed_at is not None and began < watch.failed_at:
         # An older run than the one that failed: it proves nothing.
         return _alive(monitor, watch, after, at)
@@ -159,7 +160,7 @@ def _failed(monitor: Monitor, watch: Watch, report: Report, at: Millis) -> Step:
     error = report.error
     if error is None and report.exit_status is not None:
         error = f"exit status {report.exit_status}"
-    after = revise(
+    after = replace(
         after,
         due_at=_later(watch, due_after_run(monitor.spec, began, at)),
         failed_at=at,
@@ -170,7 +171,7 @@ def _failed(monitor: Monitor, watch: Watch, report: Report, at: Millis) -> Step:
     if after.failures < monitor.spec.failures and watch.health is not Health.DOWN:
         return _alive(monitor, watch, after, at)
     since = watch.since if watch.health is Health.DOWN else at
-    down = revise(after, told=True, trouble=Trouble.FAILED, since=since, wait_until=None)
+    down = replace(after, told=True, trouble=Trouble.FAILED, since=since, wait_until=None)
     return turn(
         monitor,
         watch,
@@ -193,13 +194,13 @@ def _alive(monitor: Monitor, watch: Watch, after: Watch, at: Millis) -> Step:
     if watch.health is Health.DOWN:
         return turn(monitor, watch, after, Health.DOWN, watch.since, trouble=watch.trouble)
     signals = (signal(monitor, Sign.UP, at),) if watch.told else ()
-    after = revise(after, told=False, wait_until=None, misses=0)
+    after = replace(after, told=False, wait_until=None, misses=0)
     return turn(monitor, watch, after, Health.UP, at, signals=signals)
 
 
 def _recovered(monitor: Monitor, watch: Watch, after: Watch, at: Millis) -> Step:
     signals = (signal(monitor, Sign.UP, at),) if watch.told else ()
-    after = revise(
+    after = replace(
         after, told=False, wait_until=None, failures=0, misses=0, failed_at=None, error=None
     )
     return turn(monitor, watch, after, Health.UP, at, signals=signals)
@@ -207,7 +208,10 @@ def _recovered(monitor: Monitor, watch: Watch, after: Watch, at: Millis) -> Step
 
 def _run_of(watch: Watch, report: Report) -> Run | None:
     """The live run that a report is about; without an id the last one that has none."""
-    return next((run for run in reversed(watch.runs) if run.id == report.run), None)
+    for run in reversed(watch.runs):
+        if run.id == report.run:
+            return run
+    return None
 
 
 def _end(watch: Watch, report: Report, *, by: Millis) -> tuple[Millis, Watch]:
@@ -224,9 +228,9 @@ def _end(watch: Watch, report: Report, *, by: Millis) -> tuple[Millis, Watch]:
         runs = tuple(one for one in watch.runs if one.id != report.run)
         ended = (*watch.ended, report.run)[-ENDED_KEPT:]
     else:
-        runs = tuple(one for one in watch.runs if one.id or one.started_at > by)
+        runs = watch.runs and tuple(one for one in watch.runs if one.id or one.started_at > by)
         ended = watch.ended
-    return began, revise(
+    return began, replace(
         watch,
         runs=runs,
         ended=ended,

@@ -1,12 +1,13 @@
 """From one state of a monitor to the next: what is written down, and what alerts hear of it."""
 
+from msgspec.structs import replace
+
 from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.signal import Sign, Signal
 from tocsin.domain.instant import HOUR, MINUTE, Millis
 from tocsin.domain.monitors.expect import deadline_of, run_limit, stale_at, uncounted_due
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.watch import Step, Transition, Watch
-from tocsin.domain.revise import revise
 
 NOTED_LATE: Millis = MINUTE
 """Who is late for less than this is not said to have been late."""
@@ -47,9 +48,9 @@ def turn(
             Transition(at=at, before=was, health=health, trouble=trouble, detail=detail)
         )
     since = at if transitions else before.since
-    after = revise(after, health=health, since=since, trouble=trouble)
+    after = replace(after, health=health, since=since, trouble=trouble)
     return Step(
-        watch=revise(after, look_at=next_look(monitor.spec, after)),
+        watch=replace(after, look_at=next_look(monitor.spec, after)),
         transitions=tuple(transitions),
         signals=signals,
     )

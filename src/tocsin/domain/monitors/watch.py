@@ -26,8 +26,7 @@ class Said(StrEnum):
     LOG = "log"
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Report:
+class Report(Value, frozen=True, kw_only=True):
     """A report from a monitored program."""
 
     id: str
@@ -61,8 +60,7 @@ class Report:
         return self.at if self.told_at is None else min(self.told_at, self.at)
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Run:
+class Run(Value, frozen=True, kw_only=True, omit_defaults=True):
     """A run that has not ended."""
 
     id: str
@@ -75,12 +73,8 @@ class Run:
     """Whether it was told already that it takes too long, or went silent."""
 
 
-@dataclass(frozen=True, kw_only=True)
-class Watch:
-    """How a monitor is, and what it is waited for.
-
-    Without slots, for the sake of ``revise``.
-    """
+class Watch(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """The health of a monitor, and what is expected of it next."""
 
     health: Health = Health.NEW
     since: Millis

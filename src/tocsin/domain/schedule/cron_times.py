@@ -91,6 +91,7 @@ class CronTimes:
                 if following is None:
                     break
                 fresh.append(following)
+            fresh.insert(0, window[-2])  # Monitors ask in turn about now and about their due time.
         self._window = fresh
         return found * 1_000
 

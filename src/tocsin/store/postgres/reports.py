@@ -5,7 +5,7 @@ from typing import Any
 
 from sqlalchemy import Connection
 
-from tocsin.store.postgres.arrays import array, columns
+from tocsin.store.postgres.arrays import JSON_LINES, array, columns
 from tocsin.store.sql.report_statements import WatchedRow
 
 # In one order, so that two nodes do not wait for each other in a circle.
@@ -14,15 +14,16 @@ _LOCK = """
         created_at, updated_at, spec, reports, data
     FROM monitors JOIN watches ON monitor_id = id
     WHERE monitor_id = ANY (%s::uuid[]) ORDER BY monitor_id FOR UPDATE OF watches"""
-_INSERT = """
+_INSERT = f"""
     INSERT INTO reports (monitor_id, id, at, said, size, data)
-    SELECT * FROM unnest(%s::uuid[], %s::uuid[], %s::bigint[], %s::text[], %s::int[], %s::text[])"""
-_UPDATE = """
+    SELECT * FROM unnest(
+        %s::uuid[], %s::uuid[], %s::bigint[], %s::text[], %s::int[], {JSON_LINES})"""  # noqa: S608
+_UPDATE = f"""
     UPDATE watches w SET health = v.health, due_at = v.due_at, look_at = v.look_at,
         reports = v.reports, data = v.data
-    FROM unnest(%s::uuid[], %s::text[], %s::bigint[], %s::bigint[], %s::bigint[], %s::text[])
+    FROM unnest(%s::uuid[], %s::text[], %s::bigint[], %s::bigint[], %s::bigint[], {JSON_LINES})
         AS v (monitor_id, health, due_at, look_at, reports, data)
-    WHERE w.monitor_id = v.monitor_id"""
+    WHERE w.monitor_id = v.monitor_id"""  # noqa: S608
 
 
 class PostgresReportStatements:
@@ -34,8 +35,8 @@ class PostgresReportStatements:
 
     def insert_reports(self, conn: Connection, rows: Sequence[Sequence[Any]]) -> None:
         """Add reports."""
-        conn.exec_driver_sql(_INSERT, tuple(columns(rows)))
+        conn.exec_driver_sql(_INSERT, tuple(columns(rows, json_at=-1)))
 
     def update_watches(self, conn: Connection, rows: Sequence[Sequence[Any]]) -> None:
         """Replace the states of monitors."""
-        conn.exec_driver_sql(_UPDATE, tuple(columns(rows)))
+        conn.exec_driver_sql(_UPDATE, tuple(columns(rows, json_at=-1)))

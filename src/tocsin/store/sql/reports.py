@@ -10,10 +10,10 @@ from sqlalchemy.dialects import postgresql, sqlite
 
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import REPORTS_KEPT
-from tocsin.domain.monitors.watch import Report, Said, Transition
+from tocsin.domain.monitors.watch import Report, Transition
 from tocsin.store.sql.ids import CHUNK, first_id, is_id
 from tocsin.store.sql.report_statements import ReportStatements
-from tocsin.store.sql.watch_rows import REPORT, TRANSITION
+from tocsin.store.sql.watch_rows import TRANSITION, report_of, report_row
 from tocsin.store.sql.watch_tables import report_bodies, reports, transitions
 
 # Both dialects know the clause, but SQLAlchemy has it on each one's own insert only.
@@ -32,11 +32,7 @@ def add_reports(
     """Store reports; ``counts`` says how many each monitor had before, and what returns since."""
     if not new:
         return {}
-    rows = [
-        (of, one.id, one.at, one.said._value_, len(one.body or b""), REPORT.dump(one))
-        for of, one in new
-    ]
-    statements.insert_reports(conn, rows)
+    statements.insert_reports(conn, [report_row(of, one) for of, one in new])
     bodies = [
         {"monitor_id": monitor_id, "id": report.id, "body": report.body}
         for monitor_id, report in new
@@ -76,10 +72,7 @@ def add_transitions(conn: Connection, new: Sequence[tuple[str, Transition]]) -> 
 
 def list_reports(conn: Connection, monitor_id: str, limit: int, before: str | None) -> list[Report]:
     """The newest reports, without their bodies."""
-    return [
-        REPORT.load(row.data, id=row.id, at=row.at, said=Said(row.said), size=row.size)
-        for row in _newest(conn, reports, monitor_id, limit, before)
-    ]
+    return [report_of(row) for row in _newest(conn, reports, monitor_id, limit, before)]
 
 
 def list_transitions(

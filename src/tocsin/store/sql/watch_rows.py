@@ -7,8 +7,10 @@ is left out. A field may be added with a default, and none may be renamed withou
 import json
 from collections.abc import Iterable
 from functools import lru_cache
+from operator import attrgetter
 from typing import Any, Generic, TypeVar
 
+import msgspec
 import structlog
 from pydantic import TypeAdapter, ValidationError
 from pydantic_core import PydanticSerializationError
@@ -21,7 +23,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_from_json, monitor_spec_to_json
 from tocsin.domain.monitors.model import Monitor, MonitorSpec, Origin
-from tocsin.domain.monitors.watch import Report, Transition, Watch
+from tocsin.domain.monitors.watch import Report, Said, Transition, Watch
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.alerts import Delivery
 from tocsin.store.sql.rows import dump_json, folded, load_json, storable
@@ -34,26 +36,22 @@ T = TypeVar("T")
 class Codec(Generic[T]):
     """A data class as JSON text."""
 
-    def __init__(self, kind: type[T], *without: str) -> None:
+    def __init__(self, kind: type[T]) -> None:
         self._adapter = TypeAdapter(kind)
         self._name = kind.__name__
-        self._without = set(without)
 
     def dump(self, value: T) -> str:
         """Its text; halves of characters, which JSON cannot hold, are replaced."""
-        without = self._without or None
         try:
-            return self._adapter.dump_json(value, exclude_defaults=True, exclude=without).decode()
+            return self._adapter.dump_json(value, exclude_defaults=True).decode()
         except PydanticSerializationError:
-            plain = self._adapter.dump_python(value, exclude_defaults=True, exclude=without)
-            return json.dumps(plain, ensure_ascii=False).encode("utf-8", "replace").decode()
+            plain = self._adapter.dump_python(value, exclude_defaults=True)
+            return _without_surrogates(plain)
 
-    def load(self, text: str, **more: object) -> T:
-        """The reverse; ``more`` are fields that are stored beside it."""
+    def load(self, text: str) -> T:
+        """The reverse."""
         try:
-            if not more:
-                return self._adapter.validate_json(text)
-            return self._adapter.validate_python({**load_json(text), **more})
+            return self._adapter.validate_json(text)
         except (ValidationError, ValueError) as error:
             raise StoreCorrupt(f"a stored {self._name} cannot be read: {error}") from error
 
@@ -70,13 +68,66 @@ class Codec(Generic[T]):
         return [one for one in map(self.read, texts) if one is not None]
 
 
-WATCH = Codec(Watch)
-REPORT = Codec(Report, "id", "at", "said", "body", "size", "continues", "pending")
+class StructCodec(Generic[T]):
+    """The same for a struct, and faster: for what each report reads and writes."""
+
+    def __init__(self, kind: type[T]) -> None:
+        self._decode = msgspec.json.Decoder(kind).decode
+        self._name = kind.__name__
+
+    def dump(self, value: T) -> str:
+        """Its text, as that of ``Codec``."""
+        try:
+            return msgspec.json.encode(value).decode()
+        except UnicodeEncodeError:
+            return _without_surrogates(msgspec.to_builtins(value))
+
+    def load(self, text: str) -> T:
+        """The reverse."""
+        try:
+            return self._decode(text)
+        except (msgspec.DecodeError, UnicodeError, TypeError) as error:
+            raise StoreCorrupt(f"a stored {self._name} cannot be read: {error}") from error
+
+
+def _without_surrogates(plain: object) -> str:
+    return json.dumps(plain, ensure_ascii=False).encode("utf-8", "replace").decode()
+
+
+class _ReportData(msgspec.Struct, omit_defaults=True):
+    """The stored fields of a report that have no column."""
+
+    told_at: int | None = None
+    run: str = ""
+    exit_status: int | None = None
+    duration: int | None = None
+    error: str | None = None
+    details: str | None = None
+    source: str | None = None
+
+
+_REPORT = StructCodec(_ReportData)
+_data_of = attrgetter(*_ReportData.__struct_fields__)
+_ORIGINS = {one.value: one for one in Origin}
+
+WATCH = StructCodec(Watch)
 TRANSITION = Codec(Transition)
 SIGNAL = Codec(Signal)
 CASE = Codec(Case)
 SUBJECT = Codec(Subject)
 DELIVERY = Codec(Delivery)
+
+
+def report_row(monitor_id: str, report: Report) -> tuple[Any, ...]:
+    """A row of ``reports``."""
+    data = _REPORT.dump(_ReportData(*_data_of(report)))
+    return monitor_id, report.id, report.at, report.said._value_, len(report.body or b""), data
+
+
+def report_of(row: Any) -> Report:
+    """The report of a row of ``reports``, without its body."""
+    data = msgspec.structs.asdict(_REPORT.load(row.data))
+    return Report(id=row.id, at=row.at, said=Said(row.said), size=row.size, **data)
 
 
 def monitor_row(monitor: Monitor) -> dict[str, Any]:
@@ -109,7 +160,7 @@ def monitor_of(row: Any) -> Monitor:
             ping_id=row.ping_id,
             slug=row.slug,
             scheduler_id=row.scheduler_id,
-            origin=Origin(row.origin),
+            origin=_ORIGINS[row.origin],
             version=row.version,
             created_at=row.created_at,
             updated_at=row.updated_at,

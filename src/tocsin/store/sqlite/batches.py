@@ -11,11 +11,13 @@ parameter are a third dearer, and beyond some hundred rows ``UPDATE … FROM (VA
 import re
 import sqlite3
 from collections.abc import Sequence
+from functools import cache
 from itertools import chain
 from typing import Any, Final
 
-SIZES: Final = (200, 20, 1)
-"""Rows of one run: so 1,000 rows take 5 runs, and no number of them below takes more than 42."""
+SIZES: Final = (200, 100, 60, 40, 20)
+"""Rows of one run. What is left below the smallest takes one more, so a group commit takes two or
+three in all. Each size is a prepared statement, which costs memory."""
 
 LARGE: Final = (1_000, *SIZES)
 """The same for rows that come by thousands: each run waits for the lock, at its beginning and at
@@ -32,16 +34,15 @@ class Batch:
         if match is None:
             raise ValueError(f"there is no VALUES (?, …) in {statement!r}")
         before, after = statement[: match.start(1)], statement[match.end(1) :]
-        self._texts = [(size, before + ", ".join([match[1]] * size) + after) for size in sizes]
+        self._text_for = cache(lambda size: before + ", ".join([match[1]] * size) + after)
+        self._sizes = sizes
 
     def run(self, driver: sqlite3.Connection, rows: Sequence[Sequence[Any]]) -> int:
         """Execute it; how many rows of the database were changed."""
         changed = start = 0
-        left = len(rows)
-        for size, text in self._texts:
-            while left >= size:
-                values = tuple(chain.from_iterable(rows[start : start + size]))
-                changed += driver.execute(text, values).rowcount
-                start += size
-                left -= size
+        while left := len(rows) - start:
+            size = next((size for size in self._sizes if size <= left), left)
+            values = tuple(chain.from_iterable(rows[start : start + size]))
+            changed += driver.execute(self._text_for(size), values).rowcount
+            start += size
         return changed

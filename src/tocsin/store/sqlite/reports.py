@@ -14,7 +14,7 @@ _READ = f"""
     SELECT json_group_array(json_array({", ".join(WatchedRow._fields)}))
     FROM monitors CROSS JOIN watches ON monitor_id = id
     WHERE id IN (SELECT value FROM json_each(?))"""  # noqa: S608
-_SIZES = (256, 64, 16, 4, 1)
+_SIZES = range(256, 0, -16)
 _INSERT = Batch(
     "INSERT INTO reports (monitor_id, id, at, said, size, data) VALUES (?, ?, ?, ?, ?, ?)", _SIZES
 )

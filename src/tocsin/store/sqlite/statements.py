@@ -86,6 +86,8 @@ _BAD_ROW = (
 
 _FIRE_AT = itemgetter(1)
 
+_ADD_TO_COUNTERS = Batch(ADD_TO_COUNTER)
+_INSERT_AUDIT = Batch(INSERT_AUDIT)
 _INSERT_CLAIMED = Batch(INSERT_CLAIMED)
 _INSERT_EXECUTIONS = Batch(INSERT_EXECUTION)
 _INSERT_JOBS = Batch(INSERT_JOB, LARGE)
@@ -104,8 +106,8 @@ class SqliteStatements(SqliteReportStatements):
     def add_to_counters(self, conn: Connection, changes: Mapping[str, int]) -> None:
         """Add to counters, new or not."""
         # There is one writer at a time, so one shard is enough.
-        raw(conn).executemany(
-            ADD_TO_COUNTER, [(0, name, change) for name, change in changes.items() if change]
+        _ADD_TO_COUNTERS.run(
+            raw(conn), [(0, name, change) for name, change in changes.items() if change]
         )
 
     def take_turns(self, conn: Connection) -> bool:  # noqa: ARG002
@@ -317,7 +319,7 @@ class SqliteStatements(SqliteReportStatements):
 
     def insert_audit(self, conn: Connection, rows: Sequence[Row]) -> None:
         """Add rows of ``audit``."""
-        raw(conn).executemany(INSERT_AUDIT, rows)
+        _INSERT_AUDIT.run(raw(conn), rows)
 
 
 def raw(conn: Connection) -> sqlite3.Connection:

@@ -1,0 +1,42 @@
+"""The stored text of the states and reports of monitors, which other versions read and write."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.watch import Report, Run, Said, Watch
+from tocsin.store.sql.watch_rows import WATCH, report_of, report_row
+
+
+def test_a_state() -> None:
+    watch = Watch(
+        health=Health.DOWN,
+        since=1,
+        trouble=Trouble.FAILED,
+        error="größer\n",
+        runs=(Run(id="a", started_at=2, heard_at=3, beats=True),),
+        ended=("b",),
+    )
+    text = (
+        '{"health":"down","since":1,"trouble":"failed","error":"größer\\n",'
+        '"runs":[{"id":"a","started_at":2,"heard_at":3,"beats":true}],"ended":["b"]}'
+    )
+    assert (WATCH.dump(watch), WATCH.load(text)) == (text, watch)
+    assert WATCH.load('{"since":1,"of_a_later_version":2}') == Watch(since=1)
+    assert WATCH.load(WATCH.dump(Watch(since=1, error="half \ud83d"))).error == "half ?"
+
+
+@pytest.mark.parametrize("text", ["", "{", "[]", "{}", '{"since":1,"health":"fine"}'])
+def test_a_damaged_state(text: str) -> None:
+    with pytest.raises(StoreCorrupt, match="a stored Watch cannot be read"):
+        WATCH.load(text)
+
+
+def test_a_report() -> None:
+    report = Report(id="r", said=Said.FAILED, at=5, told_at=4, run="a", exit_status=0, source="s")
+    data = '{"told_at":4,"run":"a","exit_status":0,"source":"s"}'
+    assert report_row("m", report) == ("m", "r", 5, "failed", 0, data)
+    assert report_of(SimpleNamespace(id="r", at=5, said="failed", size=0, data=data)) == report
