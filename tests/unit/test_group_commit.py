@@ -125,8 +125,7 @@ async def test_a_caller_that_brings_more_goes_alone(size: int) -> None:
     assert store.groups == [1, 1]
 
 
-@pytest.mark.parametrize(("lingers", "largest"), [(False, 8), (True, 16)])
-async def test_busy_callers_stop_taking_turns_where_it_lingers(lingers: bool, largest: int) -> None:
+async def test_busy_callers_stop_taking_turns() -> None:
     groups: list[int] = []
     began = asyncio.Event()
 
@@ -143,6 +142,6 @@ async def test_busy_callers_stop_taking_turns_where_it_lingers(lingers: bool, la
         for _ in range(3):
             assert await commit.store(number) == number
 
-    commit = GroupCommit(write, most=100, lingers=lingers)
+    commit = GroupCommit(write, most=100)
     await asyncio.gather(*map(caller, range(16)))
-    assert max(groups) == largest
+    assert max(groups) == 16

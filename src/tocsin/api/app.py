@@ -96,6 +96,8 @@ def create_api(context: ApiContext) -> FastAPI:
         docs_url=None,
         redoc_url=None,
         redirect_slashes=False,
+        # It looks for providers on each request, and would export the secret addresses of pings.
+        telemetry={"tracing": False, "metrics": False, "logs": False},
         openapi_tags=[
             {"name": "jobs", "description": "Scheduled HTTP calls."},
             {"name": "executions", "description": "Job history, one execution per fire time."},

@@ -10,8 +10,7 @@ from tocsin.domain.job import Job
 from tocsin.domain.value import Value
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class JobsChanged:
+class JobsChanged(Value, frozen=True, kw_only=True):
     """Jobs were created, edited, paused, resumed, cancelled or deleted."""
 
     change: str

@@ -1,9 +1,10 @@
 """The audit log: who did what to what, when, from where, before and after."""
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
+from tocsin.domain.value import Value
 
 
 class JsonText(str):
@@ -12,8 +13,7 @@ class JsonText(str):
     __slots__ = ()
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Actor:
+class Actor(Value, frozen=True, kw_only=True):
     """Who did it."""
 
     type: str
@@ -26,8 +26,7 @@ SYSTEM = Actor(type="system", name="tocsin")
 ANONYMOUS = Actor(type="anonymous", name="anonymous")
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Subject:
+class Subject(Value, frozen=True, kw_only=True):
     """What it was done to."""
 
     type: str
@@ -37,8 +36,7 @@ class Subject:
     name: str = ""
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class AuditEntry:
+class AuditEntry(Value, frozen=True, kw_only=True):
     """One line of the log; it is never changed."""
 
     id: str

@@ -39,8 +39,7 @@ class NewJob(Value, frozen=True, kw_only=True):
     """The ``spec_text`` of its definition, where it is made already: row and answer share it."""
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class JobView:
+class JobView(Value, frozen=True, kw_only=True):
     """A job with what is known of its fires."""
 
     job: Job

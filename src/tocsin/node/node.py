@@ -196,7 +196,9 @@ class Node:
             else ServerTls(settings.tls_cert, settings.tls_key)
         )
         front = self._make_front(create_api(self._make_context()))
-        self._server = make_server(settings, front, self._tls, self._metrics)
+        # In a replicated cluster the front takes pings to the leader.
+        hear = self._services.pings.hear if self._participant is None else None
+        self._server = make_server(settings, front, self._tls, self._metrics, hear)
 
     def _make_front(self, api: FastAPI) -> ASGIApp:
         if self._participant is None:
@@ -254,7 +256,6 @@ class Node:
             limits=Limits(max_jobs=settings.max_jobs, max_bytes=settings.max_definition_bytes),
             defaults=job_defaults(settings, self._egress),
             max_batch=settings.max_batch,
-            slow_commits=settings.replicated,
             degraded_ratio=settings.degraded_ratio,
             keep=settings.retention,
             forget_keys=self._sign_in.forget,

@@ -7,7 +7,9 @@ from typing import TYPE_CHECKING
 from starlette.types import ASGIApp
 
 from tocsin.api.context import Check, Compat
+from tocsin.api.monitors import pings
 from tocsin.api.server.server import Config, Server
+from tocsin.api.server.shortcut import Shortcut
 from tocsin.engine.engine import Engine
 from tocsin.node.open_files import raise_limit
 from tocsin.node.setting_checks import words_of
@@ -26,10 +28,18 @@ no request of theirs meets the end of one. nginx waits for 60 s, Traefik for 90,
 
 
 def make_server(
-    settings: Settings, api: ASGIApp, tls: ServerTls | None, metrics: Metrics
+    settings: Settings,
+    api: ASGIApp,
+    tls: ServerTls | None,
+    metrics: Metrics,
+    hear: pings.Hear | None,
 ) -> Server:
-    """The server for users."""
+    """The server for users; with ``hear``, pings need not pass through ``api``."""
     trusted = words_of(settings.trusted_proxies)
+    shortcut = None
+    # CORS headers and a log line for each request come from the application's layers.
+    if hear is not None and not settings.cors_origins and settings.log_level != "debug":
+        shortcut = Shortcut(pings.PREFIX, pings.Pings(api, hear=hear).answer, trusted=trusted)
     return Server(
         Config(
             api,
@@ -47,6 +57,7 @@ def make_server(
         most=min(settings.max_connections, raise_limit() // 2),
         trusted=trusted,
         refused=lambda: metrics.rejected("connections"),
+        shortcut=shortcut,
     )
 
 

@@ -99,7 +99,6 @@ def make_services(
     by_ping_key: ByKey,
     max_monitors: int = 100_000,
     rate: Rate | None = None,
-    slow_commits: bool = False,
 ) -> Services:
     """The services; ``call`` and ``show`` are those of ``TrialService``.
 
@@ -119,7 +118,6 @@ def make_services(
         max_batch=max_batch,
         vault=vault,
         ensure_signing=secrets.ensure_signing,
-        slow_commits=slow_commits,
     )
     executions = ExecutionService(store=store, bus=bus, now=now, new_id=new_id)
     return Services(

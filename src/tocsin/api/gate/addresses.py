@@ -1,6 +1,7 @@
 """Who counts as one, by the address that a request or a connection comes from."""
 
 import ipaddress
+from functools import lru_cache
 
 NETWORK_6 = 64
 """Bits of an IPv6 address that count: whoever has one has all that begin alike."""
@@ -16,6 +17,7 @@ def plain(address: str) -> str:
     return str(ipaddress.IPv6Address(address).ipv4_mapped or address)
 
 
+@lru_cache(maxsize=1_024)
 def neighbourhood(address: str) -> str:
     """The address, of IPv6 its network; raises ``ValueError`` for what is none."""
     found = ipaddress.ip_address(plain(address.partition("%")[0]))

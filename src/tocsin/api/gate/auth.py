@@ -2,7 +2,6 @@
 
 import asyncio
 import hmac
-from dataclasses import dataclass
 from typing import NamedTuple, Protocol
 from urllib.parse import parse_qsl, urlsplit
 
@@ -16,6 +15,7 @@ from tocsin.domain.access import DEFAULT_NAMESPACE, UNLIMITED, Grant, is_namespa
 from tocsin.domain.audit import ANONYMOUS, Actor
 from tocsin.domain.errors import Forbidden, InvalidInput, NotFound, StoreError
 from tocsin.domain.key import ApiKey, Session
+from tocsin.domain.value import Value
 from tocsin.services.access.key_shapes import MAX_SECRET
 from tocsin.services.access.sign_in import Opened, SignIn, actor_of, csrf_token
 from tocsin.services.common.scope import Scope
@@ -40,8 +40,7 @@ _CALLER = "tocsin.caller"
 _CHALLENGE = {"WWW-Authenticate": 'Bearer realm="tocsin"'}
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Caller:
+class Caller(Value, frozen=True, kw_only=True):
     """Whoever makes a request, and what it is about."""
 
     scope: Scope

@@ -8,11 +8,10 @@ from starlette.responses import Response
 from tocsin.api.http.answers import JSON, dumps, replayed
 from tocsin.api.http.conditions import etag
 from tocsin.api.jobs.render import fresh_jobs, job_json
-from tocsin.services.jobs.creation import SavedBatch
+from tocsin.services.jobs.creation import Saved, SavedBatch
 from tocsin.store.port import JobView
 
 BATCH_SLICE = 500
-
 """Jobs that are written before other work has its turn: about 1 ms."""
 
 
@@ -23,6 +22,14 @@ def job_answer(
     return Response(
         dumps(job_json(view)), status, {"ETag": etag(view.job), **(headers or {})}, JSON
     )
+
+
+def created_answer(saved: Saved, location: str) -> Response:
+    """A job that this request created, or an earlier one with its idempotency key."""
+    if saved.fresh is None:
+        return job_answer(saved.view, 201, {"Location": location, **replayed(saved.replayed)})
+    headers = {"ETag": etag(saved.view.job), "Location": location}
+    return Response(fresh_jobs([saved.fresh]), 201, headers, JSON)
 
 
 async def batch_answer(saved: SavedBatch, status: int) -> Response:

@@ -5,7 +5,7 @@ from fastapi import FastAPI, Request, Response
 from tocsin.api.context import ApiContext
 from tocsin.api.gate.auth import scope_of
 from tocsin.api.gate.needs import Need, needs
-from tocsin.api.http.answers import items_json, json_answer, replayed
+from tocsin.api.http.answers import items_json, json_answer
 from tocsin.api.http.body import is_lines, parse_json, read_json, read_json_bytes
 from tocsin.api.http.conditions import prefers_minimal, read_match, read_only_new
 from tocsin.api.http.openapi import (
@@ -23,7 +23,7 @@ from tocsin.api.http.openapi import (
 from tocsin.api.http.paging import job_cursor, read_job_cursor
 from tocsin.api.http.parameters import JobFilterQuery, JobRef
 from tocsin.api.http.problems import Refused, answer_to
-from tocsin.api.jobs.answers import batch_answer, job_answer
+from tocsin.api.jobs.answers import batch_answer, created_answer, job_answer
 from tocsin.api.jobs.batching import batch_under_way
 from tocsin.api.jobs.examples import BATCH, JOB, PATCH
 from tocsin.api.jobs.lines import JOB_LINES, JobLineOut
@@ -75,11 +75,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def create_job(request: Request) -> Response:
         data = await read_json(request, limits.body)
         saved = await of(request).create(data, key=request.headers.get("idempotency-key"))
-        return job_answer(
-            saved.view,
-            201,
-            {"Location": f"{PREFIX}/{saved.view.job.id}", **replayed(saved.replayed)},
-        )
+        return created_answer(saved, f"{PREFIX}/{saved.view.job.id}")
 
     @app.post(
         f"{PREFIX}:batch",

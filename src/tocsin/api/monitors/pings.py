@@ -7,14 +7,18 @@ thousands come at the full hour.
 import asyncio
 import re
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, field
-from typing import NamedTuple
+from contextlib import suppress
+from typing import TypeAlias
 from urllib.parse import unquote_plus
 
 import structlog
+from msgspec.structs import replace
 from starlette.requests import ClientDisconnect, Request
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from tocsin.api.http.timeouts import Timeouts
+from tocsin.api.server.headers import Header
+from tocsin.api.server.shortcut import Whole
 from tocsin.domain.errors import (
     CapacityExceeded,
     Forbidden,
@@ -25,6 +29,7 @@ from tocsin.domain.errors import (
     TooMany,
 )
 from tocsin.domain.monitors.watch import Said
+from tocsin.domain.value import Value
 from tocsin.services.monitors.pings import Heard, Ping
 from tocsin.services.monitors.shapes import MAX_BODY
 
@@ -35,30 +40,36 @@ PREFIX = "/ping/"
 PATIENCE = 10.0
 """Seconds that a ping waits for a store that does not answer: who sends it seldom tries again."""
 
-_UUID = re.compile(
-    r"[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}", re.IGNORECASE
-)
+_UUID = re.compile(r"[0-9a-fA-F]{8}(?:-?[0-9a-fA-F]{4}){3}-?[0-9a-fA-F]{12}")
 _WORDS = {"start": Said.STARTED, "fail": Said.FAILED, "log": Said.LOG}
 _METHODS = frozenset({"GET", "HEAD", "POST", "PUT", "OPTIONS"})
 _LARGEST = 10_000_000
 """Bytes of a body that are read; beyond them the connection is closed."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Answer:
-    status: int
-    text: str
-    headers: tuple[tuple[bytes, bytes], ...] = field(default=(), kw_only=True)
+Hear: TypeAlias = Callable[[Ping], Awaitable[Heard]]
+
+
+def _text(status: int, text: str, *, headers: tuple[Header, ...] = ()) -> Whole:
+    body = text.encode("utf-8", "replace")
+    always = (
+        (b"content-type", b"text/plain; charset=utf-8"),
+        (b"content-length", b"%d" % len(body)),
+        (b"ping-body-limit", b"%d" % MAX_BODY),
+        (b"access-control-allow-origin", b"*"),
+        (b"cache-control", b"no-store"),
+    )
+    return Whole(status, always + headers, body)
 
 
 _ANSWERS = {
-    Heard.OK: _Answer(200, "OK"),
-    Heard.CREATED: _Answer(201, "Created"),
-    Heard.NOT_FOUND: _Answer(404, "not found"),
-    Heard.AMBIGUOUS: _Answer(409, "ambiguous slug"),
+    Heard.OK: _text(200, "OK"),
+    Heard.CREATED: _text(201, "Created"),
+    Heard.NOT_FOUND: _text(404, "not found"),
+    Heard.AMBIGUOUS: _text(409, "ambiguous slug"),
 }
 _ALLOWED = b", ".join(sorted(method.encode() for method in _METHODS))
-_PREFLIGHT = _Answer(
+_PREFLIGHT = _text(
     204,
     "",
     headers=(
@@ -67,11 +78,11 @@ _PREFLIGHT = _Answer(
         (b"access-control-max-age", b"600"),
     ),
 )
-_NO_METHOD = _Answer(405, "method not allowed", headers=((b"allow", _ALLOWED),))
-_AWAY = _Answer(503, "try again", headers=((b"retry-after", b"2"),))
+_NO_METHOD = _text(405, "method not allowed", headers=((b"allow", _ALLOWED),))
+_AWAY = _text(503, "try again", headers=((b"retry-after", b"2"),))
 
 
-class _Address(NamedTuple):
+class _Address(Value, frozen=True):
     """What the path of a ping says."""
 
     ping_id: str | None = None
@@ -84,36 +95,24 @@ class _Address(NamedTuple):
 class Pings:
     """Answers pings, and hands on everything else."""
 
-    def __init__(self, app: ASGIApp, *, hear: Callable[[Ping], Awaitable[Heard]]) -> None:
+    def __init__(self, app: ASGIApp, *, hear: Hear) -> None:
         self._app = app
         self._hear = hear
+        self._timeouts = Timeouts(PATIENCE)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle one request."""
         if scope["type"] != "http" or not scope["path"].startswith(PREFIX):
             await self._app(scope, receive, send)
             return
-        answer = _Answer(500, "something went wrong inside Tocsin")
-        try:
-            answer = await self._answer(scope, receive)
-        except ClientDisconnect:
-            return
-        except Exception:
-            log.exception("ping.failed")
-        text = answer.text.encode("utf-8", "replace")
-        headers = [
-            (b"content-type", b"text/plain; charset=utf-8"),
-            (b"content-length", b"%d" % len(text)),
-            (b"ping-body-limit", b"%d" % MAX_BODY),
-            (b"access-control-allow-origin", b"*"),
-            (b"cache-control", b"no-store"),
-            *answer.headers,
-        ]
-        await send({"type": "http.response.start", "status": answer.status, "headers": headers})
-        body = b"" if scope["method"] == "HEAD" else text
-        await send({"type": "http.response.body", "body": body})
+        with suppress(ClientDisconnect):
+            status, headers, body = await self.answer(scope, receive)
+            await send({"type": "http.response.start", "status": status, "headers": list(headers)})
+            body = b"" if scope["method"] == "HEAD" else body
+            await send({"type": "http.response.body", "body": body})
 
-    async def _answer(self, scope: Scope, receive: Receive) -> _Answer:
+    async def answer(self, scope: Scope, receive: Receive) -> Whole:
+        """Store a ping; raises only ``ClientDisconnect``."""
         method = scope["method"]
         if method not in _METHODS:
             return _NO_METHOD
@@ -121,11 +120,11 @@ class Pings:
             return _PREFLIGHT
         address = _read_path(scope["path"])
         if address is None:
-            return _Answer(400, "invalid url format")
+            return _text(400, "invalid url format")
         query = _read_query(scope["query_string"])
         run = query.get("rid", "")
         if run and _UUID.fullmatch(run) is None:
-            return _Answer(400, "invalid uuid format")
+            return _text(400, "invalid uuid format")
         headers, client = dict(scope["headers"]), scope.get("client")
         has_body = headers.get(b"content-length", b"0") != b"0" or b"transfer-encoding" in headers
         ping = Ping(
@@ -142,13 +141,16 @@ class Pings:
             program=headers.get(b"user-agent", b"").decode("latin-1"),
         )
         try:
-            async with asyncio.timeout(PATIENCE):
+            with self._timeouts:
                 return await self._heard(ping)
         except TimeoutError:
             log.warning("ping.not_heard", error="the store did not answer")
             return _AWAY
+        except Exception:
+            log.exception("ping.failed")
+            return _text(500, "something went wrong inside Tocsin")
 
-    async def _heard(self, ping: Ping) -> _Answer:
+    async def _heard(self, ping: Ping) -> Whole:
         pause = 0.1
         while True:
             try:
@@ -163,19 +165,19 @@ class Pings:
                 return _AWAY
             except TooMany as error:
                 wait = (b"retry-after", b"%d" % error.wait)
-                return _Answer(429, "rate limit exceeded", headers=(wait,))
+                return _text(429, "rate limit exceeded", headers=(wait,))
             except Forbidden as error:
-                return _Answer(403, str(error))
+                return _text(403, str(error))
             except CapacityExceeded as error:
-                return _Answer(507, str(error))
+                return _text(507, str(error))
             except TocsinError as error:
-                return _Answer(400, str(error))
+                return _text(400, str(error))
 
 
 def _read_path(path: str) -> _Address | None:
     """``UUID``, ``UUID/word``, ``key/slug`` or ``key/slug/word``; ``None`` for anything else."""
     # Who puts an address together often has a slash too many.
-    parts = [part for part in path.removeprefix(PREFIX).split("/") if part]
+    parts = list(filter(None, path.removeprefix(PREFIX).split("/")))
     if not parts:
         return None
     if _UUID.fullmatch(parts[0]) is not None:
@@ -195,7 +197,7 @@ def _read_path(path: str) -> _Address | None:
             return None
         exit_status = int(word)
         said = Said.FAILED if exit_status else Said.SUCCEEDED
-    return place._replace(said=said, exit_status=exit_status)
+    return replace(place, said=said, exit_status=exit_status)
 
 
 def _read_query(query: bytes) -> dict[str, str]:

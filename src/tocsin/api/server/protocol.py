@@ -14,6 +14,7 @@ import httptools
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol, RequestResponseCycle
 
 from tocsin.api.gate.addresses import plain
+from tocsin.api.server.shortcut import Shortcut
 from tocsin.api.server.transport import OneWrite
 
 PIECE: Final = 8_192
@@ -66,6 +67,7 @@ class BoundedHttp(HttpToolsProtocol):
     """The request that is being answered; ``cycle`` is the one that came last."""
     on_lost: "Callable[[BoundedHttp], None] | None" = None
     """Is told when the connection has ended."""
+    shortcut: Shortcut | None = None
     _upgrades: bool = False
     """Whether the head that is being read asks for another protocol."""
 
@@ -108,7 +110,8 @@ class BoundedHttp(HttpToolsProtocol):
         Who asks, and from where, is decided without what comes behind the body.
         """
         if self._head is not None:
-            super().on_header(name, value)
+            # Not by super(), which takes longer than the method itself.
+            HttpToolsProtocol.on_header(self, name, value)
 
     def on_headers_complete(self) -> None:
         """Its head has ended."""
@@ -229,7 +232,13 @@ class BoundedHttp(HttpToolsProtocol):
 
     def _start_asgi_task(self, cycle: RequestResponseCycle, app: Any) -> None:
         self._running = cycle
-        super()._start_asgi_task(cycle, app)
+        short = self.shortcut
+        if short is None or not cycle.scope["path"].startswith(short.prefix):
+            super()._start_asgi_task(cycle, app)
+            return
+        task = self.loop.create_task(short.run(cycle))
+        task.add_done_callback(self.tasks.discard)
+        self.tasks.add(task)
 
     def on_response_complete(self) -> None:
         """A request is answered, and the next one may have its turn."""

@@ -19,6 +19,7 @@ import uvicorn
 
 from tocsin.api.gate.addresses import neighbourhood, plain
 from tocsin.api.server.protocol import BoundedHttp
+from tocsin.api.server.shortcut import Shortcut
 
 log = structlog.stdlib.get_logger("tocsin.api")
 
@@ -56,12 +57,14 @@ class Server(uvicorn.Server):
         most: int,
         trusted: Sequence[str] = (),
         refused: Callable[[], None] = lambda: None,
+        shortcut: Shortcut | None = None,
     ) -> None:
         super().__init__(config)
         self._most = most
         self._each = max(1, most // 2)
         self._trusted = [ip_network(one) for one in trusted]
         self._refused = refused
+        self._shortcut = shortcut
         self._told_at = -TOLD_EVERY
         self._open: dict[BoundedHttp, str] = {}
         self._by_address: Counter[str] = Counter()
@@ -157,6 +160,7 @@ class Server(uvicorn.Server):
             self.config, self.server_state, self.lifespan.state, asyncio.get_running_loop()
         )
         protocol.on_lost = self._forget
+        protocol.shortcut = self._shortcut
         protocol.access_log = False
         self._open[protocol] = where
         self._by_address[where] += 1

@@ -24,6 +24,7 @@ class OneWrite:
     ) -> None:
         """``lingers`` is asked before a close; where it says so, it closes in its own time."""
         self._transport = transport
+        self.is_closing = transport.is_closing  # asked for several times in each request
         self._lingers = lingers
         self._loop = loop
         self._held: list[bytes] = []

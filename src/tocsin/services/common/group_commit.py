@@ -21,6 +21,9 @@ class GroupCommit(Generic[T, R]):
 
     While one transaction is under way, whoever comes waits for the next. So a lone caller does not
     wait for company, and under load the price of a commit is shared by all that came meanwhile.
+
+    After a commit that many shared, it lingers while more callers come. Otherwise busy callers
+    split into two groups that take turns, and contend for the interpreter's lock.
     """
 
     def __init__(
@@ -29,14 +32,8 @@ class GroupCommit(Generic[T, R]):
         *,
         most: int,
         size: Callable[[T], int] = lambda _: 1,
-        lingers: bool = False,
     ) -> None:
-        """``write`` returns or raises for each caller; ``most`` is the size of one transaction.
-
-        Where a commit costs as much as dozens of requests, it ``lingers`` after a shared one while
-        more callers come. Otherwise busy callers split into two groups that take turns.
-        """
-        self._lingers = lingers
+        """``write`` returns or raises for each caller; ``most`` is the size of one transaction."""
         self._write_all = write
         self._most = most
         self._size = size
@@ -45,7 +42,9 @@ class GroupCommit(Generic[T, R]):
 
     async def store(self, new: T) -> R:
         """Store it; returns and raises what was written of it."""
-        stored: asyncio.Future[R] = asyncio.get_running_loop().create_future()
+        # Before Python 3.12, to ask for the running loop is a system call.
+        loop = asyncio.get_running_loop() if self._writing is None else self._writing.get_loop()
+        stored: asyncio.Future[R] = loop.create_future()
         self._waiting.append((new, stored))
         if self._writing is None:
             self._writing = asyncio.create_task(self._write())
@@ -56,7 +55,7 @@ class GroupCommit(Generic[T, R]):
             while self._waiting:
                 callers = self._next()
                 await self._write_for(callers)
-                if self._lingers and (busy := len(callers) + len(self._waiting)) >= CROWD:
+                if (busy := len(callers) + len(self._waiting)) >= CROWD:
                     await self._linger(busy)
         finally:
             self._writing = None
@@ -67,6 +66,8 @@ class GroupCommit(Generic[T, R]):
         # The first wait passes with writing the answers.
         seen = -1
         for _ in range(LINGER_AGAIN):
+            if len(self._waiting) >= self._most:
+                return
             await asyncio.sleep(LINGER)
             await asyncio.sleep(0)  # for requests that were read just now
             if not seen < len(self._waiting) < expected:

@@ -59,7 +59,7 @@ class Uuid7:
         """Begin a millisecond anew."""
         self._time = time
         # The top bit is left free, so that there is room to count up from here.
-        tail = int.from_bytes(self._entropy(10), "big") >> (80 - _TAIL_BITS + 1)
+        tail = (self._draw() << 64 | self._draw() << 32 | self._draw()) >> (96 - _TAIL_BITS + 1)
         self._middle, self._low = tail >> _LOW_BITS, tail & _LOW
         self._write_head()
 
@@ -77,7 +77,9 @@ class Uuid7:
         self._head = f"{time[:8]}-{time[8:]}-7{self._middle:03x}-"
 
     def _draw(self) -> int:
-        """32 random bits, drawn in bulk: a batch makes thousands of ids in a millisecond."""
+        """32 random bits, drawn in bulk: each system call releases the interpreter's lock."""
+        for step in self._steps:
+            return step
         self._steps = iter(memoryview(self._entropy(4 * _DRAWN)).cast("I").tolist())
         return next(self._steps)
 

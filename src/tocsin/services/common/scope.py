@@ -1,7 +1,6 @@
 """On whose behalf a service works: in which namespace, on which jobs, and who is told of it."""
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from typing import Self
 
 from tocsin.domain.access import DEFAULT_NAMESPACE, UNLIMITED, Grant
@@ -10,10 +9,10 @@ from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, Json
 from tocsin.domain.key import ApiKey
+from tocsin.domain.value import Value
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Scope:
+class Scope(Value, frozen=True, kw_only=True):
     """What one request is about; by default the program's own, in the default namespace."""
 
     namespace: str = DEFAULT_NAMESPACE

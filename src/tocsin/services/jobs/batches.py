@@ -141,8 +141,9 @@ class BulkReader:
         self._whens: dict[tuple[bytes, Millis | None], _When] = {}
         self._lanes: dict[str, int] = {}
 
-    def renew(self, now: Millis) -> None:
-        """Go on at a later instant; first fire times are looked for anew."""
+    def renew(self, now: Millis, namespace: str | None = None) -> None:
+        """Continue at a later instant, perhaps in another namespace."""
+        self._namespace = namespace or self._namespace
         self._now = now
         self._whens.clear()
 

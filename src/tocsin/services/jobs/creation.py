@@ -13,6 +13,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.domain.lifecycle import Definition
 from tocsin.domain.secrets import SIGNING
+from tocsin.domain.value import Value
 from tocsin.services.common.checking import MAX_PROBLEMS
 from tocsin.services.common.group_commit import GroupCommit
 from tocsin.services.common.masking import masked_text
@@ -33,14 +34,15 @@ BATCH_SLICE = 200
 """Jobs of a batch that are checked before other work has its turn: about 2 ms."""
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Saved:
+class Saved(Value, frozen=True, kw_only=True):
     """A job that was stored."""
 
     view: JobView
     created: bool
     replayed: bool = False
     """Whether an idempotency key named an earlier request, and nothing was done."""
+    fresh: Fresh | None = None
+    """The new job with its text, from which an answer is quickly made."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -71,36 +73,38 @@ class JobCreation(Scoped):
         max_batch: int,
         vault: Vault | None,
         ensure_signing: EnsureSigning | None = None,
-        slow_commits: bool = False,
     ) -> None:
         self._store = store
         self._bus = bus
         self._now = now
         self._new_id = new_id
-        self._commit = commit_together(store, limits, lingers=slow_commits)
+        self._commit = commit_together(store, limits)
         self._checking = asyncio.Lock()
         self._defaults = defaults
         self._max_batch = max_batch
         self._vault = vault
         self._ensure_signing = ensure_signing
+        self._singles = self.reader(0)
+        """Jobs that come one by one have as much in common as those of a batch."""
 
     async def create(self, data: object, key: str | None) -> Saved:
         """Store a new job; see ``JobService.create``."""
         keyed = Keyed.of(self._scope.namespace, "jobs.create", key, data)
         now = self._now()
         try:
-            new = await self._new(data, now)
+            fresh = await self._new(data, now)
         except InvalidInput as error:
             return Saved(
                 view=(await self._replay_or(keyed, error))[0], created=False, replayed=True
             )
+        new = fresh.new
         try:
             replayed = await self._keep([new], keyed, now, self._entry_of(new, now))
         except InvalidInput as error:
             raise _of_first(error) from None
         if replayed is not None:
             return Saved(view=replayed[0], created=False, replayed=True)
-        return Saved(view=_view_of(new), created=True)
+        return Saved(view=_view_of(new), created=True, fresh=fresh)
 
     async def create_batch(self, data: object, key: str | None) -> SavedBatch:
         """Store new jobs, all or none; see ``JobService.create_batch``."""
@@ -239,10 +243,12 @@ class JobCreation(Scoped):
             )
         return items
 
-    async def _new(self, data: object, now: Millis) -> NewJob:
-        new = self._of(read_definition(data, defaults=self._defaults, now=now), now)
-        await self._require_secrets(new)
-        return new
+    async def _new(self, data: object, now: Millis) -> Fresh:
+        self._singles.renew(now, self._scope.namespace)
+        (checked,) = await self.check(self._singles, [data])
+        if not isinstance(checked, Fresh):
+            raise checked
+        return checked
 
     def _of(self, definition: Definition, now: Millis) -> NewJob:
         self._scope.require_tag(definition.spec.tags)
@@ -359,12 +365,10 @@ def _view_of(new: NewJob) -> JobView:
     )
 
 
-def commit_together(
-    store: Store, limits: Limits, *, lingers: bool = False
-) -> GroupCommit[NewJobs, Request | None]:
+def commit_together(store: Store, limits: Limits) -> GroupCommit[NewJobs, Request | None]:
     """What several callers bring at the same time is stored in one transaction."""
 
     async def write(sets: Sequence[NewJobs]) -> Sequence[Created]:
         return await store.create_sets(sets, limits=limits)
 
-    return GroupCommit(write, most=MOST_JOBS, size=lambda new: len(new.jobs), lingers=lingers)
+    return GroupCommit(write, most=MOST_JOBS, size=lambda new: len(new.jobs))

@@ -69,7 +69,6 @@ class JobService(Scoped):
         max_batch: int = 10_000,
         vault: Vault | None = None,
         ensure_signing: EnsureSigning | None = None,
-        slow_commits: bool = False,
     ) -> None:
         self._store = store
         self._bus = bus
@@ -88,7 +87,6 @@ class JobService(Scoped):
             max_batch=max_batch,
             vault=vault,
             ensure_signing=ensure_signing,
-            slow_commits=slow_commits,
         )
 
     @property

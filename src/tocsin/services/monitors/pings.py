@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 from enum import Enum, auto
-from typing import NamedTuple, TypeAlias
+from typing import TypeAlias
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
@@ -53,7 +53,7 @@ class Ping(Value, frozen=True, kw_only=True):
     program: str = ""
 
 
-class _Pinged(NamedTuple):
+class _Pinged(Value, frozen=True, gc=False):
     """What a ping needs to know of its monitor: little, since all of them are remembered."""
 
     monitor_id: str
@@ -113,7 +113,7 @@ class PingService:
             self._known.pop(ping_id, None)
             if heard is None and remembered is not None:
                 return await self._by_address(ping, ping_id)  # It may be a new monitor's.
-        else:
+        elif remembered is None or remembered.post_only != heard.monitor.spec.post_only:
             if len(self._known) >= KNOWN and ping_id not in self._known:
                 self._known.clear()
             self._known[ping_id] = _pinged(heard.monitor)

@@ -12,6 +12,7 @@ from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.lifecycle import JobView, NewJob
 from tocsin.domain.planning import Timer
 from tocsin.domain.rewind import Rewound
+from tocsin.domain.value import Value
 from tocsin.store.port.page import Cursor, Page
 from tocsin.store.port.requests import Request
 
@@ -81,8 +82,7 @@ class Usage:
     by_status: dict[JobStatus, int]
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class NewJobs:
+class NewJobs(Value, frozen=True, kw_only=True):
     """Jobs that somebody wants stored, all or none."""
 
     jobs: Sequence[NewJob]

@@ -1,0 +1,55 @@
+"""``asyncio.timeout`` for thousands of requests a second that all have the same limit."""
+
+import asyncio
+from typing import Any
+
+
+class Timeouts:
+    """Raises ``TimeoutError`` from a ``with`` block that takes too long; one timer serves all.
+
+    A task may be in one such block at a time.
+    """
+
+    def __init__(self, seconds: float) -> None:
+        self._seconds = seconds
+        self._until: dict[asyncio.Task[Any], float] = {}
+        """In the order of their deadlines."""
+        self._timer: asyncio.TimerHandle | None = None
+        self._loop: asyncio.AbstractEventLoop | None = None
+        """That of the timer, which saves looking it up."""
+
+    def __enter__(self) -> None:
+        """Start the time of the current task."""
+        task = _task(self._loop)
+        loop = task.get_loop()
+        until = self._until[task] = loop.time() + self._seconds
+        if self._timer is None:
+            self._loop, self._timer = loop, loop.call_at(until, self._expire, until)
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        """Stop it."""
+        task = _task(self._loop)
+        expired = self._until.pop(task, None) is None
+        if not self._until and self._timer is not None:
+            self._timer.cancel()
+            self._loop = self._timer = None
+        if expired and not task.uncancel() and kind is asyncio.CancelledError:
+            raise TimeoutError
+
+    def _expire(self, due: float) -> None:
+        loop = asyncio.get_running_loop()
+        due = max(due, loop.time())
+        for task, until in list(self._until.items()):
+            if until > due:
+                self._timer = loop.call_at(until, self._expire, until)
+                return
+            del self._until[task]
+            task.cancel()
+        self._loop = self._timer = None
+
+
+def _task(loop: asyncio.AbstractEventLoop | None) -> "asyncio.Task[Any]":
+    task = asyncio.current_task(loop)
+    if task is None:
+        raise RuntimeError("a deadline needs a task")
+    return task

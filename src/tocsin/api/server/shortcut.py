@@ -1,0 +1,81 @@
+"""The short way for pings: past the application's layers, with answers that are rendered once.
+
+Those layers, and uvicorn's check of each header of an answer, cost more than a ping itself. The
+answers are the same as on the long way.
+"""
+
+from collections.abc import Awaitable, Callable, Sequence
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from starlette.requests import ClientDisconnect
+from starlette.types import Receive, Scope
+from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
+from uvicorn.protocols.http.httptools_impl import STATUS_LINE, RequestResponseCycle
+
+from tocsin.api.server.headers import Header, security_headers
+from tocsin.api.server.request_log import request_id_of
+
+
+class Whole(NamedTuple):
+    """A short answer. Its headers name its length, and hold nothing that the client sent."""
+
+    status: int
+    headers: tuple[Header, ...]
+    body: bytes
+
+
+class Shortcut:
+    """Answers the requests below a path. ``answer`` raises only ``ClientDisconnect``."""
+
+    def __init__(
+        self,
+        prefix: str,
+        answer: Callable[[Scope, Receive], Awaitable[Whole]],
+        *,
+        trusted: Sequence[str],
+    ) -> None:
+        self.prefix = prefix
+        self._answer = answer
+        self._proxies = ProxyHeadersMiddleware(_nothing, list(trusted)) if trusted else None
+
+    async def run(self, cycle: RequestResponseCycle) -> None:
+        """Answer one request, in the place of ``cycle.run_asgi``."""
+        scope: Any = cycle.scope
+        transport = cycle.transport
+        try:
+            if self._proxies is not None:
+                await self._proxies(scope, cycle.receive, cycle.send)
+            whole = await self._answer(scope, cycle.receive)  # type: ignore[arg-type]
+            if cycle.flow.write_paused and not cycle.disconnected:
+                await cycle.flow.drain()
+        except ClientDisconnect:
+            return
+        except BaseException:
+            transport.abort()
+            raise
+        if cycle.disconnected:
+            return
+        cycle.response_started = cycle.response_complete = True
+        transport.write(
+            b"%bx-request-id: %b\r\n%b\r\n%b"
+            % (
+                _head(whole, scope["scheme"], *cycle.default_headers),
+                request_id_of(scope),
+                b"" if cycle.keep_alive else b"connection: close\r\n",
+                b"" if scope["method"] == "HEAD" else whole.body,
+            )
+        )
+        if not cycle.keep_alive:
+            transport.close()
+        cycle.on_response()
+
+
+@lru_cache(maxsize=32)
+def _head(whole: Whole, scheme: str, *of_server: Header) -> bytes:
+    headers = (*of_server, *security_headers(whole.headers, path="", scheme=scheme))
+    return STATUS_LINE[whole.status] + b"".join(b"%b: %b\r\n" % one for one in headers)
+
+
+async def _nothing(*_: object) -> None:
+    pass

@@ -1,0 +1,102 @@
+"""Pings on a real socket: the short way answers and stores as the long one does."""
+
+import asyncio
+import re
+import socket
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import replace
+
+import pytest
+
+from tests.api.harness import Api
+from tocsin.api.app import create_api
+from tocsin.api.monitors.pings import PREFIX, Hear, Pings
+from tocsin.api.server.server import Config, Server
+from tocsin.api.server.shortcut import Shortcut
+from tocsin.domain.errors import TooMany
+from tocsin.node.replication.servers import not_yet
+from tocsin.services.monitors.pings import Heard, Ping
+
+PATH = "/ping/0f8fad5b-d9cb-469f-a165-70867728950e"
+LAST = f"GET {PATH} HTTP/1.1\r\nConnection: close\r\n\r\n"
+REQUESTS = [
+    f"GET {PATH} HTTP/1.0\r\n\r\n",
+    f"HEAD {PATH}/start HTTP/1.1\r\nUser-Agent: curl/8\r\nX-Request-Id: mine\r\n\r\n",
+    f"GET {PATH} HTTP/1.1\r\nX-Request-Id: not one word\r\n\r\n",
+    f"POST {PATH}/3 HTTP/1.1\r\nContent-Length: 9\r\n\r\ndisk full",
+    f"POST {PATH}/log HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n",
+    f"POST {PATH} HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\nab",
+    f"POST {PATH} HTTP/1.1\r\nContent-Length: 300000\r\n\r\n{'x' * 300_000}",
+    f"GET {PATH} HTTP/1.1\r\nX-Forwarded-For: 192.0.2.7\r\nX-Forwarded-Proto: https\r\n\r\n",
+    f"GET {PATH} HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n",
+    f"GET {PATH}?rid=1 HTTP/1.1\r\n\r\nGET /healthz HTTP/1.1\r\n\r\n",
+    f"DELETE {PATH} HTTP/1.1\r\nContent-Length: 6\r\n\r\nunread",
+    f"OPTIONS {PATH} HTTP/1.1\r\n\r\n",
+    "GET /ping/key/busy HTTP/1.1\r\n\r\n",
+    "GET /ping/key/bug HTTP/1.1\r\n\r\n",
+]
+
+
+@asynccontextmanager
+async def serving(config: Config, shortcut: Shortcut | None) -> AsyncIterator[int]:
+    server = Server(config, most=100, shortcut=shortcut)
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        running = asyncio.create_task(server.serve([listener]))
+        try:
+            yield listener.getsockname()[1]
+        finally:
+            server.end()
+            await running
+
+
+async def ask(port: int, text: str) -> bytes:
+    """All that is answered, without the date and random ids."""
+    reader, writer = await asyncio.open_connection("127.0.0.1", port)
+    writer.write(text.encode())
+    answer = await reader.read()
+    writer.close()
+    return re.sub(rb"(?<=date: )[^\r]+|(?<=x-request-id: )[0-9a-f]{16}", b"*", answer)
+
+
+@pytest.mark.parametrize("trusted", [[], ["127.0.0.1"]])
+async def test_both_ways_agree_byte_for_byte(api: Api, trusted: list[str]) -> None:
+    by_long: list[Ping] = []
+    by_short: list[Ping] = []
+
+    def noting(heard: list[Ping]) -> Hear:
+        async def hear(ping: Ping) -> Heard:
+            heard.append(ping)
+            if ping.slug:
+                raise TooMany("busy", wait=60) if ping.slug == "busy" else KeyError
+            return Heard.OK
+
+        return hear
+
+    app = create_api(replace(api.context, hear_ping=noting(by_long)))
+    config = Config(
+        app, ws="none", lifespan="off", proxy_headers=bool(trusted), forwarded_allow_ips=trusted
+    )
+    shortcut = Shortcut(PREFIX, Pings(app, hear=noting(by_short)).answer, trusted=trusted)
+    async with serving(config, None) as long, serving(config, shortcut) as short:
+        for request in REQUESTS:
+            answer = await ask(short, request + LAST)
+            assert answer == await ask(long, request + LAST)
+            assert answer.endswith(b"connection: close\r\n\r\nOK")
+    assert by_short == by_long
+    assert ("192.0.2.7" in {one.address for one in by_short}) == bool(trusted)
+
+
+async def test_a_server_that_ends_answers_the_ping_under_way() -> None:
+    came = asyncio.Event()
+
+    async def hear(_: Ping) -> Heard:
+        came.set()
+        await asyncio.sleep(0.3)
+        return Heard.OK
+
+    shortcut = Shortcut(PREFIX, Pings(not_yet, hear=hear).answer, trusted=[])
+    async with serving(Config(not_yet, ws="none", lifespan="off"), shortcut) as port:
+        asking = asyncio.create_task(ask(port, f"GET {PATH} HTTP/1.1\r\n\r\n"))
+        await came.wait()
+    assert (await asking).endswith(b"\r\n\r\nOK")
