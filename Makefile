@@ -1,11 +1,11 @@
 # Needs nothing but make and Python 3.11 or newer; everything else is fetched into .tools and .venv.
-# `make` alone says what there is.
+# `make` alone lists the targets.
 
 .DEFAULT_GOAL := help
 .PHONY: help run test redis-server postgresql etcd nftables go helm peers check audit bench bench-tools profile format docs clean \
 	ui client chromium screenshots
 
-# What a shell was set up for must not leak into this project's own environment.
+# Keep the shell's Python settings out of this project's environment.
 unexport VIRTUAL_ENV PYTHONHOME PYTHONPATH UV_PROJECT_ENVIRONMENT PYTHONDONTWRITEBYTECODE
 
 # $(call python,MODULE) is the first Python that is new enough and has that module. The system's comes first:
@@ -20,15 +20,15 @@ UV := $(or $(shell command -v uv 2>/dev/null),.tools/bin/uv)
 BIN := .venv/bin
 SYNCED := .venv/.synced
 
-help:  ## Show what there is
-	@echo "Tocsin: what make can do here"
+help:  ## List the targets
+	@echo "Targets:"
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 	@echo
-	@echo 'ARGS="…" is handed on: make run ARGS="--port 9000", make test ARGS="-k cli -x"'
+	@echo 'ARGS="…" passes arguments: make run ARGS="--port 9000", make test ARGS="-k cli -x"'
 
-run: $(SYNCED)  ## Start Tocsin with a few demonstration jobs, on data/tocsin.db
+run: $(SYNCED)  ## Start Tocsin with demonstration jobs, on data/tocsin.db
 	@mkdir -p data
-	@$(BIN)/python tools/ui.py build || echo "Going on without the pages; the API works all the same."
+	@$(BIN)/python tools/ui.py build || echo "Continuing without the web UI; the API still works."
 	$(BIN)/tocsin serve --demo --database sqlite:///data/tocsin.db $(ARGS)
 
 # Five runs: what measures time has the machine to itself, and the browser's library keeps an event loop
@@ -53,17 +53,17 @@ test: $(SYNCED) redis-server postgresql etcd nftables go helm peers ui chromium 
 	if [ $$found -eq 0 ]; then exit 5; fi; \
 	exit $$failed
 
-# $(call debian,PACKAGE) installs it where that needs no asking. RUNLEVEL=1 keeps its services from starting.
+# $(call debian,PACKAGE) installs it when run as root. RUNLEVEL=1 keeps its services from starting.
 debian = { [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null && apt-get update -qq \
 	&& DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 apt-get -o DPkg::Lock::Timeout=300 \
 	install -qq -y --no-install-recommends $(1) >/dev/null; } \
 	|| { echo "The tests need $@; on Debian and Ubuntu: apt install $(1)" >&2; exit 1; }
 
-# The tests start one of their own, on a port of its own.
+# The tests start their own server on a free port.
 redis-server:
 	@command -v redis-server >/dev/null || $(call debian,redis-server)
 
-# What nodes of a replicated cluster start beside themselves.
+# Each node of a replicated cluster starts an etcd member.
 etcd:
 	@{ command -v etcd && command -v etcdctl; } >/dev/null || $(call debian,etcd-server etcd-client)
 
@@ -98,7 +98,7 @@ postgresql:
 	@{ ls /usr/lib/postgresql/*/bin/postgres || command -v postgres; } >/dev/null 2>&1 \
 		|| $(call debian,postgresql)
 
-check: $(SYNCED)  ## Check format, lint, types, layers, generated documents, known weaknesses
+check: $(SYNCED)  ## Check format, lint, types, layers, generated files, CVEs
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
 	$(BIN)/mypy
@@ -129,22 +129,22 @@ chromium:
 	if [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then install chromium; \
 	else echo "The tests of the web UI need Chromium; on Debian: apt install chromium" >&2; exit 1; fi
 
-screenshots: $(SYNCED) ui chromium  ## Take the pictures of the documentation
+screenshots: $(SYNCED) ui chromium  ## Take the screenshots for the documentation
 	$(BIN)/python -m tests.e2e.screenshots docs/images $(ARGS)
 
-# `check` asks as well, once a day, and only says so where nobody answers.
-audit: $(SYNCED)  ## Ask for known weaknesses of the dependencies; fail where nobody answers
+# `check` runs this once a day too, but only warns when offline.
+audit: $(SYNCED)  ## Check dependencies for vulnerabilities; fail if offline
 	$(BIN)/python tools/audit.py --uv $(UV) --strict
 
 bench: $(SYNCED) etcd  ## Measure throughput, lateness and footprint
 	$(BIN)/python -m bench $(ARGS)
 
-# Looking into another process takes root, or the capability SYS_PTRACE.
-profile: $(SYNCED)  ## Tell where the CPU time of a fire goes, and draw it into data/profile
+# Profiling another process needs root, or the capability SYS_PTRACE.
+profile: $(SYNCED)  ## Profile fires and write flame graphs to data/profile
 	$(BIN)/python -m bench profile profile-steady pg-profile pg-profile-steady --runs 1 --flamegraphs data/profile $(ARGS)
 
-# RUNLEVEL=1: the packages are wanted, not services that run all the time.
-bench-tools: | $(UV)  ## Install what the benchmarks call and compare with: nginx, Redis, the peers
+# RUNLEVEL=1: install the packages without starting their services.
+bench-tools: | $(UV)  ## Install nginx, Redis and other schedulers for benchmarks
 	@if [ "$$(id -u)" -eq 0 ] && command -v apt-get >/dev/null; then \
 		apt-get update -qq && RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive apt-get \
 			-o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends nginx-light redis-server; \
@@ -158,7 +158,7 @@ bench-tools: | $(UV)  ## Install what the benchmarks call and compare with: ngin
 	npm ci --prefix bench/peers --no-audit --no-fund
 	$(UV) sync --project bench/peers --frozen
 
-format: $(SYNCED)  ## Format the code and mend what can be mended by itself
+format: $(SYNCED)  ## Format the code and apply automatic lint fixes
 	$(BIN)/ruff check --fix-only .
 	$(BIN)/ruff format .
 	$(BIN)/python tools/ui.py npm run --silent format
@@ -166,7 +166,7 @@ format: $(SYNCED)  ## Format the code and mend what can be mended by itself
 docs: $(SYNCED)  ## Generate docs/configuration.md from the settings
 	$(BIN)/python tools/configuration_reference.py
 
-clean:  ## Remove everything that was made here, except data/
+clean:  ## Remove build output and environments; keep data/
 	rm -rf bench/peers/.venv bench/peers/node_modules
 	rm -rf ui/node_modules src/tocsin/ui/static
 	rm -rf .venv .tools dist .mypy_cache .ruff_cache .hypothesis .import_linter_cache

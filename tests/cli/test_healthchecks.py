@@ -150,7 +150,7 @@ def test_checks_become_monitors_once(api: FakeApi, tmp_path: Path, capsys: Captu
         "2 created",
     ]
     assert "filesystem-backup-2: without its schedule" in told.err
-    assert "integrations do not come along" in told.err
+    assert "integrations are not imported" in told.err
     assert [one["ping_id"] for one in monitors.items] == [FIRST, SECOND]
     assert "POST /monitors/filesystem-backup-2/pause" in api.calls()
     before = json.dumps(monitors.items)

@@ -73,7 +73,7 @@ def test_an_incident_says_what_is_down_and_is_taken_care_of(
     row.get_by_role("link", name="breaks").click()
     expect(page.get_by_role("heading", level=1)).to_contain_text("breaks")
     expect(page.get_by_role("region", name="Last error of breaks")).to_contain_text("500")
-    expect(page.get_by_role("region", name="Who was told")).to_contain_text("ops")
+    expect(page.get_by_role("region", name="Who was notified")).to_contain_text("ops")
     page.get_by_role("button", name="Acknowledge").click()
     expect(page.get_by_text("first-admin takes care of it")).to_be_visible()
     page.get_by_role("button", name="Retry breaks").click()
@@ -89,7 +89,7 @@ def test_a_silence_takes_two_clicks_and_one_to_undo_it(
     for _ in range(2):
         page.get_by_role("button", name="Silence").click()
         page.get_by_role("menuitem", name="For 1 hour").click()
-        said = page.get_by_role("alert").filter(has_text="Nobody is told of breaks until")
+        said = page.get_by_role("alert").filter(has_text="Alerts are silenced for breaks until")
         if _ == 0:
             said.get_by_role("button", name="Undo").click()
             wait_until(lambda: len(node.get("/silences")["items"]) == 1, "it is gone")
@@ -116,7 +116,7 @@ def test_a_channel_is_made_tried_and_keeps_what_is_secret(
     page.get_by_role("textbox", name="Name", exact=True).fill("ops")
     page.get_by_role("textbox", name="URL").fill("nowhere")
     page.get_by_role("button", name="Add it and send a test").click()
-    expect(page.get_by_text("There is a channel of this name.")).to_be_visible()
+    expect(page.get_by_text("A channel with this name already exists.")).to_be_visible()
     page.get_by_role("textbox", name="Name", exact=True).fill("hook")
     page.get_by_role("button", name="Add it and send a test").click()
     expect(page.get_by_text("Must be an absolute https:// or http:// URL")).to_be_visible()
@@ -154,10 +154,10 @@ def test_rules_stand_in_the_order_in_which_they_decide(
     page.get_by_role("combobox", name="Tagged").fill("quiet")
     page.get_by_text("Nobody", exact=True).click()
     expect(page.get_by_test_id("words")).to_contain_text("Jobs and monitors tagged quiet")
-    expect(page.get_by_test_id("words")).to_contain_text("Tells nobody.")
+    expect(page.get_by_test_id("words")).to_contain_text("Notifies nobody.")
     page.get_by_role("button", name="Add the rule").click()
     expect(rules).to_have_count(3)
-    expect(rules.last).to_contain_text("Tells nobody.")
+    expect(rules.last).to_contain_text("Notifies nobody.")
     positions = {one["name"]: one["position"] for one in node.get("/rules")["items"]}
     assert positions["flaky"] < positions["payments"] < positions["nobody"]
 

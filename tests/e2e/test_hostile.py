@@ -74,7 +74,7 @@ def test_markup_in_whatever_is_shown_stays_text(
         (f"/executions/{failed['id']}", EVIL),
         ("/jobs?text=" + EVIL.replace('"', "%22") + "&tag=<b>x</b>", "<b>x</b>"),
         ("/executions?job=<b>x</b>", "<b>x</b>"),
-        ("/jobs/<img src=x onerror=pwned=1>", "There is no such job"),
+        ("/jobs/<img src=x onerror=pwned=1>", "Job not found"),
         ("/audit", "evil"),
     ):
         look.open(path)
@@ -263,7 +263,7 @@ def test_on_a_slow_network_the_place_of_everything_is_there_first(
     page.route(re.compile(r"/api/v1/stats"), hold)
     page.goto(look.base + "/")
     # The frame and what has come already; of the rest the place.
-    expect(page.get_by_text("Nobody will be told when something fails")).to_be_visible()
+    expect(page.get_by_text("Nobody will be notified when something fails")).to_be_visible()
     expect(page.get_by_role("region", name="Nodes")).to_contain_text("Holds its lease")
     expect(page.locator("[aria-busy=true]").first).to_be_visible()
     before = page.get_by_role("region", name="Fires next").bounding_box()

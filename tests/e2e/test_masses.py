@@ -297,5 +297,5 @@ def test_filters_of_executions_find_nothing_quickly(
     page.get_by_role("button", name="Skipped").click()
     page.get_by_role("combobox", name="Kind of error").click()
     page.get_by_role("option", name="Host not found").click()
-    expect(page.get_by_text("No execution fits")).to_be_visible()
+    expect(page.get_by_text("No execution matches")).to_be_visible()
     assert len(traffic.asked) <= 3, json.dumps(traffic.asked)

@@ -66,7 +66,7 @@ def test_the_overview_says_what_is_down_and_what_to_do(
     expect(monitor).to_contain_text(re.compile(r"Failing since (\w+ )?\d\d:\d\d, 2 in a row"))
     expect(monitor).to_contain_text("disk full")
     expect(monitor.get_by_role("link", name="Runbook")).to_be_visible()
-    expect(page.get_by_text("Nobody will be told when something fails")).to_be_visible()
+    expect(page.get_by_text("Nobody will be notified when something fails")).to_be_visible()
     # Nothing stands between the headline and the names.
     first = down.first.bounding_box()
     headline = page.get_by_test_id("verdict").bounding_box()

@@ -232,8 +232,8 @@ def test_an_unknown_page_says_so(visit: VisitFactory, alive: dict[str, Any]) -> 
     answer = look.page.goto(look.base + "/joobs")
     assert answer is not None
     assert answer.status == 404
-    expect(look.page.get_by_role("heading", name="There is no such page")).to_be_visible()
+    expect(look.page.get_by_role("heading", name="Page not found")).to_be_visible()
     look.page.get_by_role("link", name="To the overview").click()
     expect(look.page.get_by_test_id("verdict")).to_be_visible()
     page = look.open("/jobs/nobody")
-    expect(page.get_by_role("heading", name="There is no such job")).to_be_visible()
+    expect(page.get_by_role("heading", name="Job not found")).to_be_visible()

@@ -345,7 +345,7 @@ def test_the_master_key_can_be_changed(node: NodeFactory, target: Listener) -> N
     old.terminate()
     both = node(database=old.database, env={**ENV, "TOCSIN_SECRET_KEY": f"{newer},{MASTER}"})
     both.start()
-    assert "encrypted 2 anew" in cli(both, "secrets", "rekey")
+    assert "re-encrypted 2;" in cli(both, "secrets", "rekey")
     both.terminate()
     new = node(database=old.database, env={**ENV, "TOCSIN_SECRET_KEY": newer}).start()
     new.post("/jobs", job("uses", target.url("/?k={{ secret.TOKEN }}")))

@@ -15,7 +15,7 @@ export function Root() {
   if (isPending) {
     return (
       <Center mih="100dvh">
-        <Loader size="sm" aria-label="Asking the server who you are" />
+        <Loader size="sm" aria-label="Checking your session" />
       </Center>
     );
   }

@@ -141,6 +141,6 @@ class RedisNews:
                 "redis.lost",
                 what="events",
                 error=" ".join(str(error).split()) or type(error).__name__,
-                remedy="events travel by way of the database until Redis answers again",
+                remedy="events go through the database until Redis is back",
             )
         self._said_lost = True

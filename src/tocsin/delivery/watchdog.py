@@ -41,7 +41,7 @@ class Watchdog:
             log.warning(
                 "watchdog.not_reached",
                 error=outcome.error or f"answered {outcome.status}",
-                meaning="the service that watches this one will think that it is down",
+                meaning="the watchdog service will report this node as down",
             )
         self._failed = not arrived
         return arrived

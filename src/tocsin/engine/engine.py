@@ -432,7 +432,7 @@ class Engine:
             "lease.lost",
             incarnation=incarnation,
             held=self.dispatcher.held,
-            remedy="others take over what it held; this node joins again",
+            remedy="other nodes take over its claims; this node rejoins",
         )
         self.lease.lost()
         self.dispatcher.abandon()

@@ -58,7 +58,7 @@ def demo_jobs(base_url: str, *, now: Millis | None = None) -> list[dict[str, Any
         },
         {
             "name": "reminder",
-            "description": "Writes a line into the log instead of calling somebody",
+            "description": "Writes a log line instead of making a call",
             "schedule": {"every": "1m"},
             "target": {"log": "Stretch your legs"},
         },

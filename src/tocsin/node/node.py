@@ -345,7 +345,7 @@ class Node:
             log.warning(
                 "auth.off",
                 meaning="everybody who reaches this address may do everything, without a key",
-                remedy="for experiments only; leave --auth off out",
+                remedy="for experiments only; remove --auth off",
             )
         log.info(
             "started",

@@ -85,8 +85,8 @@ async def readiness(
     set_back = engine.rewind.set_back
     if set_back and not engine_problems:
         engine_detail = (
-            f"within the last hour the clock was set back by {set_back / 1_000:,.0f} s, and "
-            "what was planned for the time to come is planned anew"
+            f"within the last hour the clock was set back by {set_back / 1000:,.0f} s, and "
+            "upcoming fires are replanned"
         )
     return [
         Check(name="store", ok=not store_problem, detail=store_problem),

@@ -54,7 +54,7 @@ class ServerTls:
             log.error(  # noqa: TRY400  # said, not a bug
                 "tls.not_reloaded",
                 error=_why(error, self._files),
-                remedy="the certificate before is used on",
+                remedy="the previous certificate stays in use",
             )
             return False
         log.info("tls.reloaded", certificate=self._files[0])

@@ -92,19 +92,19 @@ class Metrics(Collector):
             self._rejections.start(limit)
 
         self._in_flight = Gauge(
-            "tocsin_in_flight", "Calls under way on this node", registry=self.registry
+            "tocsin_in_flight", "Running calls on this node", registry=self.registry
         )
         self._held = Gauge(
             "tocsin_held", "Executions claimed by this node and not ended", registry=self.registry
         )
         self._lease_held = Gauge(
             "tocsin_lease_held",
-            "Whether this node can prove its lease, and so may claim and call",
+            "Whether this node holds a valid lease",
             registry=self.registry,
         )
         self._clock_set_back = Gauge(
             "tocsin_clock_set_back_seconds",
-            "By how much the clock that fires go by was set back within the last hour",
+            "How far the scheduling clock was set back within the last hour",
             registry=self.registry,
         )
         self._store_up = Gauge(
@@ -199,7 +199,7 @@ class Metrics(Collector):
         if clock_offset is not None:
             Gauge(
                 "tocsin_clock_offset_seconds",
-                "What must be added to this machine's clock for the database's time",
+                "Database clock minus this machine's clock",
                 registry=self.registry,
             ).set_function(clock_offset)
 
@@ -216,9 +216,7 @@ class Metrics(Collector):
         for status in JobStatus:
             if status is not JobStatus.DELETED:
                 jobs.add_metric([status.value], usage.by_status.get(status, 0))
-        used = GaugeMetricFamily(
-            "tocsin_capacity_used", "What is used of a limit", labels=["limit"]
-        )
+        used = GaugeMetricFamily("tocsin_capacity_used", "Usage of a limit", labels=["limit"])
         used.add_metric(["jobs"], usage.jobs)
         used.add_metric(["bytes"], usage.bytes)
         limit = GaugeMetricFamily("tocsin_capacity_limit", "The limit", labels=["limit"])
@@ -238,7 +236,7 @@ class Metrics(Collector):
             GaugeMetricFamily("tocsin_incidents_open", "Open incidents", value=open_incidents),
             GaugeMetricFamily(
                 "tocsin_channels_failing",
-                "Channels that could not be told something that is due",
+                "Channels with a failed, pending delivery",
                 value=failing_channels,
             ),
         ]

@@ -79,12 +79,12 @@ export function ChannelForm({
       {!channel && (
         <TextInput
           label="Name"
-          description="What you call it here, such as ops or on-call."
+          description="For example ops or on-call."
           required
           spellCheck={false}
           autoComplete="off"
           value={form.name}
-          error={isTaken ? "There is a channel of this name." : errorsAt(errors, "name")}
+          error={isTaken ? "A channel with this name already exists." : errorsAt(errors, "name")}
           onChange={(event) => change({ name: event.currentTarget.value })}
         />
       )}
@@ -99,14 +99,14 @@ export function ChannelForm({
         />
       ))}
       <Switch
-        label="Told by default"
-        description="Of everything for which no rule and no monitor names channels."
+        label="Notified by default"
+        description="Receives alerts for which no rule or monitor names a channel."
         checked={form.default}
         onChange={(event) => change({ default: event.currentTarget.checked })}
       />
       <Switch
         label="On"
-        description="One that is off is told nothing."
+        description="A disabled channel receives nothing."
         checked={form.enabled}
         onChange={(event) => change({ enabled: event.currentTarget.checked })}
       />

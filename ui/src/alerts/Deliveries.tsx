@@ -20,7 +20,7 @@ export function Deliveries({ channel }: { channel: string }) {
       ) : !history.data ? (
         <Lines />
       ) : items.length === 0 ? (
-        <div className="blank">It was told nothing yet.</div>
+        <div className="blank">No messages yet.</div>
       ) : (
         <ul className="rows told">
           {items.map((one) => (

@@ -21,7 +21,7 @@ export function RuleFields({ form, set, errors }: Props) {
     <>
       <section className="form-section">
         <h2>What goes down</h2>
-        <p>The rule decides about all of this, unless one above it does.</p>
+        <p>The rule applies to these, unless an earlier rule matches.</p>
         <div className="fields">
           <ScopeFields value={form.when} errors={errors} onChange={(when) => set({ when })} />
         </div>
@@ -31,12 +31,12 @@ export function RuleFields({ form, set, errors }: Props) {
       <Until form={form} set={set} errors={errors} />
       <section className="form-section">
         <h2>What else</h2>
-        <p>A job that only fails may rest until somebody looks.</p>
+        <p>Stop calling a job that keeps failing.</p>
         <div className="fields">
           <TextInput
             style={{ gridColumn: "span 4" }}
             label="Pause a job after"
-            description="So many failures in a row."
+            description="Consecutive failures."
             placeholder="never"
             inputMode="numeric"
             value={form.pause_after}
@@ -46,7 +46,7 @@ export function RuleFields({ form, set, errors }: Props) {
           <Switch
             style={{ gridColumn: "span 12" }}
             label="On"
-            description="A rule that is off decides nothing."
+            description="A disabled rule is skipped."
             checked={form.enabled}
             onChange={(event) => set({ enabled: event.currentTarget.checked })}
           />
@@ -59,11 +59,11 @@ export function RuleFields({ form, set, errors }: Props) {
 function Told({ form, set, errors }: Props) {
   return (
     <section className="form-section">
-      <h2>Who is told</h2>
-      <p>A monitor that names channels itself tells those.</p>
+      <h2>Who is notified</h2>
+      <p>A monitor's own channels take precedence.</p>
       <div className="choice">
         <Segments
-          label="Who is told"
+          label="Who is notified"
           value={form.told}
           onChange={(told) => set({ told })}
           data={[
@@ -87,7 +87,7 @@ function Told({ form, set, errors }: Props) {
           style={{ gridColumn: "span 6" }}
           label="Severity"
           data={[
-            { value: "", label: "as the trouble has it" },
+            { value: "", label: "depends on the trouble" },
             ...SEVERITIES.map((one) => ({ value: one, label: one })),
           ]}
           value={form.severity}
@@ -96,7 +96,7 @@ function Told({ form, set, errors }: Props) {
         />
         <Switch
           style={{ gridColumn: "span 12" }}
-          label="Tell recoveries"
+          label="Notify on recovery"
           checked={form.recovered}
           onChange={(event) => set({ recovered: event.currentTarget.checked })}
         />
@@ -109,7 +109,7 @@ function What({ form, set, errors }: Props) {
   return (
     <section className="form-section">
       <h2>What counts</h2>
-      <p>Nothing chosen: all of it.</p>
+      <p>Leave empty for all.</p>
       <fieldset className="chips" style={{ border: 0, padding: 0, margin: "0 0 12px" }}>
         <legend className="sr-only">Troubles</legend>
         {TROUBLES.map((one) => (
@@ -134,7 +134,7 @@ function What({ form, set, errors }: Props) {
         <TextInput
           style={{ gridColumn: "span 4" }}
           label="Failures in a row"
-          description="So many it takes."
+          description="Before an alert is sent."
           inputMode="numeric"
           value={form.failures}
           error={errorsAt(errors, "failures")}
@@ -144,7 +144,7 @@ function What({ form, set, errors }: Props) {
           style={{ gridColumn: "span 4" }}
           label="Late by more than"
           description="Of jobs, such as 5m."
-          placeholder="never told"
+          placeholder="no alert"
           value={form.late}
           error={errorsAt(errors, "late")}
           onChange={(event) => set({ late: event.currentTarget.value })}
@@ -153,7 +153,7 @@ function What({ form, set, errors }: Props) {
           style={{ gridColumn: "span 4" }}
           label="Takes longer than"
           description="Of jobs, such as 1h."
-          placeholder="never told"
+          placeholder="no alert"
           value={form.longest_run}
           error={errorsAt(errors, "longest_run")}
           onChange={(event) => set({ longest_run: event.currentTarget.value })}
@@ -171,7 +171,7 @@ function Until({ form, set, errors }: Props) {
       <div className="fields">
         <TextInput
           style={{ gridColumn: "span 4" }}
-          label="Tell it again every"
+          label="Remind every"
           description="5m or more."
           placeholder="never"
           value={form.remind}
@@ -180,7 +180,7 @@ function Until({ form, set, errors }: Props) {
         />
         <TextInput
           style={{ gridColumn: "span 4" }}
-          label="Tell others after"
+          label="Escalate after"
           description="From the first message on."
           placeholder="never"
           value={form.escalate_after}
@@ -189,7 +189,7 @@ function Until({ form, set, errors }: Props) {
         />
         <Channels
           span={4}
-          label="These others"
+          label="Escalate to"
           description="By channel."
           value={form.escalate_to}
           error={errorsAt(errors, "escalate.channels")}

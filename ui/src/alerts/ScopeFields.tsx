@@ -49,7 +49,7 @@ export function ScopeFields({
       <TagsInput
         style={{ gridColumn: "span 4" }}
         label="Called"
-        description="A * stands for anything; empty: any."
+        description="A * matches anything; empty: any."
         acceptValueOnBlur
         styles={NARROW}
         value={value.names}

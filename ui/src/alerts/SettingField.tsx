@@ -201,7 +201,7 @@ function Headers({
               size="compact-sm"
               onClick={() => onChange(value === KEPT ? [] : KEPT)}
             >
-              {value === KEPT ? "Remove all" : "Keep those that are there"}
+              {value === KEPT ? "Remove all" : "Keep existing headers"}
             </Button>
           )}
         </div>

@@ -100,11 +100,13 @@ export function SettingPage({
                 <TextInput
                   style={{ gridColumn: "span 6" }}
                   label="Name"
-                  description="To find it by."
+                  description="Must be unique."
                   spellCheck={false}
                   autoComplete="off"
                   value={typed}
-                  error={isTaken ? `There is a ${word} of this name.` : errorsAt(errors, "name")}
+                  error={
+                    isTaken ? `A ${word} with this name already exists.` : errorsAt(errors, "name")
+                  }
                   onChange={(event) => setName(event.currentTarget.value)}
                 />
               </div>

@@ -20,12 +20,12 @@ export function SilenceFields({ form, set, errors }: Props) {
     <>
       <section className="form-section">
         <h2>What is silent</h2>
-        <p>States and incidents go on; only nobody is told.</p>
+        <p>Incidents are still recorded, but nobody is notified.</p>
         <div className="fields">
           <ScopeFields value={form.when} errors={errors} onChange={(when) => set({ when })} />
           <NativeSelect
             style={{ gridColumn: "span 4" }}
-            label="Told all the same"
+            label="Still sent"
             data={[
               { value: "", label: "nothing" },
               { value: "critical", label: "critical" },
@@ -49,7 +49,7 @@ export function SilenceFields({ form, set, errors }: Props) {
       </section>
       <section className="form-section">
         <h2>When</h2>
-        <p>What is still down at its end is told then.</p>
+        <p>Anything still down at the end raises an alert.</p>
         <div className="choice">
           <Segments
             label="How often"

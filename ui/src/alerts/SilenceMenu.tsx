@@ -52,7 +52,7 @@ export function SilenceMenu({ subjects, ...rest }: ButtonProps & { subjects: rea
         message: (
           <div style={{ display: "flex", gap: 12 }}>
             <span className="grow">
-              Nobody is told of {listed(names)} until {until}.
+              Alerts are silenced for {listed(names)} until {until}.
             </span>
             <button
               type="button"

@@ -108,18 +108,18 @@ const AS: Record<Severity, string> = {
 /** What a rule does, in sentences. */
 export function ruleWords(form: RuleForm): string[] {
   if (form.told === "nobody" || (form.told === "these" && !form.channels.length)) {
-    return ["Tells nobody.", ...pauseWords(form)];
+    return ["Notifies nobody.", ...pauseWords(form)];
   }
   const whom = form.told === "default" ? "the default channels" : listed(form.channels);
   const when = Number(form.failures) > 1 ? `after ${form.failures} failures in a row` : "at once";
   const severity = form.severity && AS[form.severity];
-  const found = [`Tells ${whom} ${when}${severity}.`];
+  const found = [`Notifies ${whom} ${when}${severity}.`];
   if (form.on.length) found.push(`Only of what ${joined(form.on.map(troubleVerb), "or")}.`);
   const limits = [
     ...(form.late ? [`begins more than ${form.late} late`] : []),
     ...(form.longest_run ? [`takes longer than ${form.longest_run}`] : []),
   ];
-  if (limits.length) found.push(`Also tells when a job ${joined(limits, "or")}.`);
+  if (limits.length) found.push(`Also alerts when a job ${joined(limits, "or")}.`);
   const unless = [
     ...(form.remind ? [`again every ${form.remind}`] : []),
     ...(form.escalate_to.length && form.escalate_after
@@ -127,7 +127,7 @@ export function ruleWords(form: RuleForm): string[] {
       : []),
   ];
   if (unless.length) found.push(`Until somebody acknowledges: ${unless.join(", ")}.`);
-  if (!form.recovered) found.push("Does not tell recoveries.");
+  if (!form.recovered) found.push("Does not notify on recovery.");
   return [...found, ...pauseWords(form)];
 }
 

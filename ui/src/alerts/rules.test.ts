@@ -58,7 +58,7 @@ it("gives a rule back as it was", () => {
 });
 
 it("says what a rule does", () => {
-  expect(ruleWords(NEW_RULE)).toEqual(["Tells the default channels at once."]);
+  expect(ruleWords(NEW_RULE)).toEqual(["Notifies the default channels at once."]);
   expect(
     ruleWords({
       ...NEW_RULE,
@@ -75,14 +75,14 @@ it("says what a rule does", () => {
       pause_after: "5",
     }),
   ).toEqual([
-    "Tells ops after 3 failures in a row, as critical.",
+    "Notifies ops after 3 failures in a row, as critical.",
     "Only of what failed or did not run.",
-    "Also tells when a job begins more than 5m late.",
+    "Also alerts when a job begins more than 5m late.",
     "Until somebody acknowledges: again every 1h, boss after 15m.",
-    "Does not tell recoveries.",
+    "Does not notify on recovery.",
     "Pauses a job after 5 failures in a row.",
   ]);
-  expect(ruleWords({ ...NEW_RULE, told: "nobody" })).toEqual(["Tells nobody."]);
+  expect(ruleWords({ ...NEW_RULE, told: "nobody" })).toEqual(["Notifies nobody."]);
 });
 
 it("orders rules as they decide, and moves one", () => {

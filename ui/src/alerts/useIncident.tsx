@@ -33,7 +33,8 @@ export function useIncident(incident: IncidentOut) {
         title: `Close the incident of ${titleOf(incident)}?`,
         children: (
           <Text size="sm">
-            Reminders stop, and all channels show it as closed. What fails again opens a new one.
+            Reminders stop, and all channels show it as closed. Another failure opens a new
+            incident.
           </Text>
         ),
         labels: { confirm: "Close it", cancel: "Keep it open" },

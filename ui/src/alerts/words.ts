@@ -85,7 +85,7 @@ export function closingWords(closing: string | null): string {
 export function tellingLabel(telling: string): string {
   const known: Record<Telling, string> = {
     opened: "Opened",
-    changed: "Brought up to date",
+    changed: "Updated",
     grew: "More went down",
     reopened: "Down again",
     reminder: "Reminder",

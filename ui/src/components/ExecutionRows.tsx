@@ -140,7 +140,7 @@ function bandsAfter(list: Chunks<ExecutionOut>, bands: readonly BandOut[]): read
 
 function nothing({ tag, state, error_kind, since, until }: HistoryFilter): string {
   return tag || state || error_kind || since || until
-    ? "No execution fits. Change or remove a filter."
+    ? "No execution matches. Change or remove a filter."
     : "Nothing here. Executions appear as soon as a job fires.";
 }
 

@@ -47,8 +47,8 @@ export function FirstStep() {
     <section className="panel" style={{ padding: "22px 22px 24px" }} aria-label="First steps">
       <h2 style={{ margin: "0 0 4px" }}>There are no jobs yet</h2>
       <p className="dim" style={{ margin: "0 0 14px", maxWidth: 560 }}>
-        A job is a URL and a schedule: Tocsin calls it at its instant, tries again what failed, and
-        keeps what happened. Start with one that only writes a line into the log, or with your own.
+        A job is a URL and a schedule: Tocsin calls it on time, retries failures, and records the
+        results. Start with one that only writes a line into the log, or with your own.
       </p>
       <div style={{ display: "flex", gap: 8, flexWrap: "wrap", marginBottom: 18 }}>
         <Guarded reason={refusal("editor")}>

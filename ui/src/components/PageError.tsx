@@ -13,7 +13,7 @@ export function PageError({ whole = false }: { whole?: boolean }) {
   const outdated = /dynamically imported module|Importing a module script/i.test(message);
   return (
     <Container size="sm" py={whole ? 80 : 24}>
-      <h1>{outdated ? "Tocsin was updated" : "This page broke"}</h1>
+      <h1>{outdated ? "Tocsin was updated" : "This page failed to load"}</h1>
       <p className="dim">
         {outdated
           ? "Load the page again to get the new version."

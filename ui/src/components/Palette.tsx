@@ -215,7 +215,7 @@ export default function Palette({
           p={6}
           aria-label="What was found"
         >
-          {shown.length === 0 && <Combobox.Empty>Nothing is called that</Combobox.Empty>}
+          {shown.length === 0 && <Combobox.Empty>No matches</Combobox.Empty>}
           {shown.map((one) => (
             <Combobox.Option value={one.id} key={one.id}>
               <span style={{ display: "flex", alignItems: "center", gap: 10 }}>

@@ -259,7 +259,7 @@ function Banner() {
       <IconPlugConnectedX size={17} aria-hidden="true" />
       <span>
         Connection lost. What is shown is from{" "}
-        <span className="num">{clockTime(completeUntil, zone)}</span>, and gets no younger until the
+        <span className="num">{clockTime(completeUntil, zone)}</span>, and will not update until the
         server answers.
       </span>
       <Button size="compact-xs" variant="default" onClick={retryNow}>

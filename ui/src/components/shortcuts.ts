@@ -14,9 +14,9 @@ interface Wiring {
 export const GENERAL_KEYS = [
   { keys: ["Ctrl", "K"], does: "Search and commands" },
   { keys: ["?"], does: "This sheet" },
-  { keys: ["/"], does: "Into the search field of the page" },
+  { keys: ["/"], does: "Focus the search field" },
   { keys: ["n"], does: "New job" },
-  { keys: ["r"], does: "Read everything again" },
+  { keys: ["r"], does: "Refresh" },
 ] as const;
 
 export const LIST_KEYS = [
@@ -24,7 +24,7 @@ export const LIST_KEYS = [
   { keys: ["k"], does: "Previous row" },
   { keys: ["Enter"], does: "Open the row" },
   { keys: ["x"], does: "Select the row" },
-  { keys: ["Esc"], does: "Select nothing" },
+  { keys: ["Esc"], does: "Clear the selection" },
 ] as const;
 
 export const JOB_KEYS = [

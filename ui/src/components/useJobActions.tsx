@@ -155,7 +155,7 @@ export function useJobActions(after?: (verb: Verb, done: readonly Named[]) => vo
       children: (
         <Text size="sm">
           {verb === "remove"
-            ? "It fires no more, and its name becomes free. Its history stays until it is old. This cannot be undone."
+            ? "It stops firing, and its name can be reused. Its history is kept until it expires. This cannot be undone."
             : "Each gets an execution at once; the schedules stay as they are."}
           {verb === "trigger" &&
             careful > 0 &&

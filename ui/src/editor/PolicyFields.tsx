@@ -33,7 +33,7 @@ export function RetryFields({ form, set, errors }: Props) {
       <TextInput
         style={{ gridColumn: "span 4" }}
         label="Attempts"
-        description="The first included; 1: never again."
+        description="Including the first; 1 disables retries."
         placeholder="3"
         inputMode="numeric"
         value={form.retry.max_attempts}
@@ -52,7 +52,7 @@ export function RetryFields({ form, set, errors }: Props) {
       <TextInput
         style={{ gridColumn: "span 4" }}
         label="Factor"
-        description="Each wait is so many times the last."
+        description="Multiplies each wait."
         placeholder="2"
         inputMode="decimal"
         value={form.retry.factor}
@@ -80,14 +80,14 @@ export function RetryFields({ form, set, errors }: Props) {
       />
       <TagsInput
         style={{ gridColumn: "span 12" }}
-        label="Try again after"
+        label="Retry on"
         description="Kinds of error and status codes."
         placeholder={
           form.retry.on === null
             ? "connection, dns, timeout, 408, 425, 429, 5xx"
             : form.retry.on.length
               ? ""
-              : "nothing: no failure is tried again"
+              : "nothing is retried"
         }
         data={RETRY_ON}
         value={form.retry.on ?? []}
@@ -113,7 +113,7 @@ export function PolicyFields({ form, set, errors }: Props) {
     <div className="fields">
       <NativeSelect
         style={{ gridColumn: "span 6" }}
-        label="When the one before still runs"
+        label="When the previous run is still live"
         description={POLICY_HELP.overlap[(form.overlap || "allow") as "allow"]}
         data={orChosen(
           [

@@ -17,7 +17,7 @@ const WORDS = {
     runs: "It fires",
     once: "It fires once; the job is completed then.",
     every: "Such as 30s, 15m, 1h30m or 2d.",
-    jitter: "Delays each fire by up to so much.",
+    jitter: "Maximum delay of each fire.",
     starts: "The first fire is not earlier.",
     ends: "The last fire is not later.",
   },
@@ -25,7 +25,7 @@ const WORDS = {
     runs: "It runs",
     once: "It is expected once.",
     every: "Such as 15m, 1h30m or 2d, from one report to the next.",
-    jitter: "It may start later by up to so much.",
+    jitter: "Maximum delay of its start.",
     starts: "Nothing is expected before.",
     ends: "Nothing is expected after.",
   },
@@ -122,7 +122,7 @@ export function ScheduleFields({
         <Select
           style={{ gridColumn: "span 5" }}
           label="Time zone"
-          description="Whose clock it follows, changes included."
+          description="Includes daylight saving time."
           data={orChosen(allZones(), value.timezone)}
           searchable
           limit={80}

@@ -194,7 +194,7 @@ function Http({
       <TextInput
         style={{ gridColumn: "span 6" }}
         label="Redirects"
-        description="How many are followed, up to 10. After 301, 302 and 303 a POST goes on as GET, without its body."
+        description="How many to follow, up to 10. 301, 302 and 303 turn a POST into a GET without a body."
         placeholder="0"
         inputMode="numeric"
         value={value.redirects}

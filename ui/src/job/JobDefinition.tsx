@@ -62,7 +62,7 @@ export function JobDefinition({ job }: { job: Job }) {
           <dt>Attempts</dt>
           <dd>
             {job.retry.max_attempts === 1
-              ? "One; nothing is tried again"
+              ? "One; no retries"
               : `Up to ${job.retry.max_attempts}; the first wait is ${job.retry.initial}, then ${job.retry.factor} times the last, ${job.retry.max} at most`}
           </dd>
           <dt>Success</dt>

@@ -78,7 +78,12 @@ export function BulkBar({
           </Guarded>
         );
       })}
-      <ActionIcon variant="transparent" c="white" onClick={onClear} aria-label="Select nothing">
+      <ActionIcon
+        variant="transparent"
+        c="white"
+        onClick={onClear}
+        aria-label="Clear the selection"
+      >
         <IconX size={16} aria-hidden="true" />
       </ActionIcon>
     </section>

@@ -83,7 +83,7 @@ export function JobRows({
       <WindowRows
         list={list}
         sight={sight}
-        empty="No job fits. Change or remove a filter."
+        empty="No job matches. Change or remove a filter."
         row={(job, place) => (
           <JobRow
             key={job.id}

@@ -14,7 +14,7 @@ const VERBS: Record<string, string> = {
   rotate: "Replaced",
   recover: "Recovered",
   set: "Set",
-  rekey: "Encrypted anew",
+  rekey: "Re-encrypted",
   reveal: "Looked at",
   join: "Admitted",
   leave: "Removed",

@@ -40,7 +40,7 @@ export function verdict(facts: Facts): Verdict {
     return {
       tone: "bad",
       title: "The server does not answer",
-      detail: "What is shown here may be old. It is asked again every few seconds.",
+      detail: "This page may be out of date. It retries every few seconds.",
     };
   }
   // Not capitalised: most begin with the name of a node.
@@ -69,7 +69,7 @@ export function verdict(facts: Facts): Verdict {
     return {
       tone: "bad",
       title: "Many calls fail",
-      detail: `${capital(facts.degradedReason ?? "Too many executions failed of late")}.`,
+      detail: `${capital(facts.degradedReason ?? "Too many recent executions failed")}.`,
     };
   }
   if (facts.down.subjects.length > 0) {
@@ -79,9 +79,9 @@ export function verdict(facts: Facts): Verdict {
       tone: handled ? "warn" : "bad",
       title: headlineOf(facts.down, facts.downMore),
       detail: handled
-        ? "Acknowledged: somebody takes care of it."
+        ? "Acknowledged: somebody is handling it."
         : incidents === 0
-          ? "What failed last is not tried again."
+          ? "The last failure will not be retried."
           : acknowledged === 0
             ? incidents === 1
               ? "Nobody has acknowledged it yet."

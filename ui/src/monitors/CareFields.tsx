@@ -29,7 +29,7 @@ export function CareFields({
       <TagsInput
         style={{ gridColumn: "span 6" }}
         label="Channels"
-        description="Empty: as rules and defaults say."
+        description="Empty: set by rules and defaults."
         data={channels.data?.items.map((one) => one.name) ?? []}
         value={form.channels}
         error={errorsAt(errors, "channels")}
@@ -38,7 +38,7 @@ export function CareFields({
       <Select
         style={{ gridColumn: "span 6" }}
         label="Depends on"
-        description="While that one is down, this one raises no alarm of its own."
+        description="No alerts are sent while that monitor is down."
         placeholder="nothing"
         searchable
         clearable
@@ -58,7 +58,7 @@ export function CareFields({
       <TextInput
         style={{ gridColumn: "span 6" }}
         label="Slack user"
-        description="The id of who is mentioned, such as U024BE7LH."
+        description="The id to mention, such as U024BE7LH."
         value={form.mention}
         error={errorsAt(errors, "mention")}
         onChange={(event) => set({ mention: event.currentTarget.value })}

@@ -40,10 +40,10 @@ export function Expectation({ monitor }: { monitor: MonitorOut }) {
             <dd>{monitor[field]}</dd>
           </Fragment>
         ))}
-        <dt>Told</dt>
+        <dt>Notifies</dt>
         <dd>
           {monitor.channels === null
-            ? "As rules and defaults say"
+            ? "Set by rules and defaults"
             : monitor.channels.join(", ") || "Nobody"}
         </dd>
         {monitor.parent && (

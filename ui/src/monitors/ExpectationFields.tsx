@@ -43,7 +43,12 @@ export function ExpectationFields({
   return (
     <div className="fields">
       {form.scheduled &&
-        duration("grace", "Grace", "How late its first sign may come.", "a tenth of the interval")}
+        duration(
+          "grace",
+          "Grace",
+          "How late a run's first report may be.",
+          "a tenth of the interval",
+        )}
       {duration(
         "longest_run",
         "Longest run",

@@ -13,8 +13,8 @@ export function FirstMonitor() {
       <h2 style={{ margin: "0 0 4px" }}>Nothing is watched yet</h2>
       <p className="dim" style={{ margin: "0 0 14px", maxWidth: 580 }}>
         A monitor watches a cron job, a backup or any other program that runs elsewhere. The program
-        reports its start and its end. When it fails, or when nothing is heard in time, Tocsin
-        raises the alarm.
+        reports its start and its end. When it fails, or does not report in time, Tocsin raises the
+        alarm.
       </p>
       <div style={{ marginBottom: 18 }}>
         <Guarded reason={refusal("editor")}>
@@ -30,7 +30,7 @@ export function FirstMonitor() {
         </Guarded>
       </div>
       <p className="dim" style={{ margin: "0 0 6px" }}>
-        Or put this before the command of a cron job; the monitor makes itself:
+        Or put this before the command of a cron job; the monitor is created automatically:
       </p>
       <Code
         text={`tocsin exec --server ${origin} --monitor nightly-backup --cron "0 2 * * *" -- /opt/backup.sh`}

@@ -65,7 +65,7 @@ export function MonitorRows({
       <WindowRows
         list={list}
         sight={sight}
-        empty="No monitor fits. Change or remove a filter."
+        empty="No monitor matches. Change or remove a filter."
         row={(monitor, place) => (
           <Row
             key={monitor.id}

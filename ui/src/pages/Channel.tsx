@@ -65,8 +65,8 @@ function Found({ channel, kind }: { channel: ChannelOut; kind: ChannelKindOut | 
         {channel.error && (
           <div className="note bad">
             <div>
-              <strong>Something is due that could not be told.</strong> {channel.error}{" "}
-              <span className="dim">Tocsin tries again for a day.</span>
+              <strong>A message could not be delivered.</strong> {channel.error}{" "}
+              <span className="dim">Tocsin retries for a day.</span>
             </div>
           </div>
         )}
@@ -116,8 +116,8 @@ function Remove({ channel }: { channel: ChannelOut }) {
               title: `Delete ${channel.name}?`,
               children: (
                 <Text size="sm">
-                  Its credentials and its history go too. What names no other channel reaches nobody
-                  then. This cannot be undone.
+                  Its credentials and history are deleted too. Alerts with no other channel will
+                  reach nobody. This cannot be undone.
                 </Text>
               ),
               labels: { confirm: "Delete", cancel: "Keep" },

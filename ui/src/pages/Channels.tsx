@@ -47,8 +47,8 @@ export default function Channels() {
             <Lines />
           ) : channels.data.items.length === 0 ? (
             <div className="blank">
-              There is none, so nobody is told when something fails. Slack, email, PagerDuty and
-              others are set up in a minute.
+              No channels yet, so nobody is notified when something fails. Slack, email, PagerDuty
+              and others are set up in a minute.
             </div>
           ) : (
             <ul className="entries">
@@ -75,10 +75,10 @@ function Row({ channel, title }: { channel: ChannelOut; title: string }) {
         <span className="dim">{title}</span>
         <div style={{ display: "flex", gap: "0 12px", flexWrap: "wrap" }}>
           <ChannelState channel={channel} />
-          {channel.default && <span className="dim">told by default</span>}
+          {channel.default && <span className="dim">notified by default</span>}
           {last && !problem && (
             <span className="dim">
-              last told <RelTime at={last.at} />
+              last notified <RelTime at={last.at} />
             </span>
           )}
         </div>
@@ -97,7 +97,7 @@ export function ChannelState({ channel }: { channel: ChannelOut }) {
   if (channel.error) {
     return (
       <span className="state tone-bad">
-        <IconX {...size} /> Cannot be told
+        <IconX {...size} /> Delivery failing
       </span>
     );
   }

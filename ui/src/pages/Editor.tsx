@@ -209,7 +209,7 @@ function Editor(props: { job: Job | null; copy: boolean }) {
               <TextInput
                 style={{ gridColumn: "span 6" }}
                 label="Name"
-                description="Small letters, digits and . _ - ; empty: its id."
+                description="Lowercase letters, digits and . _ - ; empty: its id."
                 placeholder="nightly-report"
                 spellCheck={false}
                 autoComplete="off"
@@ -238,7 +238,7 @@ function Editor(props: { job: Job | null; copy: boolean }) {
           </section>
           <section className="form-section">
             <h2>When</h2>
-            <p>What it says is shown beside it, while you type.</p>
+            <p>The preview updates as you type.</p>
             <ScheduleFields
               value={form.schedule}
               onChange={(change) => set({ schedule: { ...form.schedule, ...change } })}
@@ -265,7 +265,7 @@ function Editor(props: { job: Job | null; copy: boolean }) {
             <RetryFields form={form} set={set} errors={errors} />
           </section>
           <section className="form-section">
-            <h2>When things go otherwise</h2>
+            <h2>Overlaps and outages</h2>
             <p>The defaults are right for most jobs.</p>
             <PolicyFields form={form} set={set} errors={errors} />
           </section>
@@ -327,8 +327,8 @@ function TestResult({ trial }: { trial: Awaited<ReturnType<typeof tryJob>> | und
     return (
       <Panel title="Test call">
         <span className="dim">
-          Sends the request once, with what is typed, and shows the answer here. Nothing is stored,
-          nothing is tried again.
+          Sends the request once, with what is typed, and shows the answer here. It is not stored or
+          retried.
         </span>
       </Panel>
     );

@@ -146,7 +146,7 @@ function Care({ incident }: { incident: IncidentOut }) {
       <div>
         <strong>{by || "Somebody"} takes care of it</strong>, acknowledged <RelTime at={at} />.{" "}
         <span className="dim">
-          Reminders and escalations rest until{" "}
+          Reminders and escalations are suspended until{" "}
           <ClockTime at={new Date(Date.parse(at) + DAY).toISOString()} />.
         </span>
       </div>
@@ -159,7 +159,7 @@ function Told({ incident }: { incident: IncidentOut }) {
   const told = useQuery(toldQuery(String(incident.number)));
   const items = told.data?.items ?? [];
   return (
-    <Panel title="Who was told" flush>
+    <Panel title="Who was notified" flush>
       {told.error && !told.data ? (
         <Problem error={told.error} retry={() => void told.refetch()} />
       ) : !told.data ? (
@@ -185,7 +185,7 @@ function ToldRow({ one }: { one: DeliveryOut }) {
           {one.channel}
         </Link>{" "}
         <span className="dim">{tellingLabel(one.telling)}</span>
-        {one.error && <div className="tone-bad wrap">Not told: {one.error}</div>}
+        {one.error && <div className="tone-bad wrap">Not delivered: {one.error}</div>}
       </div>
       <span className="end">
         <ClockTime at={one.at} />
@@ -198,9 +198,9 @@ function silenceWords(incident: IncidentOut): ReactNode {
   if (incident.channels.length > 0) {
     return incident.told_at || incident.closed_at
       ? `Nobody yet. It goes to ${incident.channels.join(", ")}.`
-      : "Nobody: a silence holds. What is still down when it ends is told then.";
+      : "Nobody: a silence is active. Anything still down when it ends raises an alert.";
   }
-  return "Nobody: no channel was there for it.";
+  return "Nobody: no channel matched.";
 }
 
 function Facts({ incident }: { incident: IncidentOut }) {

@@ -132,7 +132,7 @@ export default function Keys() {
                             onClick={() =>
                               confirm(
                                 `Rotate ${key.name}?`,
-                                "It gets a new secret. The old one goes on working for 24 hours, for programs to be given the new one.",
+                                "It gets a new secret. The old one stays valid for 24 hours, so that you can update your programs.",
                                 "Rotate",
                                 () => rotate.mutate(key),
                               )
@@ -149,7 +149,7 @@ export default function Keys() {
                             onClick={() =>
                               confirm(
                                 `Revoke ${key.name}?`,
-                                "Whoever uses it is refused from now on. This cannot be undone.",
+                                "Requests with this key will be rejected. This cannot be undone.",
                                 "Revoke",
                                 () => revoke.mutate(key),
                               )
@@ -250,7 +250,7 @@ function NewKey({
       />
       <TextInput
         label="Namespace"
-        description="Where it holds; * for all."
+        description="Where it is valid; * for all."
         value={where}
         error={fieldError("namespace")}
         onChange={(event) => setWhere(event.currentTarget.value)}

@@ -153,7 +153,7 @@ function Editor(props: { monitor: MonitorOut | null }) {
               <TextInput
                 style={{ gridColumn: "span 6" }}
                 label="Name"
-                description="Small letters, digits and . _ -"
+                description="Lowercase letters, digits and . _ -"
                 placeholder="nightly-backup"
                 withAsterisk
                 spellCheck={false}
@@ -165,7 +165,7 @@ function Editor(props: { monitor: MonitorOut | null }) {
               <TextInput
                 style={{ gridColumn: "span 6" }}
                 label="Title"
-                description="What people call it, if not by its name."
+                description="An optional display name."
                 value={form.title}
                 error={errorsAt(errors, "title")}
                 onChange={(event) => set({ title: event.currentTarget.value })}
@@ -190,7 +190,7 @@ function Editor(props: { monitor: MonitorOut | null }) {
           </section>
           <section className="form-section">
             <h2>When it runs</h2>
-            <p>When nothing is heard by then, the alarm is raised.</p>
+            <p>A missing report raises an alert.</p>
             <div className="choice">
               <Segments
                 label="Whether its times are known"
@@ -228,8 +228,8 @@ function Editor(props: { monitor: MonitorOut | null }) {
             <ExpectationFields form={form} set={set} errors={errors} />
           </section>
           <section className="form-section">
-            <h2>Who takes care of it</h2>
-            <p>Who is told, and what helps them.</p>
+            <h2>Who is responsible</h2>
+            <p>Channels, contacts and links for alerts.</p>
             <CareFields form={form} set={set} errors={errors} />
           </section>
           <TuningFields form={form} set={set} errors={errors} />

@@ -22,7 +22,7 @@ export default function NewChannel() {
       <div className="page-head">
         <div>
           <h1>{kind ? `New channel: ${kind.title}` : "New channel"}</h1>
-          {!kind && <div className="dim">Where shall alerts go?</div>}
+          {!kind && <div className="dim">Where should alerts go?</div>}
         </div>
         {kind && (
           <div className="actions">

@@ -27,7 +27,7 @@ export default function Rule() {
     );
   }
   const rule = rules.data.items.find((one) => one.name === ref);
-  if (ref && !rule) return <NotFound what="rule" why="It was deleted, or never there." />;
+  if (ref && !rule) return <NotFound what="rule" why="It may have been deleted." />;
   return <Editor key={ref ?? ""} rule={rule ?? null} all={rules.data.items} />;
 }
 
@@ -48,7 +48,7 @@ function Editor({ rule, all }: { rule: RuleOut | null; all: readonly RuleOut[] }
       taken={all.map((one) => one.name)}
       save={() => ruleChanges.put(rule?.name ?? form.name.trim(), ruleFrom(form))}
       remove={() => ruleChanges.remove(rule?.name ?? "")}
-      loses="What it decided is left to the rules below it. This cannot be undone."
+      loses="The rules below it will apply instead. This cannot be undone."
       aside={
         <Panel title="In words">
           <div role="status" data-testid="words">

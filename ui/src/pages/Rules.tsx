@@ -37,9 +37,7 @@ export default function Rules() {
       <div className="page-head">
         <div>
           <h1>Rules</h1>
-          <div className="dim">
-            Who is told of what. The first rule that fits decides; none is needed.
-          </div>
+          <div className="dim">Optional routing of alerts. The first matching rule applies.</div>
         </div>
         <div className="actions">
           <Guarded reason={refused}>
@@ -146,8 +144,8 @@ function Otherwise({ any }: { any: boolean }) {
         <span className="entry-name">{any ? "Everything else" : "Everything"}</span>
         <div>
           {told.length
-            ? `Tells the default channels at once: ${listed(told.map((one) => one.name))}.`
-            : "Tells nobody: no channel is told by default."}
+            ? `Notifies the default channels at once: ${listed(told.map((one) => one.name))}.`
+            : "Notifies nobody: there is no default channel."}
         </div>
       </div>
     </li>

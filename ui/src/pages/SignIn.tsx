@@ -66,7 +66,7 @@ export default function SignIn() {
       >
         <PasswordInput
           label="API key"
-          description="The first one was told on standard error when Tocsin was started for the first time."
+          description="Tocsin printed the first key to standard error on its first start."
           placeholder="tcs_…"
           autoComplete="current-password"
           autoFocus

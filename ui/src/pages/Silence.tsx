@@ -43,7 +43,7 @@ export default function Silence() {
     );
   }
   const silence = silences.data.items.find((one) => one.name === ref);
-  if (ref && !silence) return <NotFound what="silence" why="It was deleted, or never there." />;
+  if (ref && !silence) return <NotFound what="silence" why="It may have been deleted." />;
   return <Editor key={ref ?? ""} silence={silence ?? null} all={silences.data.items} />;
 }
 
@@ -69,7 +69,7 @@ function Editor({ silence, all }: { silence: SilenceOut | null; all: readonly Si
       taken={all.map((one) => one.name)}
       save={() => silenceChanges.put(silence?.name ?? form.name.trim(), silenceFrom(form))}
       remove={() => silenceChanges.remove(silence?.name ?? "")}
-      loses="What is down is told from now on. The history shows the silence no longer."
+      loses="Alerts resume, and the silence disappears from the history."
       aside={<InWords form={form} />}
     >
       {(errors) => (
@@ -98,11 +98,12 @@ function InWords({ form }: { form: SilenceForm }) {
   return (
     <Panel title="In words">
       <div role="status" data-testid="words">
-        Nobody is told of <strong>{scopeWords(form.when)}</strong>, {timesOf(form, zone, now)}.
+        Alerts are silenced for <strong>{scopeWords(form.when)}</strong>, {timesOf(form, zone, now)}
+        .
         {form.passes && (
           <div>
             {form.passes === "critical" ? "What is critical" : "Warnings and what is critical"} is
-            told all the same.
+            still sent.
           </div>
         )}
       </div>

@@ -35,7 +35,7 @@ export default function Silences() {
       <div className="page-head">
         <div>
           <h1>Silences</h1>
-          <div className="dim">When nobody is told: quiet hours, maintenance, mute.</div>
+          <div className="dim">Periods without alerts: quiet hours, maintenance, mute.</div>
         </div>
         <div className="actions">
           <Guarded reason={refusal("editor")}>
@@ -60,8 +60,8 @@ export default function Silences() {
       ) : all.length === 0 ? (
         <section className="panel">
           <div className="blank">
-            There is none: whatever goes down is told at once. An incident, a job and a monitor each
-            have a button <em>Silence</em>.
+            No silences: alerts are sent immediately. An incident, a job and a monitor each have a
+            button <em>Silence</em>.
           </div>
         </section>
       ) : (
@@ -108,8 +108,8 @@ function Row({ silence }: { silence: SilenceOut }) {
           <div className="dim wrap">
             {[
               silence.reason,
-              silence.passes === "critical" && "critical is told all the same",
-              silence.passes === "warning" && "warning and critical are told all the same",
+              silence.passes === "critical" && "critical is still sent",
+              silence.passes === "warning" && "warning and critical are still sent",
             ]
               .filter(Boolean)
               .join(" · ")}

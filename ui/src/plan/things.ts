@@ -86,7 +86,7 @@ export async function readThings(bytes: Uint8Array): Promise<Thing[]> {
       Scalar(place, node) {
         if (place === "key" || typeof node.value !== "number") return;
         const digits = node.source ?? "";
-        if (!isNumber(digits)) throw new Error(`${digits} is no number of JSON: put it in quotes.`);
+        if (!isNumber(digits)) throw new Error(`${digits} is not a JSON number: put it in quotes.`);
         node.value = new LosslessNumber(digits);
       },
     });

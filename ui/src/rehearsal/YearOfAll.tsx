@@ -33,7 +33,7 @@ export function YearOfAll({ few, onShow }: { few: boolean; onShow: (at: number) 
       title="The coming year"
       aside={
         <Button variant="default" size="compact-xs" onClick={() => void refetch()}>
-          {data ? "Play again" : "Play"}
+          {data ? "Simulate again" : "Play"}
         </Button>
       }
     >

@@ -24,11 +24,13 @@ export function YearOfJob({ typed, saved }: { typed: Definition; saved: string |
   return (
     <Panel title="The coming year" aside={old ? "Playing…" : undefined}>
       {error ? (
-        <span className="dim">{field ? `Played once ${field} is right.` : messageOf(error)}</span>
+        <span className="dim">
+          {field ? `Simulated once ${field} is right.` : messageOf(error)}
+        </span>
       ) : !data ? (
         <span className="dim">…</span>
       ) : saved === null && data.jobs.new === 0 ? (
-        <span className="dim">Played once it has a name that no other job has.</span>
+        <span className="dim">Simulated once it has a name that no other job has.</span>
       ) : (
         <Findings rehearsal={data} />
       )}

@@ -144,7 +144,7 @@ class Rates:
                     "redis.lost",
                     what="rate limits",
                     error=str(error) or type(error).__name__,
-                    remedy="each process counts by itself until Redis answers again",
+                    remedy="limits are per process until Redis is back",
                 )
             self._lost = True
             return None

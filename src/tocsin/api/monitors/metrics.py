@@ -55,7 +55,7 @@ class _Levels(Collector):
 
     def collect(self) -> Iterable[Metric]:
         up = GaugeMetricFamily(
-            "tocsin_monitor_up", "0 where a monitor is down", labels=["monitor", "health"]
+            "tocsin_monitor_up", "0 if a monitor is down", labels=["monitor", "health"]
         )
         duration = GaugeMetricFamily(
             "tocsin_monitor_duration_seconds", "Length of the last run", labels=["monitor"]

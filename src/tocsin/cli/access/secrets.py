@@ -115,7 +115,7 @@ def rekey(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     if as_json:
         print_json(done)
         return
-    print(f"encrypted {done['rekeyed']} anew; older master keys are not needed any more")
+    print(f"re-encrypted {done['rekeyed']}; older master keys are no longer needed")
 
 
 @signing_app.command("status")

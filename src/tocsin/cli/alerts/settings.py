@@ -103,7 +103,7 @@ def channel_history(name: Name, server: Server = DEFAULT_SERVER, as_json: AsJson
     table = Listing("AT", "TOLD", "INCIDENT", "ERROR", flexible=("ERROR",), right=("INCIDENT",))
     for one in items:
         table.add(one["at"], one["telling"], str(one["incident"] or ""), one["error"] or "")
-    table.print("it was told nothing yet")
+    table.print("no messages yet")
 
 
 @silences_app.command("mute")

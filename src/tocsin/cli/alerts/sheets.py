@@ -24,7 +24,7 @@ def print_incident(incident: Shown) -> None:
     table.add("Opened", exact(incident["opened_at"], now))
     if closing:
         table.add("Closed", exact(incident["closed_at"], now))
-    table.add("Channels", ", ".join(incident["channels"]) or "none: nobody is told")
+    table.add("Channels", ", ".join(incident["channels"]) or "none: nobody is notified")
     if not closing and incident["told_at"] is None:
         table.add("", "a silence holds the message back")
     if at := incident["acknowledged_at"]:

@@ -115,5 +115,5 @@ def _gone(
 
 
 def _ask() -> None:
-    if sys.stdin.isatty() and not typer.confirm("Go on, and delete?", err=True):
+    if sys.stdin.isatty() and not typer.confirm("Apply, including deletions?", err=True):
         raise typer.Abort

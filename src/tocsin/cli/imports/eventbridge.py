@@ -137,7 +137,7 @@ def _read(
         name,
         name,
         readable(call),
-        "its credentials are in the connection at AWS, which does not tell them: add a header",
+        "its credentials are in the AWS connection and cannot be exported: add a header",
         **common,
         target=call,
         retry=_retry(mapping_of(target, "RetryPolicy")),

@@ -71,7 +71,7 @@ def _interval(found: "re.Match[str]") -> tuple[list[dict[str, str]], str]:
     count, unit, synchronized, *times = found.groups()
     every = int(count) * (60 if unit.startswith("h") else 1)
     if not every:
-        raise Untranslatable("an interval of 0 is none")
+        raise Untranslatable("an interval of 0 is not valid")
     if not synchronized and times[0] is None:
         remark = "the interval counted from the end of the last call, and counts from fire to fire"
         return [{"every": f"{count}{unit[0]}"}], remark

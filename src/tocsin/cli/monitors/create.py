@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 EXPECTED = "What is expected"
-TOLD = "Who is told, and of what"
+TOLD = "Alerts"
 FINE = "Fine tuning"
 
 DEFAULT = "default"

@@ -68,7 +68,7 @@ def import_healthchecks(
             for lost in check.lost:
                 note(f"{one.name}: without {lost}")
         if created and any(check.get("channels") for check in listed):
-            note("integrations do not come along: 'tocsin channels' has who is told")
+            note("integrations are not imported: set them up with 'tocsin channels'")
     fail_if_any_failed(done)
 
 

@@ -262,8 +262,8 @@ class Etcd:
         where = f"etcd at {self._access.endpoints[at]}"
         if "space exceeded" in said:
             return StoreFull(
-                "the log in etcd has reached its quota; Tocsin trims it and goes on by itself; "
-                "if this lasts, raise TOCSIN_ETCD_QUOTA"
+                "the log in etcd has reached its quota; Tocsin trims it and resumes "
+                "automatically; if this lasts, raise TOCSIN_ETCD_QUOTA"
             )
         if "auth token" in said or "auth store" in said:
             self._tokens.pop(at, None)

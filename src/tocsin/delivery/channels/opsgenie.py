@@ -52,7 +52,7 @@ class Opsgenie(Declared):
         ),
         Setting(
             name="teams",
-            about="Names of the teams that are told, where the integration belongs to none.",
+            about="Names of the teams to notify, if the integration belongs to none.",
             form=Form.TEXTS,
             example='["Operations"]',
         ),

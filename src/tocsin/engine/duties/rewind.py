@@ -156,7 +156,7 @@ class Rewind:
             self._open = False
         await store.set_fact(TURN, "", if_value=own)
         if moved:
-            log.info("clock.taken_back", jobs=len(moved), meaning="they are planned anew from now")
+            log.info("clock.taken_back", jobs=len(moved), meaning="they are replanned from now")
         return len(moved)
 
     def _notice(self, by: Millis) -> None:
@@ -166,7 +166,7 @@ class Rewind:
         log.warning(
             "clock.set_back",
             by_ms=by,
-            meaning=f"the time went back by {back}; what was planned beyond it is planned anew",
+            meaning=f"the time went back by {back}; later fires are replanned",
             remedy="find out why the clock was wrong (NTP)",
         )
 

@@ -71,5 +71,5 @@ class Silence:
                 "reports.not_heard",
                 since=outage.start,
                 duration=format_duration(outage.end - outage.start),
-                meaning="monitors that were due meanwhile are waited for before anybody is told",
+                meaning="monitors that were due meanwhile get extra time before an alert",
             )

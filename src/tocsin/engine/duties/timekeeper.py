@@ -73,7 +73,7 @@ class Timekeeper:
             log.warning(
                 "clock.stepped",
                 by_ms=round(moved),
-                reason="the database's clock was set, or this machine stood still",
+                reason="the database's clock was set, or this machine was suspended",
             )
         self._look_for_slowness(shared)
         self._look_for_skew(shared)

@@ -67,7 +67,7 @@ class ZoneKeeper:
             "zones.adopted",
             version=version,
             own=rules_in_force().version,
-            meaning="another node has brought newer rules of the time zones",
+            meaning="another node has newer time zone rules",
         )
         go_by(rules)
 

@@ -87,7 +87,7 @@ def read_definition(
         problems.append(
             FieldProblem(
                 field="name",
-                message="is shaped like a UUID, which is how ids are told from names",
+                message="is shaped like a UUID, which is reserved for ids",
                 code="pattern",
             )
         )

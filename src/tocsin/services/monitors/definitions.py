@@ -43,7 +43,7 @@ def read_monitor(
     problems: list[FieldProblem] = []
     name = monitor["name"]
     if looks_like_uuid(name) and name != own_id:
-        message = "is shaped like a UUID, which is how ids are told from names"
+        message = "is shaped like a UUID, which is reserved for ids"
         problems.append(FieldProblem(field="name", message=message, code="pattern"))
     schedule: Schedule | None = None
     given = monitor.get("schedule")

@@ -162,8 +162,8 @@ class SecretService(Scoped):
         await self._vault.refresh()
         if lost:
             raise Conflict(
-                f"{done} were encrypted anew, but {', '.join(lost[:10])} cannot be decrypted with "
-                "the keys at hand; add the key that they were encrypted with",
+                f"{done} were re-encrypted, but {', '.join(lost[:10])} cannot be decrypted with "
+                "the configured keys; add the key that they were encrypted with",
                 code="secret_unreadable",
             )
         return done

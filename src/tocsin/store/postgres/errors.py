@@ -61,7 +61,7 @@ def _of_state(state: str, message: str, name: str, error: psycopg.Error) -> Stor
     if state == _DISK_FULL:
         return StoreFull(
             f"the database {name} has no space left ({message}); free some on its server, and "
-            "Tocsin goes on by itself"
+            "Tocsin resumes automatically"
         )
     if state in _CORRUPT:
         return StoreCorrupt(

@@ -340,7 +340,7 @@ def tally_of(text: str) -> Tally:
     try:
         return Tally.from_json(load_json(text))
     except _UNREADABLE:
-        log.exception("tally.unreadable", remedy="the minute is counted anew")
+        log.exception("tally.unreadable", remedy="the minute's counts are reset")
         return Tally()
 
 

@@ -56,7 +56,7 @@ def _of_code(code: int, message: str, path: str) -> StoreError:
     if primary == _FULL or code in _NO_ROOM:
         return StoreFull(
             f"the database {path} cannot be written: no space is left on its file system, or a "
-            f"quota is reached ({message}); free some space, and Tocsin goes on by itself"
+            f"quota is reached ({message}); free some space, and Tocsin resumes automatically"
         )
     if primary in {_CORRUPT, _NOTADB} or code == _IOERR_CORRUPTFS:
         return StoreCorrupt(
