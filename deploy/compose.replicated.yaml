@@ -1,5 +1,5 @@
 # Three Tocsin nodes without a database server, behind HAProxy: each has its own copy and its own etcd.
-# docs/deployment.md says how to start it. Keys and the address come from deploy/.env.
+# docs/replicated-deployment.md says how to start it. Keys and the address come from deploy/.env.
 
 name: tocsin-replicated
 

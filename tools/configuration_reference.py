@@ -21,10 +21,8 @@ Every setting of `tocsin serve` is an option and an environment variable; the op
 - Sizes are numbers of bytes.
 - Switches are `--demo` and `--no-demo`; as a variable `true` or `false`.
 - An empty variable counts as unset, except `TOCSIN_NO_PROXY`: there it is an empty list.
-- A variable that is called `TOCSIN_…` and is no setting is reported when the node starts.
-
-The command line reads one more variable when it talks to a server: `TOCSIN_SERVER`, the address,
-by default `http://127.0.0.1:8080`.
+- Unknown `TOCSIN_…` variables are reported at startup.
+- Client commands have [their own variables](cli.md#server-and-key).
 """
 
 

@@ -1,4 +1,4 @@
-"""The receivers of docs/signing.md, taken from the page, built and sent real signatures."""
+"""The receivers of docs/signing.md, built and sent real signatures."""
 
 import contextlib
 import importlib.util
@@ -36,8 +36,9 @@ def snippets(language: str) -> list[str]:
 
 
 def test_there_is_a_receiver_in_each_language() -> None:
-    counts = {one: len(snippets(one)) for one in ("python", "typescript", "go")}
-    assert counts == {"python": 2, "typescript": 1, "go": 1}
+    assert len(snippets("python")) == 2
+    assert "(examples/receiver.ts)" in PAGE
+    assert "(examples/receiver.go)" in PAGE
 
 
 # --- how each is built and started
@@ -76,7 +77,7 @@ def in_typescript(secret: str, folder: Path) -> Iterator[Receive]:
     assert node is not None
     modules = ROOT / "ui/node_modules"
     (folder / "package.json").write_text('{"type": "module"}')
-    (snippet,) = snippets("typescript")
+    snippet = (ROOT / "docs/examples/receiver.ts").read_text()
     (folder / "receiver.ts").write_text(snippet.replace("whsec_…", secret))
     (folder / "main.ts").write_text(
         'import type { AddressInfo } from "node:net";\n'
@@ -105,7 +106,7 @@ def in_typescript(secret: str, folder: Path) -> Iterator[Receive]:
 @contextlib.contextmanager
 def in_go(secret: str, folder: Path) -> Iterator[Receive]:
     assert shutil.which("go"), "Go is missing: `make go` installs it"
-    (snippet,) = snippets("go")
+    snippet = (ROOT / "docs/examples/receiver.go").read_text()
     (folder / "go.mod").write_text("module receiver\n\ngo 1.19\n")
     (folder / "receiver.go").write_text(snippet)
     formatted = subprocess.run(

@@ -8,7 +8,7 @@ import pytest
 ROOT = Path(__file__).parents[2]
 PAGES = [
     page
-    for place in (".", "docs", "docs/guides", "bench", "bench/peers")
+    for place in (".", "docs", "docs/channels", "docs/guides", "bench", "bench/peers")
     for page in (ROOT / place).glob("*.md")
 ]
 

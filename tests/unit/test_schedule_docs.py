@@ -10,13 +10,14 @@ from tocsin.domain.instant import parse_instant
 from tocsin.domain.schedule import parse_schedule
 
 PAGE = (Path(__file__).parents[2] / "docs" / "schedules.md").read_text()
-JSON = re.findall(r"```json\n(.*?)```", PAGE, re.DOTALL)
+JSON = "".join(re.findall(r"```json\n(.*?)```", PAGE, re.DOTALL)).splitlines()
 EXAMPLES = re.findall(r"```text\n(\{.*?\})\n(.*?)```", PAGE, re.DOTALL)
+CHANGES = re.findall(r"^\| `([^`]+)` \| (.*) \| (.* CES?T) \|$", PAGE, re.MULTILINE)
 WORDS = re.findall(r"^\| `([^`]+)` \| ((?:At|Every|Once) .*) \|$", PAGE, re.MULTILINE)
 
 
 def test_the_page_has_examples() -> None:
-    assert (len(JSON), len(EXAMPLES), len(WORDS)) == (3, 9, 9)
+    assert (len(JSON), len(EXAMPLES), len(CHANGES), len(WORDS)) == (3, 1, 3, 9)
 
 
 @pytest.mark.parametrize("written", JSON)
@@ -35,3 +36,16 @@ def test_fire_times(written: str, listed: str) -> None:
 @pytest.mark.parametrize(("expression", "words"), WORDS)
 def test_descriptions(expression: str, words: str) -> None:
     assert parse_schedule({"cron": expression}, now=0).describe() == f"{words}, UTC"
+
+
+@pytest.mark.parametrize(("expression", "spring", "autumn"), CHANGES)
+def test_clock_changes(expression: str, spring: str, autumn: str) -> None:
+    schedule = parse_schedule({"cron": expression, "timezone": "Europe/Berlin"}, now=0)
+    names = {"+01:00": "CET", "+02:00": "CEST"}
+    for day, listed in (("2026-03-29", spring), ("2026-10-25", autumn)):
+        fires = [
+            f"{fire.local[11:16]} {names[fire.local[-6:]]}"
+            for fire in schedule.preview_local(parse_instant(f"{day}T00:00:00+02:00"), 20)
+            if f"{day}T02:00" <= fire.local[:16] <= f"{day}T03:00"
+        ]
+        assert (", ".join(fires) or "none") == listed

@@ -10,7 +10,7 @@ PAGE = (ROOT / "docs" / "security.md").read_text()
 
 
 def test_the_tests_that_show_it_exist() -> None:
-    _, _, shown = PAGE.partition("## Tests\n")
+    shown = (ROOT / "tests/security/README.md").read_text()
     folder, found = "", []
     for name in re.findall(r"`([\w/*]*test_[\w*]+\.py)`", shown):
         # A name without a folder is in that of the one before it.
