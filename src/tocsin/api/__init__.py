@@ -1,1 +1,1 @@
-"""The REST API: routes, shapes and problems; what users ask is answered by ``services``."""
+"""The REST API: routes, shapes and problems. ``services`` does the work."""

@@ -1,4 +1,4 @@
-"""What the API is handed by whoever puts the program together."""
+"""The API's dependencies, supplied by the node."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass

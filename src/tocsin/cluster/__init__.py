@@ -1,1 +1,1 @@
-"""Nodes of one database tell each other what changed."""
+"""Communication between nodes."""

@@ -1,4 +1,4 @@
-"""Where the nodes of a replicated cluster are: in a list, or behind a name in DNS."""
+"""Node discovery for a replicated cluster, from a list or DNS."""
 
 import ipaddress
 import re

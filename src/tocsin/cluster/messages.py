@@ -1,4 +1,4 @@
-"""What nodes tell each other, as bytes: small items, put together into messages of bounded size.
+"""The wire format between nodes: small items, packed into messages of bounded size.
 
 A message is a JSON object ``{"from": …, "n": …, "news": [item, …]}``: who sends it, a number that
 grows by one with each message of that sender, and items. An item is a list that begins with its

@@ -1,4 +1,4 @@
-"""What nodes of a replicated cluster ask each other: questions in JSON, and snapshots."""
+"""Requests between replicated nodes: JSON calls and snapshots."""
 
 import asyncio
 import errno

@@ -1,6 +1,6 @@
-"""Messages between nodes through Redis, while there is one, and by another way while it is away.
+"""The Redis transport for messages between nodes, with a fallback while Redis is down.
 
-They are hints, whichever way they take: what is lost is found by polling.
+Messages are hints on either path: polling finds any change whose message was lost.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-"""News between the nodes of one database: what changed here is told to the others.
+"""Relay of local changes to the other nodes of a database.
 
 ``Relay`` listens on the bus, gathers what it hears for some milliseconds, and hands messages to a
 ``Transport``. What the transport receives from others it gives to ``Relay.receive``, which puts it

@@ -1,1 +1,1 @@
-"""Making the call: building the request, sending it, judging the answer."""
+"""Calls: building the request, sending it, and evaluating the response."""

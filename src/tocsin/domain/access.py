@@ -1,4 +1,4 @@
-"""Who may do what: roles, actions, and the grant that a key carries.
+"""Authorization: roles, actions, and the grant that a key carries.
 
 A grant answers three questions and decides nothing else: may it do this (``allows``), in this
 namespace (``reaches``), to a job with these tags (``sees``)? ``covers`` compares two grants, so
@@ -19,7 +19,7 @@ _NAMESPACE = re.compile(r"[a-z0-9][a-z0-9._-]{0,62}", re.ASCII)
 
 
 class Role(StrEnum):
-    """What a key is for, from the least to the most; each may do whatever the one before may."""
+    """Roles in ascending order; each includes the permissions of the previous one."""
 
     VIEWER = "viewer"
     OPERATOR = "operator"
@@ -28,7 +28,7 @@ class Role(StrEnum):
 
 
 class Action(StrEnum):
-    """What a route needs, and what a key can be narrowed to."""
+    """A permission that a route requires and that a key can be limited to."""
 
     READ = "read"
     TRIGGER = "trigger"
@@ -65,7 +65,7 @@ ALLOWED: dict[Role, frozenset[Action]] = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Grant:
-    """What a key may do, where, and to which jobs."""
+    """A key's permissions, namespace and tags."""
 
     role: Role
     namespace: str = DEFAULT_NAMESPACE
@@ -108,7 +108,7 @@ class Grant:
 
 
 UNLIMITED = Grant(role=Role.ADMIN, namespace=EVERYWHERE)
-"""All of it: the first key, and everybody where authentication is off."""
+"""Full access: the first key, and every request if authentication is off."""
 
 
 def is_namespace(text: str) -> bool:

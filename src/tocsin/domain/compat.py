@@ -1,4 +1,4 @@
-"""What the dialects are called, in settings and addresses."""
+"""Dialect names, as used in settings and URLs."""
 
 NAMES = ("distributed-scheduler", "job-scheduler", "scheduled-db", "task-scheduler")
 

@@ -1,4 +1,4 @@
-"""How many fires thousands of schedules have together, step by step."""
+"""Total fires per step for thousands of schedules."""
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,4 @@
-"""Where calls may go: the rules of the egress guard.
+"""The rules of the egress guard.
 
 Rules are asked in this order, and the first that matches decides:
 

@@ -3,12 +3,12 @@
 ::
 
     TocsinError
-    ├── InvalidInput         what was asked for is malformed; names each offending field
+    ├── InvalidInput         the request is malformed; names each offending field
     ├── NotFound             no such job, execution or page
-    ├── Forbidden            who asks may not do that
-    ├── Conflict             the state of things forbids it (name taken, wrong status)
+    ├── Forbidden            the caller lacks a permission
+    ├── Conflict             the current state forbids it (name taken, wrong status)
     ├── CapacityExceeded     a configured limit is reached
-    ├── TooMany              it was asked too often
+    ├── TooMany              too many requests
     └── StoreError           the store could not do it
         ├── StoreUnavailable    gone, busy or out of reach: worth another try
         │   ├── NotLeader          it has not reached the leader; nothing was changed
@@ -80,7 +80,7 @@ class NotFound(TocsinError):
 
 
 class Forbidden(TocsinError):
-    """Who asks may not do that; the message says what it would take."""
+    """Permission denied; the message names the missing permission."""
 
     code = "forbidden"
 

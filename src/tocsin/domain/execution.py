@@ -12,7 +12,7 @@ from tocsin.domain.job import Json
 from tocsin.domain.value import Value
 
 LOST_IN_A_ROW = 5
-"""After so many lost attempts in a row an execution ends as failed/lost."""
+"""After this many consecutive lost attempts an execution ends as failed/lost."""
 
 
 class State(StrEnum):
@@ -75,7 +75,7 @@ class ErrorKind(StrEnum):
 
 
 class Timings(Value, frozen=True, kw_only=True):
-    """Phases of a call in milliseconds; ``None`` where the phase did not happen."""
+    """Phases of a call in milliseconds; ``None`` if the phase did not happen."""
 
     dns_ms: float | None = None
     connect_ms: float | None = None
@@ -99,7 +99,7 @@ class CallStep(Value, frozen=True, kw_only=True):
     url: str
     """Without what its query says, which may be a credential."""
     status: int | None
-    """``None`` where there was no answer."""
+    """``None`` if there was no response."""
 
 
 class Attempt(Value, frozen=True, kw_only=True):
@@ -116,7 +116,7 @@ class Attempt(Value, frozen=True, kw_only=True):
     timings: Timings | None = None
     response: ResponseExcerpt | None = None
     steps: tuple[CallStep, ...] = ()
-    """All requests of the call in their order, where it was redirected."""
+    """The call's requests in order, if it was redirected."""
 
 
 class Execution(Value, frozen=True, kw_only=True):
@@ -143,9 +143,9 @@ class Execution(Value, frozen=True, kw_only=True):
     """The incarnation that claimed it last."""
     retry_of: str | None = None
     input: Json = None
-    """The body that a trigger brought along; replaces the target's body where not ``None``."""
+    """The body sent with a trigger; replaces the target's body unless ``None``."""
     skipped_until: Millis | None = None
-    """The last fire time that a skipped execution stands for, where it is more than one."""
+    """The last fire time of a skipped range, if it covers more than one."""
     skipped_count: int | None = None
     attempts: tuple[Attempt, ...] = ()
     finished_at: Millis | None = None
@@ -172,7 +172,7 @@ TOLD: Final = (
     "skipped_count",
     "retry_of",
 )
-"""What events and other nodes are told of an execution, beside its attempts."""
+"""Execution fields sent in events and to other nodes, in addition to the attempts."""
 
 
 def execution_id(job_id: str, fire_time: Millis, salt: str = "") -> str:

@@ -1,6 +1,6 @@
-"""What becomes of a job when somebody edits, pauses, resumes, cancels or deletes it.
+"""Job transitions: edit, pause, resume, cancel and delete.
 
-Pure decisions: a ``Change`` for the store to apply, or ``None`` where nothing is to be done.
+Each is a pure function that returns a ``Change`` for the store, or ``None`` if nothing changes.
 """
 
 from collections.abc import Sequence
@@ -16,7 +16,7 @@ from tocsin.domain.schedule import At, Schedule
 from tocsin.domain.value import Value
 
 AT_GRACE: Millis = MINUTE
-"""How far in the past a new ``at`` may lie where the job sets no misfire grace of its own."""
+"""How far in the past a new ``at`` may be if the job sets no misfire grace."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,7 +36,7 @@ class NewJob(Value, frozen=True, kw_only=True):
     job: Job
     timer: Timer | None
     written: str | None = None
-    """The ``spec_text`` of its definition, where it is made already: row and answer share it."""
+    """The definition's ``spec_text``, if already encoded; shared by row and response."""
 
 
 class JobView(Value, frozen=True, kw_only=True):
@@ -48,7 +48,7 @@ class JobView(Value, frozen=True, kw_only=True):
     last_execution: Execution | None
     """The newest execution by id whose fire time is not later than the ``now`` of the reader."""
     failing_since: Millis | None = None
-    """When the first of its failures in a row ended; ``None`` where it did not fail last."""
+    """When the first of its consecutive failures ended; ``None`` if the last run did not fail."""
     failures: int = 0
     """How many of its executions failed in a row, up to the newest that ran."""
 
@@ -60,7 +60,7 @@ class Change:
     job: Job
     timer: Timer | None
     word: str
-    """What happened, for those who listen."""
+    """The kind of change, for listeners."""
     cancel_waiting: Reason | None = None
     closing: tuple[Execution, ...] = ()
 
@@ -68,7 +68,7 @@ class Change:
 def created(
     definition: Definition, *, job_id: str, namespace: str, now: Millis, name: str | None = None
 ) -> NewJob:
-    """A new job; raises ``InvalidInput`` (``never_fires``) where no fire is to come."""
+    """A new job; raises ``InvalidInput`` (``never_fires``) if it would never fire."""
     spec = definition.spec
     fire_at = next_fire(spec, now=now, last_planned=None)
     if fire_at is None:
@@ -120,11 +120,11 @@ def edited(
     last_planned: Millis | None,
     wake: bool,
 ) -> Change | None:
-    """A job with another definition; ``None`` where it is the one it has.
+    """The job with a new definition; ``None`` if the definition is unchanged.
 
-    A completed or cancelled job becomes active again by a schedule that still fires, if that is
-    another one than before or ``wake`` says that it was asked for. Raises ``InvalidInput``
-    (``never_fires``) for another schedule that has no fire to come.
+    A schedule that still fires reactivates a completed or cancelled job, provided that it changed
+    or ``wake`` is set. Raises ``InvalidInput`` (``never_fires``) for a changed schedule with no
+    future fire.
     """
     old, spec = view.job, definition.spec
     name = definition.name or old.name
@@ -159,7 +159,7 @@ def edited(
 
 
 def paused(view: JobView, *, now: Millis) -> Change | None:
-    """A job that fires no more until it is resumed; raises ``Conflict`` where it has ended."""
+    """The paused job; raises ``Conflict`` if it has ended."""
     old = view.job
     if old.status is JobStatus.PAUSED:
         return None
@@ -211,7 +211,7 @@ def resumed(view: JobView, *, now: Millis, last_planned: Millis | None) -> Chang
 
 
 def cancelled(view: JobView, *, now: Millis) -> Change | None:
-    """A job that has ended for good; what it has live ends too."""
+    """The cancelled job; its live executions end too."""
     if view.job.status is JobStatus.CANCELLED:
         return None
     return Change(

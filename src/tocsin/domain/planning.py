@@ -1,4 +1,4 @@
-"""Which fire times become executions, and of what kind."""
+"""Planning: turning due fire times into executions."""
 
 from dataclasses import dataclass
 from typing import assert_never
@@ -33,19 +33,18 @@ class Timer(Value, frozen=True, kw_only=True):
 
 
 class Live(Value, frozen=True, kw_only=True):
-    """What there is of a job: how many executions are neither ended nor skipped."""
+    """Counts of a job's unfinished executions."""
 
     running: int = 0
     """Claimed, or free to be claimed at their instant."""
     queued: int = 0
     """Waiting for older ones to end."""
     planned: frozenset[Millis] = frozenset()
-    """Fire times that have their execution already, whatever became of it: the timer comes to them
-    again where a clock was set back."""
+    """Fire times that already have an execution; the timer revisits them after a clock reset."""
 
 
 class Window(Value, frozen=True, kw_only=True):
-    """What one claim looks at, and for whom."""
+    """The range and the owner of one claim."""
 
     now: Millis
     until: Millis
@@ -57,7 +56,7 @@ class Window(Value, frozen=True, kw_only=True):
 
 
 class FirePlan(Value, frozen=True, kw_only=True):
-    """What becomes of a timer; applied as a whole, or dropped where the timer has moved."""
+    """The plan for one timer; applied atomically, or dropped if the timer has moved."""
 
     job_id: str
     job_version: int
@@ -81,7 +80,7 @@ class Admission(Value, frozen=True, kw_only=True):
 
 
 def admit(overlap: Overlap, live: Live) -> Admission:
-    """Decide what becomes of an execution that is called for while ``live`` exist."""
+    """Apply the overlap policy to a new execution, given the ``live`` ones."""
     busy = live.running + live.queued > 0
     match overlap:
         case Overlap.ALLOW:
@@ -129,20 +128,20 @@ def may_skip(spec: JobSpec, fire_at: Millis, due: Millis, now: Millis) -> bool:
 
 
 def plan_fires(job: Job, timer: Timer, live: Live, window: Window) -> FirePlan:
-    """Decide what becomes of the fire times that are due by the end of the window.
+    """Plan the fire times that are due by the end of the window.
 
-    Fire times noticed later than their grace go by the misfire policy, the others all run;
-    what runs goes by the overlap policy. Looks at ``LOOK_AT_MOST`` fire times.
+    The misfire policy applies to fire times noticed later than their grace; all others run. The
+    overlap policy applies to those that run. Examines up to ``LOOK_AT_MOST`` fire times.
     """
     plan = _plan_one(job, timer, window)
     return _plan_any(job, timer, live, window) if plan is None else plan
 
 
 def _plan_one(job: Job, timer: Timer, window: Window) -> FirePlan | None:
-    """The plan where one fire time is due, is not missed and runs whatever else is live.
+    """Fast path: one fire time is due, is not missed, and may overlap.
 
-    That is nearly every fire, and this takes a third of the time of ``_plan_any``, which would
-    come to the same. ``None`` where it is not that simple.
+    This covers nearly every fire, and gives the result of ``_plan_any`` in a third of the time.
+    Returns ``None`` in other cases.
     """
     spec, due = job.spec, timer.due_at
     if spec.overlap is not _ALLOW or due > window.until or window.room <= 0:
@@ -300,7 +299,7 @@ class _Rows:
         self._skips.append(fire)
 
     def run(self, fire: _Fire, *, owner: str | None, queued: bool) -> None:
-        """Add a fire time that runs, claimed where it has an owner."""
+        """Add a fire time that runs, claimed if it has an owner."""
         self._close_range()
         state = State.PENDING if owner is None else State.CLAIMED
         self._rows.append(_row(self._job, fire, state, owner=owner, queued=queued))

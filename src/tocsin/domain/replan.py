@@ -1,4 +1,4 @@
-"""Where the next fire of a job lies after the rules of its time zone have changed."""
+"""Replanning of a job's next fire after its time zone rules change."""
 
 from functools import lru_cache
 

@@ -1,8 +1,8 @@
-"""What becomes of plans that a clock has made while it was ahead.
+"""Reverting plans made while the clock was ahead.
 
-Such a clock claims fire times that have not come: some are called, the rest is skipped as missed,
-and the timer moves on to where the clock stands. When the clock is right again, the calls stay
-what they are (their ids keep them from being made twice), and all else is taken back.
+Such a clock claims future fire times: some are called, the rest are skipped as missed, and the
+timer advances to the wrong time. Once the clock is corrected, the calls are kept (their ids prevent
+repeats) and everything else is reverted.
 """
 
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Which secrets a target uses, and where."""
+"""References to secrets in a target."""
 
 from collections.abc import Iterator
 

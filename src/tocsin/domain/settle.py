@@ -1,4 +1,4 @@
-"""What follows from the end of an attempt, known or not."""
+"""The next state of an execution after an attempt ends or is lost."""
 
 from msgspec.structs import replace
 
@@ -69,12 +69,11 @@ def waiting(
 
 
 def rescue(execution: Execution, job: Job | None, *, node: str, now: Millis) -> Execution:
-    """The execution after its owner was revoked; ``job`` is ``None`` where it is gone for good.
+    """The execution after its owner was revoked; ``job`` is ``None`` if it was purged.
 
-    What was not due yet cannot have started, because a call leaves at its instant. Anything
-    else may have, so it counts as lost: tried again, or ended where the job forbids that. So may
-    what is exact, whatever the clock says now: it was claimed at its instant, and where that lies
-    ahead the clock has been set back since.
+    An execution that is not yet due cannot have started. Any other may have, so it counts as lost:
+    it is retried, or ended if the job forbids that. An exact execution always counts as lost: it
+    was claimed at its instant, so a future instant means that the clock was set back.
     """
     leaves_at = execution.due if execution.available_at is None else execution.available_at
     started = execution.exact or leaves_at <= now

@@ -1,7 +1,7 @@
-"""Fires on an axis of time, told in as few pieces as can be told apart.
+"""Grouping of fires into spans on a timeline.
 
-An axis has steps. What is alone in its step is told with its instant; steps that follow each other
-and hold more than that become one piece with its count, which is a band on a picture.
+A single fire in a step keeps its instant. Consecutive steps with more fires merge into one span
+with a count, which is drawn as a band.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence

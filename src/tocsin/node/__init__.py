@@ -1,1 +1,1 @@
-"""A process: its settings, what it is made of, and how it starts and ends."""
+"""A node's settings, wiring, startup and shutdown."""

@@ -1,4 +1,4 @@
-"""Which store a database URL names. The driver of PostgreSQL is imported only when needed."""
+"""Selection of the store by database URL. The PostgreSQL driver is imported lazily."""
 
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal

@@ -1,9 +1,8 @@
-"""The first admin's key: made at the first start on an empty database, and told once.
+"""The first admin key: created at the first start on an empty database, and printed once.
 
-It is told on standard error, as Jupyter does it, and never by way of the log: log files and what
-collects JSON lines keep what they get for years, and show it to many. Who asks for JSON on standard
-error has such a collector there, so then no random key is made; ``TOCSIN_BOOTSTRAP_KEY`` gives one,
-or ``tocsin keys recover`` makes one by hand.
+It goes to standard error, as in Jupyter, and never to the log: logs are kept for years and read by
+many. JSON on standard error implies a log collector, so no random key is created then; use
+``TOCSIN_BOOTSTRAP_KEY`` or ``tocsin keys recover`` instead.
 """
 
 import sys

@@ -1,4 +1,4 @@
-"""How this node and the others of its database hear of each other's changes."""
+"""Wiring of change notifications between this node and the others."""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING

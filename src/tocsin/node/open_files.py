@@ -1,4 +1,4 @@
-"""How many files this process may have open: every connection is one."""
+"""The open file limit, which also bounds connections."""
 
 import sys
 

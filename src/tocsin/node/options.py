@@ -1,4 +1,4 @@
-"""What the parts of a node are told of its settings."""
+"""Options for a node's components, derived from its settings."""
 
 from functools import lru_cache
 from urllib.parse import urlsplit

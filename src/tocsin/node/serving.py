@@ -1,4 +1,4 @@
-"""How a node serves its API: the server, the dialects, and when it is ready."""
+"""Wiring of the API server, the dialects and the readiness checks."""
 
 import asyncio
 from collections.abc import Sequence

@@ -1,1 +1,1 @@
-"""What a user can ask of jobs and executions, over a store and a bus."""
+"""User operations, implemented over a store and a bus."""

@@ -1,1 +1,1 @@
-"""What a running process tells about itself: logs, metrics."""
+"""Logs and metrics."""

@@ -1,4 +1,4 @@
-"""What a log line looks like: JSON for programs, a coloured line for people.
+"""Log formats: JSON for programs, a coloured line for people.
 
 Both take the same event: the name under ``event``, its fields, and ``now`` in seconds since the
 epoch.

@@ -1,4 +1,4 @@
-"""Where log lines go: standard error and a rotated file, each written by its own thread.
+"""Log output to standard error and a rotated file, each written by its own thread.
 
 A terminal that is stopped, a pipe that nobody reads or a slow disk hold up that thread and nothing
 else. What waits is bounded; beyond it lines are dropped and counted.

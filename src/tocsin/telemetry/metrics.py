@@ -1,4 +1,4 @@
-"""What ``/metrics`` shows: counts, distributions and levels, in Prometheus' words."""
+"""The Prometheus counters, histograms and gauges of ``/metrics``."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 

@@ -1,4 +1,4 @@
-"""What clients send, read as their servers read it: what is unknown or null is passed over."""
+"""Request parsing that matches the original servers: unknown and null fields are ignored."""
 
 from collections.abc import Mapping, Sequence
 from math import isfinite

@@ -1,1 +1,1 @@
-"""Events as they happen, for readers that come, go and come back."""
+"""Resumable server-sent events."""

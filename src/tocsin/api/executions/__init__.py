@@ -1,1 +1,1 @@
-"""Executions and events."""
+"""Routes for executions."""

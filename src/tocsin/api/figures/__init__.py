@@ -1,1 +1,1 @@
-"""What pages show beside the lists."""
+"""Summaries, calendars and timelines for the web UI."""

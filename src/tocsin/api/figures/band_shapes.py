@@ -1,4 +1,4 @@
-"""What explains a history, as answers show it."""
+"""Response shapes for outages, pauses and silences."""
 
 from typing import Annotated, Any
 

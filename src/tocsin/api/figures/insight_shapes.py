@@ -1,4 +1,4 @@
-"""What pages show beside the lists: the shapes of the answers, and how they are made."""
+"""Response shapes and rendering for job summaries and calendars."""
 
 from collections.abc import Sequence
 from typing import Annotated

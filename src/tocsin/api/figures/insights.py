@@ -1,4 +1,4 @@
-"""What pages show beside the lists."""
+"""Summaries, calendars and timelines for the web UI."""
 
 from fastapi import FastAPI, Request, Response
 

@@ -1,4 +1,4 @@
-"""Who counts as one, by the address that a request or a connection comes from."""
+"""Grouping of client addresses for limits."""
 
 import ipaddress
 from functools import lru_cache

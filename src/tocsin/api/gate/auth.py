@@ -1,4 +1,4 @@
-"""Who calls, and whether they may: the gate that every route stands behind."""
+"""Authentication and authorization for every route."""
 
 import asyncio
 import hmac

@@ -1,4 +1,4 @@
-"""What a route needs of who calls it. Each says so; one that does not is refused at the start.
+"""The permission that a route requires. A route without one fails at startup.
 
 ::
 

@@ -1,4 +1,4 @@
-"""How often somebody may ask: counted here, or in Redis for all nodes together."""
+"""Rate limit counters, in memory or shared through Redis."""
 
 import asyncio
 import math

@@ -1,1 +1,1 @@
-"""What all routes share: bodies, parameters, problems, pages, conditions."""
+"""Helpers for all routes: bodies, parameters, problems, pagination, preconditions."""

@@ -1,4 +1,4 @@
-"""What kind of answer a client would rather have (RFC 9110, 12.5.1)."""
+"""Content negotiation (RFC 9110, 12.5.1)."""
 
 
 def prefers_html(accept: str) -> bool:

@@ -1,4 +1,4 @@
-"""What answers of all kinds have in common: instants, durations, problems."""
+"""Common response shapes: instants, durations, problems."""
 
 from typing import Annotated, TypeAlias
 

@@ -1,4 +1,4 @@
-"""What answers about secrets and signing keys look like."""
+"""Response shapes for secrets and signing keys."""
 
 from typing import Annotated, Any
 

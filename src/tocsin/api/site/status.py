@@ -1,6 +1,6 @@
-"""``/status`` and ``/badge``: how monitors are, for everybody, where that was switched on.
+"""``/status`` and ``/badge``: public monitor health, if enabled.
 
-Names and health are all there is to see: no errors, addresses or owners.
+They show only names and health: no errors, addresses or owners.
 """
 
 import time

@@ -1,4 +1,4 @@
-"""What the cluster looks like in answers: its shapes, an example, and how it is made."""
+"""Response shapes, an example and rendering for the cluster."""
 
 from typing import Annotated, Any, Literal
 

@@ -1,4 +1,4 @@
-"""What became of the jobs and monitors of a file."""
+"""Results of applying a file's jobs and monitors."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""What applying a definition would change, worked out on this side with the server's own rules."""
+"""A client-side dry run of a definition, using the server's rules."""
 
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any

@@ -1,1 +1,1 @@
-"""What all commands share: options, groups, exit codes."""
+"""Helpers for all commands: options, groups, exit codes."""

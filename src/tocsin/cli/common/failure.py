@@ -1,4 +1,4 @@
-"""How a command ends: exit codes, and the error that carries one."""
+"""Exit codes, and the error that carries one."""
 
 from collections.abc import Callable, Sequence
 from enum import IntEnum

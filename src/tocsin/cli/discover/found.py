@@ -1,4 +1,4 @@
-"""What ``tocsin discover`` finds: something that runs by itself, and how a monitor can watch it."""
+"""A discovered cron job or timer, and the monitor for it."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""What ``tocsin discover`` prints: a file for ``tocsin apply``, and what to write instead."""
+"""Output of ``tocsin discover``: a file for ``tocsin apply``, and replacement lines."""
 
 from collections.abc import Iterator, Sequence
 from typing import TextIO

@@ -1,4 +1,4 @@
-"""Where a machine keeps what runs by itself."""
+"""Locations of crontabs and timers."""
 
 import os
 import pwd

@@ -1,4 +1,4 @@
-"""What commands print: tables and sheets for people, JSON for programs."""
+"""Command output: tables and sheets for people, JSON for programs."""
 
 import sys
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""What is printed, without what could steer the terminal: much of it was typed by others."""
+"""Removal of terminal control sequences from output, much of which is untrusted."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""What ``tocsin exec`` itself writes to standard error."""
+"""Messages of ``tocsin exec`` on standard error."""
 
 import os
 from contextlib import suppress

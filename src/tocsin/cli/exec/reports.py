@@ -1,4 +1,4 @@
-"""What ``tocsin exec`` tells a monitor, from a thread of its own: no command waits for it."""
+"""Reports of ``tocsin exec``, sent from a thread so that the command never waits."""
 
 import _thread
 import os

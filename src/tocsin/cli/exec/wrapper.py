@@ -6,11 +6,11 @@ httpx and no dataclasses here and in the modules that it uses; ``command`` has t
 
 ::
 
-    exec          the options, and how the parts work together
-    exec_child    the command: its output, signals and exit status
-    exec_reports  what is told of the run, beside it
-    exec_send     one request to the server
-    exec_spool    what could not be delivered, until it can be
+    wrapper  the options, and how the parts work together
+    child    the command: its output, signals and exit status
+    reports  reports of the run, from a thread
+    send     one request to the server
+    spool    undelivered reports
 """
 
 from tocsin.cli.exec.messages import tell

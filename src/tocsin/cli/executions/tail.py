@@ -1,4 +1,4 @@
-"""``tocsin executions tail``: what becomes of executions, as it happens."""
+"""``tocsin executions tail``: follow results live."""
 
 import json
 from collections import OrderedDict

@@ -1,4 +1,4 @@
-"""What is wrong where a text is not YAML, and what would be right, in words for who wrote it."""
+"""YAML syntax errors, explained with their fixes."""
 
 import re
 from typing import Any

@@ -1,4 +1,4 @@
-"""What there is to know about each setting, read from ``Settings`` itself.
+"""Metadata of each setting, read from ``Settings``.
 
 The options of ``tocsin serve``, ``tocsin config show`` and ``docs/configuration.md`` are all made
 from here, so that none of them can drift from the settings.

@@ -1,4 +1,4 @@
-"""What is read of other schedulers' files."""
+"""Definitions read from other schedulers' files."""
 
 import re
 from collections.abc import Iterator, Mapping

@@ -1,4 +1,4 @@
-"""The kinds of files that can be read, and how each is told from its text."""
+"""Supported file formats and their detection."""
 
 import re
 from collections.abc import Callable, Iterable, Mapping

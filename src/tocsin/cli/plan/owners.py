@@ -1,4 +1,4 @@
-"""What the files of an owner defined before, and what of it is gone from them."""
+"""Tracking of an owner's resources, and of those removed from its files."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any

@@ -1,4 +1,4 @@
-"""What some files say that there should be."""
+"""The desired state that files describe."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""What a change must not do to the fires: ``--fail-on``."""
+"""The conditions of ``--fail-on``."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

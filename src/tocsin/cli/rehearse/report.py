@@ -1,4 +1,4 @@
-"""How ``tocsin rehearse`` tells what it found."""
+"""The report of ``tocsin rehearse``."""
 
 import re
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Which of the keys that there are for a server a command uses, and what to do where it fails."""
+"""Selection of the key for a server, and advice if it is rejected."""
 
 import os
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""What a peer's TCP has not acknowledged of what was written to it."""
+"""Written bytes that the peer's TCP has not acknowledged."""
 
 import struct
 import sys

@@ -1,4 +1,4 @@
-"""How calls fail."""
+"""Call failures."""
 
 from typing import Literal, TypeAlias
 

@@ -1,4 +1,4 @@
-"""Who may be called: the question the client asks before each connect."""
+"""The egress check before each connect."""
 
 from typing import Protocol
 

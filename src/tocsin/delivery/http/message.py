@@ -1,4 +1,4 @@
-"""What goes into a call and what comes out of it."""
+"""The request and result types of a call."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

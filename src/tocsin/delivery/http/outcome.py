@@ -1,4 +1,4 @@
-"""What a call came to, from the trace that it left."""
+"""The outcome of a call, derived from its trace."""
 
 from time import perf_counter
 

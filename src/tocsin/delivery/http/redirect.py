@@ -1,4 +1,4 @@
-"""What a redirect makes of a request."""
+"""Rewriting of a request after a redirect."""
 
 import re
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""What the header section of an answer says that a call's outcome needs."""
+"""The response headers that a call's outcome depends on."""
 
 import re
 from collections.abc import Iterable

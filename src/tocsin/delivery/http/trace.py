@@ -1,4 +1,4 @@
-"""What one call has done so far; each part of the client fills in what it did."""
+"""The progress of one call; each part of the client records its phase."""
 
 from time import perf_counter
 

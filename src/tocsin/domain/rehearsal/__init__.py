@@ -1,4 +1,4 @@
-"""A time to come, played before a change is made: what becomes of the fires.
+"""Simulation of a change's effect on future fires.
 
 ::
 

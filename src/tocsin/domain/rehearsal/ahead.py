@@ -1,4 +1,4 @@
-"""What lies ahead of a schedule: its end, hours that the clocks skip or repeat, overlaps."""
+"""Findings for one schedule: its end, skipped or repeated hours, overlaps."""
 
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,4 @@
-"""What a change does to the fires of jobs, in sentences."""
+"""Descriptions of a change's effect on fires."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

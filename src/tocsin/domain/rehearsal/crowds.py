@@ -1,4 +1,4 @@
-"""How many calls meet in the same minute."""
+"""Counts of calls in the same minute."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

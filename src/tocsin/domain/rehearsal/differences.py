@@ -1,4 +1,4 @@
-"""What differs between the fires of two schedules, told by the days on which it is alike.
+"""Differences between the fires of two schedules, grouped by similar days.
 
 A fire has moved where another takes its place: one on the same day, or, where a day lost all of its
 fires and one that had none has as many, at most six days away or in the same month. For this the

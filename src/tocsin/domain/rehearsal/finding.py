@@ -1,4 +1,4 @@
-"""What a rehearsal has to say, one sentence at a time."""
+"""The findings of a rehearsal, one sentence each."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence

@@ -1,4 +1,4 @@
-"""Where on the local clock a zone's changes lie, for words that must hold across them."""
+"""Local times of a zone's clock changes, for descriptions that must hold across them."""
 
 from bisect import bisect_left
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""How close two fires of a cron expression can be."""
+"""The minimum gap between two fires of a cron expression."""
 
 from collections.abc import Iterable
 from datetime import date, timedelta

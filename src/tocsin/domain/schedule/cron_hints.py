@@ -1,4 +1,4 @@
-"""What to write instead of a cron expression that is refused."""
+"""Suggestions for invalid cron expressions."""
 
 import json
 import re

@@ -1,7 +1,7 @@
-"""Schedules as other schedulers write them, in the fields of one of ours.
+"""Translation of other schedulers' cron dialects.
 
-A dialect is told by its marks and by the number of its fields, so an expression may have several
-readings. Quartz and AWS count the days of the week from Sunday = 1, everybody else from 0.
+A dialect is detected by its special characters and its number of fields, so an expression may have
+several readings. Quartz and AWS count weekdays from Sunday = 1, all others from 0.
 """
 
 import re

@@ -1,4 +1,4 @@
-"""What people write instead of a time zone, and the zone that they mean."""
+"""Suggestions for invalid time zone names."""
 
 import re
 from datetime import datetime, timedelta

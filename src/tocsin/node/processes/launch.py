@@ -1,4 +1,4 @@
-"""How a child is started: a fresh interpreter with the settings in its environment.
+"""Starting a child: a fresh interpreter with the settings in its environment.
 
 So ``ps`` shows what it is, no option (which may hold a password) shows twice, and neither threads
 nor locks nor memory of the supervisor are taken along.

@@ -1,4 +1,4 @@
-"""What a supervisor tells a child of its place, by an environment variable of the child."""
+"""A child's role, passed by the supervisor in an environment variable."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""What the processes of one host tell each other directly: news, and their metrics.
+"""Exchange of notifications and metrics between the processes of one host.
 
 Each has two Unix sockets in a directory of the supervisor's that nobody else may enter: one takes
 news as datagrams, the other writes the metrics of its process to whoever connects.

@@ -1,4 +1,4 @@
-"""What people may send about keys and sessions: names, types and bounds."""
+"""Request shapes for keys and sessions: names, types and bounds."""
 
 from typing import Annotated, Final, Literal, Required
 

@@ -1,4 +1,4 @@
-"""What admins can ask of keys. A key is only managed by who could do whatever it can."""
+"""Key management. Managing a key requires all of that key's permissions."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace

@@ -1,4 +1,4 @@
-"""Who a request comes from: keys and sessions, looked up seldom and remembered for moments."""
+"""Lookup of keys and sessions, with a short-lived cache."""
 
 import asyncio
 import hashlib

@@ -1,1 +1,1 @@
-"""What the services share."""
+"""Helpers for all services."""

@@ -1,4 +1,4 @@
-"""What is known about the store as a whole."""
+"""Store-wide facts."""
 
 from collections.abc import Callable
 

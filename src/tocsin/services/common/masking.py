@@ -1,11 +1,10 @@
-"""Definitions as the audit log shows them: what looks like a secret is masked.
+"""Masking of likely secrets in definitions, for the audit log.
 
-The log outlives jobs and is read by people who may not see what a job sends. So values are masked
-by what their names say: of headers, of query parameters, and of members of JSON, at any depth. A
-placeholder such as ``{{ secret.NAME }}`` is a name and no secret, and stays. In URLs that are
-secrets themselves (those of chat services, say) nothing tells: what looks as if it were drawn at
-random is masked there too. Text that has no names in it (``body_text``, ``body_base64``) is told by
-its length only.
+The log outlives jobs and is read by people who may not see what a job sends. Values are masked by
+the names of headers, query parameters and JSON members, at any depth. Placeholders such as ``{{
+secret.NAME }}`` are kept. Some URLs, such as chat webhooks, are secrets themselves, so their
+random-looking parts are masked too. Unstructured bodies (``body_text``, ``body_base64``) are
+recorded by length only.
 """
 
 import re

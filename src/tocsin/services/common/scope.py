@@ -1,4 +1,4 @@
-"""On whose behalf a service works: in which namespace, on which jobs, and who is told of it."""
+"""The caller's scope in a service: namespace, visible jobs, and the actor for the audit log."""
 
 from collections.abc import Iterable
 from typing import Self

@@ -1,4 +1,4 @@
-"""What users can ask of executions."""
+"""Operations on executions."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace

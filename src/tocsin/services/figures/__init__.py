@@ -1,1 +1,1 @@
-"""What is counted and summed up for people."""
+"""Statistics and summaries."""

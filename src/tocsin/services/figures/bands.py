@@ -1,4 +1,4 @@
-"""What explains a history: when jobs were paused, no node ran, and nobody was told."""
+"""Pauses, outages and silences, which explain gaps in a history."""
 
 from collections.abc import Callable, Sequence
 

@@ -1,6 +1,6 @@
-"""What pages show beside the lists: results at a glance, and a calendar.
+"""Job summaries and calendars for the web UI.
 
-Each answer looks at a bounded number of rows, however much there is, and says where it stopped.
+Each query reads a bounded number of rows and reports where it stopped.
 """
 
 from collections.abc import Callable, Sequence

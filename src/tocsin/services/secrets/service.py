@@ -1,4 +1,4 @@
-"""What users can ask of secrets and signing keys: values go in, and never come out again."""
+"""Operations on secrets and signing keys. Secret values are write-only."""
 
 import base64
 import binascii

@@ -1,4 +1,4 @@
-"""What people may send about secrets: names, types and bounds."""
+"""Request shapes for secrets: names, types and bounds."""
 
 from typing import Annotated, Final, Required
 

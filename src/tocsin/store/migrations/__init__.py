@@ -1,4 +1,4 @@
-"""The history of the schema, and how a database is brought to its end.
+"""Schema migrations.
 
 ``versions/`` holds one file per step, for both dialects. ``REVISIONS`` repeats their ids so that a
 start need not load Alembic to see that there is nothing to do; a test compares the two, and

@@ -1,14 +1,14 @@
-"""What Tocsin needs of a store: the contract that every store keeps.
+"""The contract that every store implements.
 
-A store applies decisions and takes none. Where a decision depends on rows that only a transaction
-can read (which timers are due, whether an execution of the job is live), the caller hands in a
-pure function of the domain, and the store calls it inside the transaction. Such a function must
-neither block nor look at anything but its arguments.
+A store applies decisions but makes none. If a decision depends on rows that only a transaction can
+read (which timers are due, whether an execution of the job is live), the caller passes a pure
+domain function, and the store calls it inside the transaction. That function must not block or read
+anything but its arguments.
 
-Every method is one transaction: when it returns, what it did is durable; when it raises, nothing
-was changed, except that after ``StoreUnavailable`` the outcome of a commit may be unknown.
-All instants are milliseconds since the epoch, UTC, and come from the caller; only leases go by the
-store's own clock, where it has one (``time``).
+Every method is one transaction. When it returns, its changes are durable. When it raises, nothing
+was changed, except that after ``StoreUnavailable`` the outcome of a commit may be unknown. All
+instants are milliseconds since the epoch, UTC, and come from the caller; only leases use the
+store's own clock, if it has one (``time``).
 """
 
 from typing import Protocol
@@ -105,10 +105,10 @@ class Store(
     UpkeepStore,
     Protocol,
 ):
-    """A store of everything that Tocsin keeps.
+    """The complete store.
 
-    ``audit`` are the entries of the audit log that tell of a change: they are stored with it, and
-    only where it was made.
+    ``audit`` arguments are the audit entries for a change. They are stored in its transaction, and
+    only if the change is made.
     """
 
     async def open(self) -> None:

@@ -1,4 +1,4 @@
-"""What Tocsin needs of a store for keys, sessions and the audit log: a part of ``store.port``."""
+"""The store contract for keys, sessions and the audit log."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -16,7 +16,7 @@ class AuditQuery:
     namespace: str | None = None
     """``None``: of all namespaces."""
     actor: str | None = None
-    """The id or the name of who did it."""
+    """The actor's id or name."""
     action: str | None = None
     """As ``job.create``, or ``job`` for whatever was done to jobs."""
     subject: str | None = None
@@ -27,7 +27,7 @@ class AuditQuery:
     """The latest instant, exclusive."""
     limit: int = 100
     before: str | None = None
-    """Only entries whose id is lower: where the last page ended."""
+    """The cursor: only entries with a lower id."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -42,15 +42,15 @@ class KeyCount:
 class AccessStore(Protocol):
     """Keys, sessions and the audit log.
 
-    Whatever changes something takes the entries of the audit log that tell of it, and stores them
-    in the same transaction: where nothing was changed, nothing is told.
+    Each write takes its audit entries and stores them in the same transaction. If nothing changes,
+    no entry is stored.
     """
 
     async def add_key(self, key: ApiKey, *, audit: Sequence[AuditEntry] = ()) -> bool:
-        """Store a new key; whether it was.
+        """Store a new key, and return whether it was stored.
 
-        One whose origin is ``first`` is only stored where no key was ever stored, by however many
-        nodes at once.
+        A key with origin ``first`` is stored only if no key was ever stored, even if several nodes
+        try at once.
         """
 
     async def find_key(self, hashed: str) -> ApiKey | None:
@@ -79,10 +79,10 @@ class AccessStore(Protocol):
         if_another: bool = False,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
-        """Replace a key that is not revoked, on condition that its secret is still this one.
+        """Replace a key if it is not revoked and its secret is unchanged.
 
-        With ``if_another`` also that there is another ``lasting`` one, whoever else replaces keys
-        at the same moment. Whether it was. ``last_used_at`` is left alone.
+        ``if_another`` also requires another ``lasting`` key, even under concurrent replacements.
+        Returns whether it was replaced. ``last_used_at`` is unchanged.
         """
 
     async def note_key_use(self, used: Mapping[str, Millis]) -> None:
@@ -98,7 +98,7 @@ class AccessStore(Protocol):
         """Delete a session; whether there was one."""
 
     async def add_audit(self, audit: Sequence[AuditEntry]) -> None:
-        """Store entries of the audit log that tell of what changes nothing here."""
+        """Store audit entries for actions that change no stored data."""
 
     async def list_audit(self, query: AuditQuery) -> Sequence[AuditEntry]:
         """The newest entries that match, ``limit`` at most."""

@@ -21,24 +21,23 @@ class Claim(Value, frozen=True, kw_only=True):
 
     execution: Execution
     job: Job
-    """As it is now; where its last fire was planned it may still be told as active."""
+    """The current job; it may still appear active after its last fire was planned."""
 
 
 FRESH_PART = 4
 
 
 def fresh_part(limit: int) -> int:
-    """How many of a claim's limit go to what became due last, where more is due than it allows.
+    """The share of a claim's limit for the newest due fires, if more are due than fit.
 
-    One in ``FRESH_PART``, rounded, and before the rest: so a backlog does not hold up what comes
-    after it.
+    One in ``FRESH_PART``, rounded, and taken first, so that a backlog does not delay new fires.
     """
     return (limit + FRESH_PART // 2) // FRESH_PART
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClaimRequest:
-    """What a node can take on now."""
+    """A node's free capacity for one claim."""
 
     incarnation: str
     now: Millis
@@ -57,12 +56,12 @@ class ClaimRequest:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Claimed:
-    """What a claim did."""
+    """The result of a claim."""
 
     claims: Sequence[Claim]
-    """What the node now owns and did not before."""
+    """Newly owned executions."""
     closed: Sequence[Execution]
-    """What ended by the way: skipped fire times, replaced executions (these with their owner)."""
+    """Executions that the claim ended: skipped ones, and replaced ones with their owner."""
     completed: Sequence[str]
     """Jobs whose last fire was planned."""
     more: bool
@@ -80,7 +79,7 @@ class Claimed:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Recorded:
-    """What became of recorded results."""
+    """The outcome of recording results."""
 
     stored: Sequence[Execution]
     """As they stand now: a retry of a job that was paused or deleted meanwhile ended."""
@@ -90,7 +89,7 @@ class Recorded:
 
 
 class ClaimStore(Protocol):
-    """What nodes claim, hold and record."""
+    """Claiming executions and recording their results."""
 
     async def claim(self, request: ClaimRequest, plan: Planner) -> Claimed:
         """Take due fires and due retries for a node, in one transaction.
@@ -125,10 +124,10 @@ class ClaimStore(Protocol):
         """
 
     async def owned_versions(self, incarnation: str) -> dict[str, int]:
-        """The ids of whatever is claimed by a node, each with its job's present version.
+        """The ids of a node's claims, each with its job's current version.
 
-        Cheap beside ``owned``, for a node that holds most of it already. A job that is gone for
-        good has version 0.
+        Cheaper than ``owned`` for a node that already holds most of them. A purged job has version
+        0.
         """
 
     async def owned(
@@ -140,7 +139,7 @@ class ClaimStore(Protocol):
         """
 
     async def still_owned(self, incarnation: str, ids: Sequence[str]) -> set[str]:
-        """Those of ``ids`` (1,000 at most) that are still claimed by a node.
+        """The subset of ``ids`` (at most 1,000) that a node still owns.
 
         The others were cancelled, or taken away when the node was revoked.
         """

@@ -11,7 +11,7 @@ from tocsin.domain.job import Json
 
 
 class DocumentKind(StrEnum):
-    """What documents there are."""
+    """The kinds of documents."""
 
     CHANNEL = "channel"
     RULE = "rule"
@@ -42,7 +42,7 @@ class DocumentStore(Protocol):
     async def list_documents(
         self, namespace: str | None, *kinds: DocumentKind
     ) -> Sequence[Document]:
-        """Those of some kinds, by kind, namespace and name."""
+        """Documents of the given kinds, ordered by kind, namespace and name."""
 
     async def put_document(
         self, document: Document, *, if_version: int | None, audit: Sequence[AuditEntry] = ()

@@ -79,9 +79,9 @@ class ExecutionStore(Protocol):
     async def ran(
         self, job_ids: Sequence[str], *, since: Millis, until: Millis, state: State | None = None
     ) -> set[str]:
-        """Those jobs that have an execution with a fire time from ``since`` on, before ``until``.
+        """The jobs that have an execution with ``since <= fire time < until``.
 
-        With ``state``: one that is in it now.
+        With ``state``, only executions currently in that state count.
         """
 
     async def count_steps(

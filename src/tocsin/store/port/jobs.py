@@ -18,7 +18,7 @@ from tocsin.store.port.requests import Request
 
 
 class JobSort(StrEnum):
-    """What a list of jobs is sorted by; ties go by id.
+    """The sort key of a job list; ties are ordered by id.
 
     Those without a next fire, and those that never ran, come last in either direction.
     """
@@ -28,7 +28,7 @@ class JobSort(StrEnum):
     UPDATED = "updated_at"
     NEXT_FIRE = "next_fire_at"
     LAST_RESULT = "last_result"
-    """Those whose last execution failed come before those where it ended otherwise."""
+    """Jobs whose last execution failed come first."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -67,7 +67,7 @@ class Survey:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Limits:
-    """What the store may hold of definitions."""
+    """Limits on stored definitions."""
 
     max_jobs: int
     max_bytes: int
@@ -75,7 +75,7 @@ class Limits:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Usage:
-    """What it holds, deleted jobs left out; ``bytes`` is the size of the definitions as JSON."""
+    """Stored definitions, excluding deleted jobs; ``bytes`` is their size as JSON."""
 
     jobs: int
     bytes: int
@@ -88,11 +88,11 @@ class NewJobs(Value, frozen=True, kw_only=True):
     jobs: Sequence[NewJob]
     request: Request | None = None
     audit: Sequence[AuditEntry] = ()
-    """What the audit log tells of them, where they are stored."""
+    """Audit entries, written if the jobs are stored."""
 
 
 Created: TypeAlias = Request | Exception | None
-"""What became of new jobs: stored (``None``), asked for before (the stored request), or refused."""
+"""The outcome for new jobs: stored (``None``), replayed (the stored request), or rejected."""
 
 
 Rewinder: TypeAlias = Callable[[Job, Timer | None, Sequence[Execution]], Rewound]
@@ -100,7 +100,7 @@ Rewinder: TypeAlias = Callable[[Job, Timer | None, Sequence[Execution]], Rewound
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Rewinding:
-    """What one part of a rewind did."""
+    """The result of one step of a rewind."""
 
     jobs: Sequence[str]
     """Jobs that have another timer."""
@@ -128,21 +128,21 @@ class JobStore(Protocol):
         """
 
     async def create_sets(self, sets: Sequence[NewJobs], *, limits: Limits) -> Sequence[Created]:
-        """Store the new jobs of several callers in few transactions, one where all goes well.
+        """Store the new jobs of several callers, normally in one transaction.
 
-        The outcome of each set is what ``create_jobs`` would have returned or raised, had the sets
-        come one after the other; what is wrong with one of them concerns no other. A
-        ``StoreError`` that concerns all (the store is full, or does not answer) is raised.
+        Each set's outcome is what ``create_jobs`` would return or raise if the sets came one at a
+        time; an error in one does not affect the others. A ``StoreError`` that affects all (the
+        store is full or unavailable) is raised.
         """
 
     async def find_request(self, namespace: str, operation: str, key: str) -> Request | None:
-        """The stored request with this key, ``None`` where there is none."""
+        """The stored request with this key, or ``None``."""
 
     async def requested(self, namespace: str, operations: Sequence[str]) -> set[str]:
-        """Those operations of which a request with whatever idempotency key is kept."""
+        """The operations that have a stored request, under any idempotency key."""
 
     async def get_job(self, namespace: str, ref: str, *, now: Millis) -> JobView | None:
-        """The job with this id or name, ``None`` where there is none; deleted jobs by id only."""
+        """The job with this id or name, or ``None``; deleted jobs are found by id only."""
 
     async def get_jobs(self, ids: Sequence[str]) -> dict[str, Job]:
         """The jobs with these ids, deleted ones too; ids that do not exist are left out."""
@@ -205,7 +205,4 @@ class JobStore(Protocol):
         """
 
     async def usage(self) -> Usage:
-        """What the store holds of definitions, at a cost that does not grow with it.
-
-        Of all namespaces together: the limits hold for these.
-        """
+        """Usage across all namespaces, to which the limits apply, at constant cost."""

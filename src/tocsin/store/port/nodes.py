@@ -24,22 +24,20 @@ class Node:
     heartbeat_at: Millis
     lease_until: Millis
     load: Json = None
-    """What the node says of itself (held, in flight, clock offset), for people."""
+    """The node's self-reported state (held, in flight, clock offset), for display."""
 
 
 class NodeStore(Protocol):
     """Nodes, their leases, and the rescue of what they leave behind."""
 
     async def time(self) -> Millis | None:
-        """The present instant, rounded down, by the clock that all nodes on this store share.
+        """The current instant, rounded down, on the clock that all nodes of this store share.
 
-        It is read while the call is under way, and at little cost: callers measure how long the
-        answer takes. ``None`` where the store has no clock of its own, because all its nodes run
-        on one machine.
+        It must be read during the call, and cheaply: callers measure the round trip. ``None`` if
+        the store has no clock because all its nodes run on one machine.
 
-        A store with a clock of its own goes by that instead of ``now`` for leases: ``register``
-        keeps the length of the lease that it is given, ``renew`` and ``revoke_lapsed`` ignore
-        ``now``.
+        A store with a clock uses it instead of ``now`` for leases: ``register`` keeps the length of
+        the given lease, and ``renew`` and ``revoke_lapsed`` ignore ``now``.
         """
 
     async def register(self, node: Node) -> None:
@@ -48,10 +46,10 @@ class NodeStore(Protocol):
     async def renew(
         self, incarnation: str, *, now: Millis, ttl: Millis, load: Json = None
     ) -> Millis | None:
-        """Extend a lease to ``now + ttl``; the new end, or ``None`` where it was revoked."""
+        """Extend a lease to ``now + ttl``; return its new end, or ``None`` if it was revoked."""
 
     async def leave(self, incarnation: str) -> None:
-        """Remove a node's own row at its shutdown; nothing happens where it is gone."""
+        """Remove a node's own row at shutdown, if it still exists."""
 
     async def nodes(self) -> Sequence[Node]:
         """All nodes, by name and start."""

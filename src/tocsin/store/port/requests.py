@@ -19,5 +19,5 @@ class Request:
     fingerprint: str
     """A hash of the body, so that the same key with another body can be refused."""
     result: Json
-    """What is needed to give the same answer again (ids)."""
+    """The ids needed to replay the response."""
     created_at: Millis

@@ -18,9 +18,9 @@ class StoredSecret:
     """Grows by one with each change."""
     created_at: Millis
     updated_at: Millis
-    """When its value was last set; to encrypt it anew is none of that."""
+    """When its value was last set; re-encryption does not count."""
     shown: bool = False
-    """Whether the value, where Tocsin made it, was shown to somebody."""
+    """Whether a generated value has been revealed."""
     sealed: str
     previous_sealed: str | None = None
     """The value before this one, while it still counts."""
@@ -29,7 +29,7 @@ class StoredSecret:
 
 
 class SecretStore(Protocol):
-    """Secrets, encrypted by whoever hands them in."""
+    """Secrets, encrypted by the caller."""
 
     async def secrets_mark(self) -> str:
         """A text that changes whenever a secret does, at next to no cost."""

@@ -18,7 +18,7 @@ class Stats:
     pending: int
     claimed: int
     tally: Tally
-    """What ended since the asked-for minute, over all nodes."""
+    """Executions that ended since the requested minute, across all nodes."""
     minutes: Sequence[tuple[Millis, Tally]]
     """The same by minute, oldest first, minutes without any left out."""
     next_fires: Sequence[tuple[Job, Millis]] = field(default=())
@@ -26,13 +26,13 @@ class Stats:
 
 
 class UpkeepStore(Protocol):
-    """What keeps the store small, and what tells how it is."""
+    """Retention, facts and statistics."""
 
     async def ping(self) -> None:
         """Prove that the store answers and that it can be written to; raises a ``StoreError``."""
 
     async def get_fact(self, name: str) -> str | None:
-        """A fact about the store as a whole, ``None`` where nobody has set it."""
+        """A store-wide fact, or ``None`` if it is unset."""
 
     async def set_fact(self, name: str, value: str, *, if_value: str | None) -> bool:
         """Set a fact, on condition that it has the value ``if_value`` (``None``: it is not set).
@@ -48,7 +48,7 @@ class UpkeepStore(Protocol):
         value: str,
         if_value: str | None,
     ) -> bool:
-        """Set a fact as ``set_fact`` does, and where it was set, replace timers with it.
+        """Set a fact like ``set_fact`` and, if that succeeds, replace timers too.
 
         Each on condition that the stored one still has the given ``fire_at``.
         """
@@ -70,4 +70,4 @@ class UpkeepStore(Protocol):
         next_fires: int = 10,
         namespace: str | None = None,
     ) -> Stats:
-        """What ``/stats`` shows: of one namespace, or of all."""
+        """The data for ``/stats``, for one namespace or all."""

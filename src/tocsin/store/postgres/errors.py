@@ -1,4 +1,4 @@
-"""What PostgreSQL and psycopg report, as errors of Tocsin that name the database and the remedy."""
+"""Translation of PostgreSQL and psycopg errors; each names the database and the remedy."""
 
 import psycopg
 from psycopg import errors as pg

@@ -1,8 +1,7 @@
-"""Messages between the nodes of one database, as notifications of PostgreSQL.
+"""Messages between nodes as PostgreSQL notifications.
 
-They are hints: behind a pooler in transaction mode none arrives, while a connection is being made
-anew some are lost, and everything goes on at the speed of polling.
-See https://www.postgresql.org/docs/current/sql-notify.html.
+They are hints: none arrive behind a transaction pooler, and some are lost during a reconnect. Nodes
+then rely on polling. See https://www.postgresql.org/docs/current/sql-notify.html.
 """
 
 import asyncio

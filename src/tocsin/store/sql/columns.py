@@ -1,4 +1,4 @@
-"""What the descriptions of all tables share."""
+"""Definitions shared by all tables."""
 
 from sqlalchemy import MetaData, Text
 from sqlalchemy.dialects.postgresql import UUID

@@ -1,4 +1,4 @@
-"""How many executions jobs had, step by step, at a cost that does not grow with their number."""
+"""Execution counts per job and step, at a cost independent of their number."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""Incidents as people look for them, and what channels were told of one."""
+"""Queries for incidents and their deliveries."""
 
 from collections.abc import Sequence
 

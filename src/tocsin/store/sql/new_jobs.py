@@ -1,4 +1,4 @@
-"""What new and changed jobs bring along: room, names, tags, timers and counters."""
+"""Bookkeeping for new and changed jobs: capacity, names, tags, timers and counters."""
 
 from collections.abc import Sequence
 from collections.abc import Set as AbstractSet

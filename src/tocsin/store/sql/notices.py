@@ -1,4 +1,4 @@
-"""The outbox: what channels have yet to tell, and what came of telling them."""
+"""The outbox: pending notifications and their delivery results."""
 
 from collections import Counter
 from collections.abc import Collection, Sequence

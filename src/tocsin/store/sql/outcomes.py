@@ -1,4 +1,4 @@
-"""What follows when executions end: they are counted, jobs change their health, alerts hear it."""
+"""Effects of finished executions: counts, job health and alert signals."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet

@@ -1,4 +1,4 @@
-"""What the parts of the store share: a database, and how their methods run on it.
+"""The base of the store's parts: a database, and the transaction decorators.
 
 Each part has the methods of one protocol of ``store.port``. A method is written as work on a
 connection; ``reading``, ``writing`` and ``urgent`` make it one transaction of its own.

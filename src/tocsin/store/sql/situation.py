@@ -1,4 +1,4 @@
-"""What a decision on signals sees: subjects, the incidents they are in, and the policies."""
+"""Input for decisions on signals: subjects, their incidents, and the policies."""
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""What ``/stats`` shows."""
+"""Queries for ``/stats``."""
 
 from collections.abc import Sequence
 from typing import Any

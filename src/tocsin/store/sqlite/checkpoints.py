@@ -1,11 +1,11 @@
-"""Who copies the write-ahead log into the file, where the library can damage it over that.
+"""Serialized WAL checkpoints, to avoid SQLite's WAL-reset bug.
 
-Up to SQLite 3.51.2 two connections that do so right after each other, while one of them or a third
-writes, can leave pages out that are lost then: https://sqlite.org/wal.html#walresetbug. The second
-finds everything copied, and before it knows how far, the log is begun anew.
+Up to SQLite 3.51.2, two connections that checkpoint in quick succession, while one of them or a
+third writes, can lose pages: https://sqlite.org/wal.html#walresetbug. The second finds everything
+copied, and the log is reset before it learns how far.
 
-So with such a library only who has the turn copies the log, and has it from before its own commit
-on. What it has just written is still to be copied then, and nobody begins the log anew before.
+With such a library only the connection that holds the turn checkpoints, and it takes the turn
+before its own commit. Its pages are then still to be copied, so nobody can reset the log first.
 """
 
 import sqlite3

@@ -1,4 +1,4 @@
-"""What SQLite reports, as errors of Tocsin that name the file and the remedy."""
+"""Translation of SQLite errors; each names the file and the remedy."""
 
 import os
 import shlex

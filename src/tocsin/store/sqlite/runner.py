@@ -1,4 +1,4 @@
-"""Where the store's synchronous functions run.
+"""Runners for the store's synchronous functions.
 
 SQLite blocks its caller for as long as a statement or an fsync takes. In the service that must be
 a thread, so that calls leave on time meanwhile; in a simulation it must be the caller itself, so

@@ -1,4 +1,4 @@
-"""How jobs of ``scheduled-db`` are doing: the status of each is that of its last execution."""
+"""Job status for ``scheduled-db``: that of each job's last execution."""
 
 from collections.abc import Iterator, Mapping, Sequence
 
