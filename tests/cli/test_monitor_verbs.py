@@ -98,3 +98,12 @@ def test_what_was_listed_is_imported_around_bad_lines(say: Say, server: Tocsin) 
     assert (moved["ping_url"], moved["health"]) == (address, "paused")
     Path("all.yaml").write_text(say("export"))
     assert "monitors apply" in say("monitors import all.yaml", fails=True)
+
+
+def test_another_kind_of_schedule_keeps_the_zone(say: Say) -> None:
+    say("monitors create zoned --every 1h --tz Asia/Jakarta")
+    assert "Asia/Jakarta" in say("monitors update zoned --cron @daily")
+
+
+def test_the_logs_of_a_monitor_are_not_sought_among_executions(say: Say) -> None:
+    assert "monitors output" in say("monitors logs", fails=True)

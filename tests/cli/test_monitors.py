@@ -170,7 +170,9 @@ def test_update_keeps_the_rest_of_the_schedule(api: FakeApi) -> None:
     assert api.asked[1].body["schedule"]["cron"] == "0 2 * * *"
     assert api.asked[1].body["schedule"]["timezone"] == "Asia/Tokyo"
     assert api.tocsin("monitors", "update", "x", "--every", "5m", "--grace", "1m") == 0
-    assert api.asked[2].body == {"schedule": {"every": "5m"}, "grace": "1m"}
+    schedule = api.asked[3].body["schedule"]
+    assert (schedule["every"], schedule["timezone"]) == ("5m", "Europe/Berlin")
+    assert "cron" not in schedule
     assert api.tocsin("monitors", "update", "x") == 2
 
 

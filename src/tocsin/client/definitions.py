@@ -127,6 +127,12 @@ def monitor_of(fields: MonitorFields) -> dict[str, Any]:
     return _scheduled(fields)
 
 
+def changed_schedule(before: Mapping[str, Any] | None, part: Mapping[str, Any]) -> dict[str, Any]:
+    """A monitor's whole schedule with a part changed: another ``cron`` keeps its zone."""
+    gone = {*_KINDS, "anchor"} if part.keys() & _KINDS else ()
+    return {name: value for name, value in (before or {}).items() if name not in gone} | dict(part)
+
+
 def _scheduled(fields: Mapping[str, Any]) -> dict[str, Any]:
     kinds = [kind for kind in _KINDS if fields.get(kind) is not None]
     if len(kinds) > 1:

@@ -213,7 +213,8 @@ class Engine:
             Duty(name="rescue", interval=lambda: self.rescue.pause, step=self.rescue.step),
             Duty(name="rewind", interval=beat, step=self.rewind.step),
             Duty(name="zones", interval=beat, step=self.zones.step, everywhere=True),
-            Duty(name="silence", interval=beat, step=self.silence.step),
+            # However slow the heartbeat: a long wait between two steps would count as an outage.
+            Duty(name="silence", interval=min(beat, 1.0), step=self.silence.step),
             Duty(name="alarm", interval=alerting, step=self.alarm.step),
             Duty(name="overruns", interval=beat, step=self.overruns.step),
             Duty(name="retention", interval=tidy, step=self.retention.step),

@@ -1,7 +1,7 @@
 import { type ReactNode, useId, useState } from "react";
 import { useZone } from "../lib/prefs";
 import { millis } from "../lib/time";
-import { alone, linear, logarithmic, niceTicks } from "./scale";
+import { alone, durationTicks, linear, logarithmic } from "./scale";
 import { tickLabel, timeTicks } from "./TimeBars";
 import { useWidth } from "./useSize";
 
@@ -46,7 +46,7 @@ export function Lines({
   const zone = useZone();
   const title = useId();
   const highest = Math.max(1, ...points.flatMap((point) => point.values.map((one) => one ?? 0)));
-  const ticks = log ? decades(highest) : niceTicks(highest, 2);
+  const ticks = log ? decades(highest) : durationTicks(highest, 2);
   const x = linear([since, until], [PAD.left, Math.max(PAD.left + 10, width - PAD.right)]);
   const place: [number, number] = [height - PAD.bottom, PAD.top];
   const even = linear([0, ticks.at(-1) as number], place);

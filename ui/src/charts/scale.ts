@@ -37,6 +37,12 @@ export function niceTicks(max: number, wanted = 3): number[] {
   return ticks;
 }
 
+/** The same for milliseconds: round numbers of minutes or hours where they are that long. */
+export function durationTicks(max: number, wanted: number): number[] {
+  const unit = [3_600_000, 60_000].find((one) => max > one) ?? 1;
+  return niceTicks(max / unit, wanted).map((tick) => tick * unit);
+}
+
 /** The length of a step that fills a window with at most `most` bars. */
 export function stepFor(windowMs: number, most: number): number {
   const minutes = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1_440];

@@ -1,11 +1,5 @@
 import { Button, Menu } from "@mantine/core";
-import {
-  IconDots,
-  IconPencil,
-  IconPlayerPlay,
-  IconPlayerStop,
-  IconTrash,
-} from "@tabler/icons-react";
+import { IconBan, IconDots, IconPencil, IconPlayerPlay, IconTrash } from "@tabler/icons-react";
 import { Link, useNavigate } from "react-router";
 import { SilenceMenu } from "../alerts/SilenceMenu";
 import type { MonitorOut } from "../api/schema";
@@ -54,7 +48,7 @@ export function MonitorHead({ monitor }: { monitor: MonitorOut }) {
             {(disabled) => (
               <Button
                 variant="default"
-                leftSection={<IconPlayerStop size={15} aria-hidden="true" />}
+                leftSection={<IconBan size={15} aria-hidden="true" />}
                 disabled={disabled}
                 onClick={askToCancel}
               >

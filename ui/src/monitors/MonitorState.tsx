@@ -15,6 +15,7 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
   const how = useTicking(() => conditionOf(monitor, zone, serverTime.now()));
   const { tone } = healthWords(monitor.health);
   const [run] = monitor.runs;
+  const overdue = monitor.due_at !== null && Date.parse(monitor.due_at) < serverTime.now();
   const down = monitor.health === "down";
   return (
     <section className="panel" aria-label="Health">
@@ -57,7 +58,7 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
           note={monitor.last_report_at ? <ClockTime at={monitor.last_report_at} /> : "never"}
         />
         <Figure
-          label="Next due"
+          label={overdue ? "Was due" : "Next due"}
           value={<RelTime at={monitor.due_at} none="–" />}
           note={
             monitor.deadline_at ? (

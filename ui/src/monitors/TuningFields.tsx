@@ -1,4 +1,4 @@
-import { Checkbox, TextInput } from "@mantine/core";
+import { Switch, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { errorsAt } from "../lib/form";
 import type { MonitorForm } from "./form";
@@ -19,7 +19,7 @@ export function TuningFields({
   );
   const wrong = TUNING.some(([field]) => errorsAt(errors, field));
   const choice = (field: "post_only" | "resume_on_report", label: string) => (
-    <Checkbox
+    <Switch
       style={{ gridColumn: "span 6" }}
       label={label}
       checked={form[field]}

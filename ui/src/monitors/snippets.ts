@@ -27,7 +27,7 @@ type Writer = (of: Reported & { ping: string; cron: string }) => Omit<Snippet, "
 
 const WRITERS: Record<string, Writer> = {
   crontab: ({ ping, cron, timezone }) => ({
-    hint: `Put both calls around the command of the line. Cron goes by the time zone of its machine; this monitor by ${timezone}.`,
+    hint: `Put both calls around your command. Cron uses its machine's time zone; this monitor uses ${timezone}.`,
     text: `${cron} ${CURL} ${ping}/start; ${COMMAND}; ${CURL} ${ping}/$?`,
   }),
 

@@ -27,6 +27,13 @@ it("says how a monitor is and since when", () => {
     "Failing since Tue 01:30, 2 in a row",
   );
   expect(how({ reason: "missed", due_at: "2026-12-24T01:00:00Z" })).toBe("Missed the run of 02:00");
+  expect(
+    how({
+      reason: "missed",
+      since: "2026-12-22T00:30:00Z",
+      last_report_at: "2026-12-23T00:00:00Z",
+    }),
+  ).toBe("Down since Tue 01:30: it missed a run");
   expect(how({ health: "up" })).toBe("Up since 01:30");
   expect(how({ health: "paused", paused_until: "2026-12-25T07:00:00Z" })).toBe(
     "Paused until Fri 08:00",

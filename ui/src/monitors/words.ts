@@ -61,7 +61,11 @@ function troubleOf(monitor: Facts, when: (at: string | null) => string): string 
   const failures = monitor.failures_in_a_row;
   const known: Partial<Record<Trouble, string>> = {
     failed: failures > 1 ? `Failing since ${since}, ${failures} in a row` : `Failed ${since}`,
-    missed: `Missed the run of ${when(monitor.due_at)}`,
+    // A start since then has moved the due time on.
+    missed:
+      Date.parse(monitor.last_report_at ?? "") > Date.parse(monitor.since)
+        ? `Down since ${since}: it missed a run`
+        : `Missed the run of ${when(monitor.due_at)}`,
     overrun: `Running too long since ${since}`,
     stale: `Stale since ${since}: its heartbeats stopped`,
   };

@@ -262,7 +262,8 @@ def _print_key(key: dict[str, Any], *, as_json: bool) -> None:
         print_json(key)
         return
     where = "all namespaces" if key["namespace"] == "*" else f"namespace {key['namespace']}"
-    note(f"{key['name']}, {key['role']} of {where}; the key is shown this once:")
+    only = f", only to {', '.join(actions)}" if (actions := key.get("actions")) else ""
+    note(f"{key['name']}, {key['role']} of {where}{only}; the key is shown this once:")
     print(key["key"])
 
 

@@ -47,6 +47,15 @@ ELSEWHERE = {
 }
 """Where to find what a word means that is no command of any group."""
 
+OF_MONITORS = {
+    "logs": "monitors output MONITOR",
+    "history": "monitors reports MONITOR",
+    "ping": "monitors trigger MONITOR --status succeeded",
+    "start": "monitors resume MONITOR",
+    "stop": "monitors pause MONITOR' or 'tocsin monitors cancel MONITOR",
+}
+"""The same below ``tocsin monitors``."""
+
 OPTIONS = {
     "-o": "--json",
     "--output": "--json",
@@ -83,6 +92,8 @@ class Group(TyperGroup):
             raise
 
     def _elsewhere(self, ctx: Any, word: str) -> str | None:
+        if self.name == "monitors":
+            return OF_MONITORS.get(word)
         if word in ELSEWHERE or ctx.parent is not None:
             return ELSEWHERE.get(word)
         name = ALIASES.get(word, word)

@@ -30,7 +30,7 @@ from tocsin.cli.monitors.parameters import DURATIONS, MonitorRef
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
-EXPECTED = "What is expected"
+EXPECTED = "Expectations"
 TOLD = "Alerts"
 FINE = "Fine tuning"
 
@@ -220,16 +220,16 @@ def _update(*, monitor: str, server: str, as_json: bool, **given: Any) -> None:
     from tocsin.cli.jobs.definition import usage
     from tocsin.cli.monitors.parameters import monitor_path
     from tocsin.cli.remote.client import Client
+    from tocsin.client.definitions import changed_schedule
 
     change = definition_of(given)
     if not change:
         raise usage("say what to change: --every 30s, --grace 10m; --help lists all options")
     schedule = change.get("schedule", {})
     with Client(server) as client, _naming_options():
-        if schedule and not schedule.keys() & {"cron", "every", "at"}:
-            # The server replaces a schedule as a whole.
-            before = client.get(monitor_path(monitor))["schedule"] or {}
-            change["schedule"] = before | schedule
+        if schedule:
+            before = client.get(monitor_path(monitor))["schedule"]
+            change["schedule"] = changed_schedule(before, schedule)
         _doubt_names(client, change)
         saved = client.call("PATCH", monitor_path(monitor), body=change)
     _tell("updated", saved, as_json=as_json)

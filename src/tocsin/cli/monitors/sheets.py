@@ -36,6 +36,10 @@ def print_saved(what: str, monitor: Mapping[str, Any]) -> None:
     out.print(line, soft_wrap=True)
     if due := monitor.get("due_at"):
         out.print(f"due {exact(due, now_ms())}", soft_wrap=True)
+    if until := monitor.get("paused_until"):
+        out.print(f"paused until {exact(until, now_ms())}", soft_wrap=True)
+    if what == "reported to":
+        out.print(Text("health: ").append_text(health(monitor)))
     if what == "created":
         command = f"tocsin exec --monitor {monitor.get('name')} -- COMMAND"
         out.print(f"report with   {command}", markup=False, soft_wrap=True)

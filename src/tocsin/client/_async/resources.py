@@ -11,6 +11,7 @@ from ..definitions import (
     Instant,
     JobFields,
     MonitorFields,
+    changed_schedule,
     given,
     job_of,
     monitor_of,
@@ -135,11 +136,7 @@ class AsyncMonitors:
         """Change some fields of a definition."""
         change = monitor_of(fields)
         if part := change.get("schedule"):
-            # The API replaces it as a whole, and another `cron` would lose its zone.
-            kept = (await self.get(ref)).data["schedule"] or {}
-            kinds = {"cron", "every", "at"}
-            gone = {*kinds, "anchor"} if kinds & part.keys() else ()
-            change["schedule"] = {name: kept[name] for name in kept if name not in gone} | part
+            change["schedule"] = changed_schedule((await self.get(ref)).data["schedule"], part)
         return Monitor.of(await self._transport.call("PATCH", _path("monitors", ref), body=change))
 
     async def put(self, name: str, **fields: Unpack[MonitorFields]) -> Monitor:
