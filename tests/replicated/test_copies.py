@@ -13,6 +13,7 @@ from tocsin.domain.errors import (
     InvalidInput,
     StoreUnavailable,
 )
+from tocsin.node import databases
 from tocsin.store.replicated.log import LOG
 
 
@@ -114,6 +115,33 @@ async def test_a_copy_with_another_hash_says_so_is_taken_out_and_made_anew(
         await cluster.nodes[name].store.get_fact("stray")
     cluster.cuts.clear()
     assert facts(await cluster.agreed()) == set()
+
+
+@scenario
+async def test_a_restart_does_not_make_a_copy_that_differs_good(cluster: Cluster) -> None:
+    leader, follower, _ = await cluster.gather(check_interval=5)
+    cluster.tamper("n2", fact("stray"))
+    cluster.cuts.add(("n2", ToPeers))
+    await cluster.until(lambda: follower.replica.standing.trouble)
+    follower.kill()
+    cluster.cuts.clear()
+    again = cluster.start("n2")
+    await again.opened
+    assert await again.store.get_fact("stray") is None
+    await write(leader, fact("a"))
+    assert facts(await cluster.agreed()) == {"a"}
+    assert not again.replica.copy.rejected
+
+
+@scenario
+async def test_a_copy_that_was_used_alone_does_not_join_again(cluster: Cluster) -> None:
+    leader, follower = await cluster.gather(2)
+    await drive.add(leader.store, job())
+    await cluster.agreed()
+    follower.kill()
+    databases.migrate(f"sqlite:///{cluster.path('n2')}")  # as a single node does when it starts
+    with pytest.raises(InvalidInput, match="not of this cluster"):
+        await cluster.start("n2").opened
 
 
 @pytest.mark.parametrize(("slow", "hashes"), [(1, 5), (2, 2)])

@@ -88,7 +88,9 @@ class _Chance:
         # Where no other copy could contradict it, a leader's stray row has reached all.
         rows["facts"] -= {STRAY}
         assert rows == rebuilt(cluster.etcd, cluster.folder), "the copies differ from the log"
-        for name, why in cluster.taken_out:
+        for at, (name, why) in enumerate(cluster.taken_out):
+            if "before this start" in why and name in dict(cluster.taken_out[:at]):
+                continue
             is_stray = self.worst == "stray" and "rows differ" in why
             assert is_stray or "further behind" in why, f"{name} was taken out: {why}"
             cluster.seen["differed" if is_stray else "fell behind"] += 1

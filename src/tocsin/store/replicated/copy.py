@@ -40,6 +40,8 @@ class Copy:
         """Whose copy it is; empty where it is no copy."""
         self.position = 0
         self.schema = ""
+        self.rejected = False
+        """Whether the file has the mark of ``reject``."""
         self._tables: Sequence[str] = ()
         self._open: tuple[Connection, Session] | None = None
 
@@ -47,7 +49,7 @@ class Copy:
         """Read where the file stands; whether it holds anything that users have made."""
         self.close()
         if not self.path.exists():
-            self.cluster, self.position, self.schema = "", 0, ""
+            self.cluster, self.position, self.schema, self.rejected = "", 0, "", False
             return False
         with self._connected() as conn:
             return any(
@@ -69,11 +71,18 @@ class Copy:
         self.close()
         migrate(str(self.path))
         with self._connected() as conn, transaction(conn, "BEGIN IMMEDIATE"):
-            raw(conn).execute("DROP TABLE IF EXISTS replica")
+            raw(conn).execute("PRAGMA user_version = 0")
             raw(conn).execute(_PLACE)
             raw(conn).execute("INSERT INTO replica VALUES (?, 0)", (cluster,))
             _store_defaults(raw(conn))
         self.load()
+
+    def reject(self) -> None:
+        """Mark the file as one that needs a snapshot, so that a restart does not trust it again."""
+        self.close()
+        with self._connected() as conn:
+            raw(conn).execute("PRAGMA user_version = 1")
+        self.rejected = True
 
     def replace(self, snapshot: Path) -> None:
         """Put a snapshot in the place of the file, which nobody may be reading."""
@@ -213,6 +222,7 @@ class Copy:
     def _look(self, conn: Connection) -> None:
         self._tables = tables_of(raw(conn))
         self.schema = migrations.current(conn) or ""
+        self.rejected = bool(raw(conn).execute("PRAGMA user_version").fetchall()[0][0])
         is_copy = "replica" in self._tables
         place = raw(conn).execute("SELECT * FROM replica").fetchall() if is_copy else []
         self.cluster, self.position = place[0] if place else ("", 0)

@@ -115,7 +115,7 @@ class Replica:
             self._has_data = await self._runner.write(self.copy.load)
         except Unusable as error:
             self._take_out(str(error))
-        if self.copy.cluster and not self.standing.unusable:
+        if self.copy.cluster and not (self.standing.unusable or self.copy.rejected):
             self.readers.open()
         self._tasks.append(asyncio.create_task(self._run(), name="replica"))
         # Without a majority it starts all the same: it can answer reads, and say what is wrong.
@@ -220,6 +220,8 @@ class Replica:
                 raise foreign(copy.path)
             self.readers.interrupt()
             standing.unusable = standing.unusable or "the node is new"
+        elif copy.rejected:
+            self._take_out("it was unusable before this start")
         elif not standing.unusable:
             last = (await self._consensus.read(LOG)).found
             if copy.position > (last[0].revision if last else 0):
@@ -250,8 +252,13 @@ class Replica:
             others.sort(key=lambda one: (one.role != "leader", -one.position))
             return [one.address for one in others if one.address != self._own.address]
 
+        if copy.cluster and not copy.rejected:
+            with suppress(StoreError):  # A damaged file may take no mark.
+                await self._runner.write(copy.reject)
         await standing.until(sources, self.options.leader_timeout)
-        failure: StoreError = StoreUnavailable("no other node has a usable copy")
+        failure: StoreError = StoreUnavailable(
+            "no other node has a usable copy; if none comes back, start a new cluster from a backup"
+        )
         draft = Path(f"{copy.path}.incoming")
         try:
             for address in sources():

@@ -32,6 +32,8 @@ def migrate(path: str) -> bool:
         conn = _connect_patiently(path)
         try:
             with transaction(conn, "BEGIN IMMEDIATE"):
+                # A copy that is used apart from its replicated cluster has data of its own.
+                raw(conn).execute("DROP TABLE IF EXISTS replica")
                 return migrations.upgrade(conn, path)
         finally:
             conn.close()
