@@ -80,7 +80,7 @@ def the_caller_stays_who_it_is(one: Member, other: Member) -> None:
         client.headers.update({"Tocsin-CSRF": csrf, "Tocsin-Client": "http 127.0.0.66"})
         assert client.post("/api/v1/keys", json={}).status_code == 403
         assert client.post("/api/v1/jobs", json=JOB).status_code == 201
-        entry = other.get("/audit")["items"][0]
+        entry = next(one for one in other.get("/audit")["items"] if one["action"] == "job.create")
         assert (entry["actor"]["name"], entry["address"]) == ("deploy", "127.0.0.9")
         cookie = {"Cookie": f"tocsin_session={client.cookies['tocsin_session']}"}
         assert client.get("/api/v1/jobs").status_code == 200

@@ -70,6 +70,15 @@ def test_nodes_share_it(tmp_path: Path, settings: dict[str, str]) -> None:
         assert command(follower, "cluster", "leave", stranger.name).returncode == 0
         assert leader.terminate() == 0
         follower.post("/jobs/a/pause", expect=200)
+
+        # With a mistyped prefix it would found a second cluster from its copy, and both would fire.
+        leader.env["TOCSIN_ETCD_PREFIX"] = "tocsin/other"
+        assert "this node belongs to one" in leader.run_to_end().output
         assert command(follower, "cluster", "leave", leader.name).returncode == 0
         them.wait_healthy()
         assert not list(follower.events("log.not_trimmed"))
+
+        # No leader can tell the first node to start that its master key is gone.
+        assert follower.terminate() == 0
+        Path(f"{follower.database}.key").unlink()
+        assert "lacks the master key that it last ran with" in follower.run_to_end().output

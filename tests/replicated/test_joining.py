@@ -4,7 +4,7 @@ import asyncio
 import socket
 import threading
 from contextlib import suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -117,6 +117,14 @@ def test_the_node_with_data_founds() -> None:
     assert founder([new(1), new(2, has_data=True)]).name == "n2"
     with pytest.raises(InvalidInput, match="n1 and n2 each have data"):
         founder([new(1, has_data=True), new(2, has_data=True)])
+
+
+def test_of_several_copies_the_newest_is_named() -> None:
+    copies = [replace(new(n, has_data=True), cluster="c", position=n % 3) for n in (1, 2, 3)]
+    with pytest.raises(InvalidInput, match="that of n2 is the newest"):
+        founder(copies)
+    with pytest.raises(InvalidInput, match=r"move the others away$"):
+        founder([*copies, new(4, has_data=True)])
 
 
 async def test_no_cluster_is_founded_until_all_nodes_answer(tmp_path: Path) -> None:

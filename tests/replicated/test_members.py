@@ -14,8 +14,25 @@ def waits_for(node: Member, words: str) -> None:
     assert node.alive, node.log()
 
 
+def admit_by_command(leader: Member, node: Member) -> None:
+    assert f"admitted {node.name}" in command(leader, "cluster", "join", node.address).stdout
+
+
+def admit_as_scheduled_db(leader: Member, node: Member) -> None:
+    path, given = "/compat/scheduled-db/join", {"node_id": node.name, "address": node.address}
+    editor = leader.post("/keys", {"name": "deploy", "role": "editor"})["key"]
+    refused = leader.client.post(path, json=given, headers={"Authorization": f"Bearer {editor}"})
+    assert refused.status_code == 403
+    assert leader.client.post(path, json=given).json()["success"]
+
+
+def added(node: Member) -> list[str]:
+    entries = node.get("/audit")["items"]
+    return [one["subject"]["name"] for one in entries if one["action"] == "node.add"]
+
+
 def test_one_node_grows_to_three_and_shrinks(tmp_path: Path) -> None:
-    with Replicas(tmp_path, 1, env=STEADY) as them:
+    with Replicas(tmp_path, 1, env={**STEADY, "TOCSIN_COMPAT": "scheduled-db"}) as them:
         first = them.nodes[0]
         listed = first.env.pop("TOCSIN_CLUSTER")
         job = first.start().post("/jobs", JOB)
@@ -35,13 +52,13 @@ def test_one_node_grows_to_three_and_shrinks(tmp_path: Path) -> None:
         second.database.unlink()
 
         second.start(ready=False)
-        for node in (third, second):
+        for node, admit in ((third, admit_as_scheduled_db), (second, admit_by_command)):
             waits_for(node, f"tocsin cluster join {node.address}")
-            admitted = command(first, "cluster", "join", node.address)
-            assert f"admitted {node.name}" in admitted.stdout
+            admit(first, node)
             node.wait_ready()
             assert node.get("/jobs/kept")["id"] == job["id"]
         wait_until(lambda: "full list" in str(first.replication()["problems"]), "n1 warns")
+        wait_until(lambda: set(added(first)) == {"n1", "n2", "n3"}, "all are audited", poll=0.2)
 
         # A machine dies, and another one takes its name and its address.
         third.kill()
@@ -53,6 +70,7 @@ def test_one_node_grows_to_three_and_shrinks(tmp_path: Path) -> None:
         wait_until(lambda: not second.replication()["problems"], "all is well", poll=0.2)
         assert third.get("/jobs/kept")["id"] == job["id"]
         assert third.replication()["term"] == 1
+        wait_until(lambda: added(first).count("n3") > 1, "the new machine is audited", poll=0.2)
 
         # The leader leaves, and stays out.
         assert command(second, "cluster", "leave", "n1").returncode == 0
@@ -62,4 +80,4 @@ def test_one_node_grows_to_three_and_shrinks(tmp_path: Path) -> None:
         assert "add a third" in str(second.replication()["problems"])
         third.post("/jobs/kept/pause", expect=200)
         done = [(one["action"], one["subject"]["name"]) for one in third.get("/audit")["items"]]
-        assert {("node.join", "n2"), ("node.leave", "n1")} <= set(done)
+        assert {("node.join", "n2"), ("node.join", "n3"), ("node.leave", "n1")} <= set(done)

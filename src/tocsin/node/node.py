@@ -210,6 +210,7 @@ class Node:
             stop=self.stop,
             forget_keys=self._sign_in.forget,
             hear=self._neighbours.receive,
+            note_joined=self._services.members.note_joined,
             make_key=lambda given, name: make_by_hand(keys, given, name, now()),
         )
         self._engine.follow()
@@ -307,12 +308,7 @@ class Node:
 
     def signing_keys(self) -> Sequence[str]:
         """What that program verifies calls with."""
-        opened = self._vault.get(DEFAULT_NAMESPACE, SIGNING)
-        if opened is None:
-            return ()
-        if opened.previous is not None and self._clock.now() < opened.previous_until:
-            return opened.value, opened.previous
-        return (opened.value,)
+        return self._vault.valid_values(DEFAULT_NAMESPACE, SIGNING)
 
     async def run(
         self, listener: socket.socket, *, settled: Callable[[], None] = lambda: None

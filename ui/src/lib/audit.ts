@@ -17,6 +17,7 @@ const VERBS: Record<string, string> = {
   rekey: "Re-encrypted",
   reveal: "Looked at",
   join: "Admitted",
+  add: "Added",
   leave: "Removed",
   expire: "Removed old entries of",
 };

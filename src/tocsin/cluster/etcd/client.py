@@ -275,6 +275,9 @@ class Etcd:
             self._at = (at + 1) % len(self._channels)
             for call in self._watches:
                 call.cancel()
+        if "before receiving SETTINGS" in said:
+            # A member that starts takes connections, and is silent on them until it has a majority.
+            return StoreUnavailable(f"{where} does not answer; it may be waiting for a majority")
         if said == "no leader":
             return StoreUnavailable(f"{where} does not reach a majority of its members")
         return StoreUnavailable(f"{where} does not answer ({said.rpartition(': ')[2]})")

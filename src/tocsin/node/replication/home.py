@@ -23,6 +23,11 @@ from tocsin.node.settings import Settings
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 
+_ANEW = (
+    "start a new cluster: stop all nodes, remove the folder FILE.cluster on each, and keep only "
+    "the newest database"
+)
+
 
 class Home:
     """``FILE.cluster``: the data of the node's member of etcd, and notes from start to start."""
@@ -64,10 +69,9 @@ class Home:
         for setting, value in facts.items():
             if (was := notes.get(setting, value)) != value:
                 how = f"as {was}" if isinstance(was, str) else "with it" if was else "without it"
+                cure = f"let it leave and remove {self.folder}" if isinstance(was, str) else _ANEW
                 raise InvalidInput.of(
-                    setting,
-                    f"this node has joined its cluster {how}; start it so, or let it leave and "
-                    f"remove {self.folder}",
+                    setting, f"this node has joined its cluster {how}; start it so, or {cure}"
                 )
 
     def has_left(self) -> InvalidInput:
@@ -84,7 +88,7 @@ class Home:
                     "cluster.no_tls",
                     meaning=f"whoever reaches ports {address.port} and {address.raft.port} can "
                     "read and change everything",
-                    remedy="run `tocsin cluster certs` and start all nodes with --cluster-tls",
+                    remedy="run `tocsin cluster certs` and start a new cluster with --cluster-tls",
                 )
             return None
         try:

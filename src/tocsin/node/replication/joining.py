@@ -37,6 +37,7 @@ class Hello:
     has_data: bool
     cluster: str
     """Whose copy its file is."""
+    position: int = 0
 
     def would_lose_data(self, cluster: str) -> bool:
         """Whether joining a cluster would replace what users have made."""
@@ -47,8 +48,8 @@ async def greet(peers: Peers, address: Address) -> Hello:
     """Who is at an address; raises a ``StoreError``."""
     said = await peers.ask(str(address), "hello", None, timeout=2)
     try:
-        return Hello(**{one.name: said[one.name] for one in fields(Hello)})
-    except (KeyError, TypeError):
+        return Hello(**{one.name: said[one.name] for one in fields(Hello) if one.name in said})
+    except TypeError:
         raise StoreUnavailable(f"{address} is not the cluster port of a Tocsin node") from None
 
 
@@ -56,10 +57,13 @@ def founder(nodes: Sequence[Hello]) -> Hello:
     """Which of some new nodes founds the cluster: the one with data; raises ``InvalidInput``."""
     with_data = [one for one in nodes if one.has_data]
     if len(with_data) > 1:
+        furthest = max(with_data, key=lambda one: (one.position, one.name))
+        are_copies = furthest.position and len({one.cluster for one in with_data}) == 1
         raise InvalidInput.of(
             "database",
             f"{' and '.join(sorted(one.name for one in with_data))} each have data, and a cluster "
-            "starts from one file; move the others away",
+            "starts from one file; move the others away"
+            + (f" (that of {furthest.name} is the newest)" if are_copies else ""),
             "foreign_data",
         )
     return min(with_data or nodes, key=lambda one: one.address)

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from urllib.parse import urlsplit
 
 import structlog
@@ -96,7 +97,8 @@ class Members:
             for one in self._known
         }
         for copy in (*self._roster.copies(), self._standing.state):
-            found[copy.address] = copy
+            has_stopped = copy.role == "silent" and self._roster.has_stopped(copy.address)
+            found[copy.address] = replace(copy, role="stopped") if has_stopped else copy
         return sorted(found.values(), key=lambda one: one.name)
 
     async def run(self) -> None:
@@ -121,7 +123,15 @@ class Members:
     async def asked_in(self, text: str) -> dict[str, str]:
         """Admit a node that asks for it and is expected; the URLs of the other members."""
         address = _read(text)
-        known = any(_address(one) == str(address) for one in await self._list())
+        try:
+            known = any(_address(one) == str(address) for one in await self._list())
+        except StoreUnavailable as error:
+            if self._standing.cut_off is None and self._standing.trouble is None:
+                raise StoreUnavailable("the cluster is starting") from error
+            raise StoreUnavailable(
+                f"{self._standing.options.name} reaches no majority, and so admits nobody; bring "
+                "the other nodes back with their disks, or start a new cluster from its copy"
+            ) from error
         if not (known or self._certified or await asyncio.to_thread(self._is_seed, address)):
             raise Conflict(f"an admin must admit this node: tocsin cluster join {address}")
         await self.admit(text)

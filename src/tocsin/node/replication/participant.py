@@ -99,6 +99,11 @@ class Participant:
             await standing.until(lambda: term is None or standing.term is not term)  # noqa: B023
             self._roles.follow()
 
+    async def announce(self) -> None:
+        """Tell the leader, which may be this node, that it has joined; raises a ``StoreError``."""
+        own, leader = self.replica.options, await self.answer("leader", None)
+        await self._peers.ask(leader, "joined", [own.name, own.address], timeout=30)
+
     async def hand_over(self) -> None:
         """Let another node lead, where one can. The calls under way here go on."""
         standing, own = self._standing, self.replica.options.address
@@ -164,6 +169,8 @@ class Participant:
                 if not await standing.until(lambda: self._serves() or standing.leader, 5):
                     raise NotLeader(NO_LEADER)
                 return standing.roster.leader.address
+            case "joined":
+                await self._roles.note_joined(*given)
             case "make_key":
                 return await self._roles.make_key(*given)
             case _:

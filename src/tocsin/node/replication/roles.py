@@ -16,4 +16,5 @@ class Roles:
     forget_keys: Callable[[], None]
     hear: Callable[[bytes], None]
     """Takes news of another node."""
+    note_joined: Callable[[str, str], Awaitable[None]]
     make_key: Callable[[Any, str], Awaitable[Any]]

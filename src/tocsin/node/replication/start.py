@@ -17,23 +17,21 @@ from tocsin.cluster.wire import Wire
 from tocsin.domain.errors import InvalidInput, StoreError, StoreUnavailable
 from tocsin.engine.clock import SystemClock
 from tocsin.node.listening import listen
-from tocsin.node.master_key import make_sealer
 from tocsin.node.replication.door import Door
 from tocsin.node.replication.home import Home, etcd_access, own_address
 from tocsin.node.replication.joining import Hello, Joining
 from tocsin.node.replication.members import Members
 from tocsin.node.replication.participant import Participant
 from tocsin.node.replication.servers import not_yet, serving
+from tocsin.node.replication.shared_key import SharedKey
 from tocsin.node.replication.snapshots import KeyedPeers, Snapshots
 from tocsin.node.replication.space import Space
 from tocsin.node.setting_checks import words_of
 from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
-from tocsin.services.secrets.sealing import CannotOpen, Sealer
 from tocsin.store.replicated import session
 from tocsin.store.replicated.copy import Copy
-from tocsin.store.replicated.replica import Replica
-from tocsin.store.replicated.roster import CLUSTER
+from tocsin.store.replicated.replica import Replica, foreign
 from tocsin.store.replicated.standing import ReplicaOptions
 from tocsin.store.replicated.store import ReplicatedStore
 from tocsin.store.replicated.verdicts import usable
@@ -41,8 +39,7 @@ from tocsin.store.sqlite.runner import READERS, Threads
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 
-PROBE = "cluster probe"
-"""The name under which nodes try each other's master keys; no secret can have it."""
+ANNOUNCE_AGAIN = 1.0
 
 GATHERING = 30.0
 """Seconds that a founder waits for the others' copies before it takes requests."""
@@ -92,7 +89,7 @@ class _Start:
             stack.push_async_callback(self._process.stop)
         self._etcd = Etcd(etcd_access(settings, address, tls))
         stack.push_async_callback(self._etcd.close)
-        self._has_key = settings.secret_key is not None or settings.secret_key_file is not None
+        self._key = SharedKey(settings, home)
         self._at_first = self._look_at_file()
         self._tasks: list[asyncio.Task[None]] = []
         self._waited_for = ""
@@ -115,15 +112,14 @@ class _Start:
             is_member=False,
             has_data=has_data,
             cluster=copy.cluster,
+            position=0 if copy.rejected else copy.position,
         )
 
     def _assemble(self) -> Participant:
         settings, clock = self._settings, SystemClock()
         wire = Wire(None if self._tls is None else self._tls.context(server=False))
         self._stack.callback(wire.close)
-        peers = self._peers = KeyedPeers(
-            wire, self._token, key=None if self._has_key else self._home.key
-        )
+        peers = self._peers = KeyedPeers(wire, self._token, key=self._key.file)
         replica = self._replica = Replica(
             self._home.file,
             consensus=self._etcd,
@@ -172,7 +168,8 @@ class _Start:
         self._stack.push_async_callback(self.participant.store.close)
         self._stack.push_async_callback(self._end_tasks)
         expected = await self._reach_etcd()
-        self._home.note(**self._facts)
+        notes = self._home.notes
+        self._home.note(**self._facts, new=notes.get("new", not notes))
         for loop in (self._space.run(), self._watch_replica()):
             self._keep(loop)
         opening = asyncio.create_task(self._open_store(expected))
@@ -180,6 +177,7 @@ class _Start:
         done, _ = await asyncio.wait(self._tasks, return_when=asyncio.FIRST_COMPLETED)
         for task in done:
             task.result()
+        self._tasks.append(asyncio.create_task(self._announce()))
 
     def _listen(self) -> socket.socket:
         address = self._address
@@ -216,7 +214,7 @@ class _Start:
         give_up_at = loop.time() + self._settings.database_wait / 1_000
         while True:
             try:
-                await self._etcd.read(CLUSTER)
+                await self._replica.roster.refresh()
                 break
             except Denied as error:
                 raise InvalidInput.of("etcd_user", str(error)) from error
@@ -228,39 +226,36 @@ class _Start:
         for at in range(len(words_of(self._settings.etcd))):
             with suppress(StoreUnavailable):
                 require_safe((await self._etcd.status(at)).version)
+        cluster = self._replica.roster.identity.id
+        if cluster and self._at_first.would_lose_data(cluster):
+            raise foreign(self._home.file)
+        if not cluster and self._home.notes.get("token"):
+            raise InvalidInput.of(
+                "etcd",
+                f"has no cluster under the prefix {self._settings.etcd_prefix}, and this node "
+                "belongs to one; check --etcd and --etcd-prefix, or stop all nodes and remove "
+                f"{self._home.folder} to start a new cluster",
+            )
 
     async def _open_store(self, expected: int) -> None:
         await self.participant.store.open()
-        await self._require_master_key()
+        await self._key.require(self.participant.store, self._replica.standing, self._peers)
         roster = self._replica.roster
         await self._replica.standing.until(
             lambda: len(usable(roster.copies())) >= expected, GATHERING
         )
 
-    async def _require_master_key(self) -> None:
-        """With another key than the leader's, this node would fail calls once it is elected."""
-        standing = self._replica.standing
-        if not await standing.until(lambda: standing.leads or standing.leader, 1) or standing.leads:
-            return
-        try:
-            sealed = await self._peers.ask(standing.leader, "sealed", None, timeout=5)
-            self._sealer().open(sealed, PROBE)
-        except StoreUnavailable:
-            return
-        except CannotOpen:
-            raise InvalidInput.of(
-                "secret_key",
-                f"this node lacks the master key of {standing.roster.leader.name}; give all nodes "
-                f"the same setting, or the same {self._home.key.name}",
-            ) from None
-
-    def _sealer(self) -> Sealer:
-        settings = self._settings
-        sealer = make_sealer(
-            key=settings.secret_key, key_file=settings.secret_key_file, database=settings.database
-        )
-        assert sealer is not None  # noqa: S101  # a file always has a key
-        return sealer
+    async def _announce(self) -> None:
+        """Have the audit log name this node, once; only a leader can write that."""
+        while self._home.notes.get("new"):
+            try:
+                await self.participant.announce()
+            except StoreError:
+                await asyncio.sleep(ANNOUNCE_AGAIN)
+            else:
+                with suppress(OSError):
+                    self._home.note(new=False)
+                return
 
     async def _watch_replica(self) -> None:
         replica = self._replica
@@ -327,11 +322,8 @@ class _Start:
             case "snapshot":
                 return await self._snapshots.answer(given)
             case "sealed":
-                return self._sealer().seal("", PROBE)
+                return await self._key.probe()
             case "master_key":
-                if self._has_key:
-                    return None
-                self._sealer()  # makes the file
-                return self._home.key.read_text()
+                return self._key.text()
             case _:
                 return await self.participant.answer(what, given)

@@ -10,6 +10,7 @@ from tocsin.domain.access import EVERYWHERE
 from tocsin.domain.audit import Subject
 from tocsin.domain.errors import Conflict
 from tocsin.domain.instant import Millis
+from tocsin.domain.job import Json
 from tocsin.services.common.checking import STRICT, check
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import Scoped
@@ -47,6 +48,10 @@ class MemberService(Scoped):
         await self._note("node.join", name)
         return name
 
+    async def note_joined(self, name: str, address: str) -> None:
+        """Record that a node has got its copy, whether an admin has admitted it or not."""
+        await self._note("node.add", name, {"address": address})
+
     async def dismiss(self, name: str) -> None:
         """Let a node leave for good."""
         copy = await self._membership.dispensable(name)
@@ -63,12 +68,13 @@ class MemberService(Scoped):
             )
         return self._given
 
-    async def _note(self, action: str, name: str) -> None:
+    async def _note(self, action: str, name: str, after: Json = None) -> None:
         entry = self._scope.entry(
             action,
             Subject(type="node", name=name),
             at=self._now(),
             entry_id=self._new_id(),
+            after=after,
             namespace=EVERYWHERE,
         )
         await self._store.add_audit([entry])

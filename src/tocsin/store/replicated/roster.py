@@ -137,6 +137,10 @@ class Roster:
         """Seconds since the leader was heard from, or has resigned."""
         return min(self.age(BEAT), self.age(LEADER))
 
+    def has_stopped(self, address: str) -> bool:
+        """Whether the last word of one of the copies was that its node has stopped."""
+        return self._copies[COPIES + address].role == "stopped"
+
     def copies(self, *, silent: float = SILENT) -> list[CopyState]:
         """All copies by name, as ``silent`` those not heard from for so many seconds."""
         return [

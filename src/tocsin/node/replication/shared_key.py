@@ -1,0 +1,86 @@
+"""All nodes need the same master key: one with another would fail calls once it is elected."""
+
+import asyncio
+from contextlib import suppress
+
+from tocsin.domain.access import DEFAULT_NAMESPACE
+from tocsin.domain.errors import InvalidInput, StoreUnavailable
+from tocsin.domain.secrets import SIGNING
+from tocsin.engine.clock import SystemClock
+from tocsin.node.master_key import make_sealer
+from tocsin.node.replication.home import Home
+from tocsin.node.settings import Settings
+from tocsin.services.secrets.sealing import CannotOpen, Sealer
+from tocsin.services.secrets.vault import Vault
+from tocsin.store.port import Store
+from tocsin.store.port.replication import Peers
+from tocsin.store.replicated.standing import Standing
+
+PROBE = "cluster probe"
+"""The name under which nodes try each other's master keys; no secret can have it."""
+
+
+class SharedKey:
+    """This node's master key, tried against the leader's or against the secrets in its copy."""
+
+    def __init__(self, settings: Settings, home: Home) -> None:
+        self._settings = settings
+        self._home = home
+        self._tried = asyncio.Event()
+        is_set = settings.secret_key is not None or settings.secret_key_file is not None
+        self.file = None if is_set else home.key
+        """Where it lies, unless a setting gives it."""
+
+    def text(self) -> str | None:
+        """That of the file, for a node that takes a snapshot."""
+        self._sealer()  # makes the file
+        return None if self.file is None else self.file.read_text()
+
+    async def probe(self) -> str:
+        """What another node tries its key on. A wrong key must not turn the right ones away."""
+        try:
+            await asyncio.wait_for(self._tried.wait(), 0.5)
+        except TimeoutError:
+            raise StoreUnavailable("this node is starting") from None
+        return self._sealer().seal("", PROBE)
+
+    async def require(self, store: Store, standing: Standing, peers: Peers) -> None:
+        """Raise ``InvalidInput`` where it is the wrong one."""
+        is_leaders = await self._is_leaders(standing, peers)
+        vault = Vault(store=store, sealer=self._sealer(), now=SystemClock().now)
+        with suppress(StoreUnavailable, OSError):
+            await vault.refresh()
+            signing = DEFAULT_NAMESPACE, SIGNING
+            fits = not vault.has(*signing) or vault.get(*signing) is not None
+            # A cluster that was founded after the loss of the key goes on without its secrets.
+            if not (fits or is_leaders) and self._home.notes.get("key_fits"):
+                raise self._lacks("that it last ran with")
+            self._home.note(key_fits=fits)
+        self._tried.set()
+
+    async def _is_leaders(self, standing: Standing, peers: Peers) -> bool:
+        """Whether another node leads and confirms it."""
+        if not await standing.until(lambda: standing.leads or standing.leader, 1) or standing.leads:
+            return False
+        try:
+            self._sealer().open(await peers.ask(standing.leader, "sealed", None, timeout=5), PROBE)
+        except StoreUnavailable:
+            return False
+        except CannotOpen:
+            raise self._lacks(f"of {standing.roster.leader.name}") from None
+        return True
+
+    def _lacks(self, which: str) -> InvalidInput:
+        return InvalidInput.of(
+            "secret_key",
+            f"this node lacks the master key {which}; give all nodes the same setting, or the same "
+            f"{self._home.key.name}",
+        )
+
+    def _sealer(self) -> Sealer:
+        settings = self._settings
+        sealer = make_sealer(
+            key=settings.secret_key, key_file=settings.secret_key_file, database=settings.database
+        )
+        assert sealer is not None  # noqa: S101  # a file always has a key
+        return sealer

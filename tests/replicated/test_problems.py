@@ -1,0 +1,65 @@
+"""What a cluster says when nodes are away."""
+
+import asyncio
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from tests.simulation.copies.cluster import Cluster, scenario
+from tocsin.cluster.addresses import Seeds
+from tocsin.domain.errors import InvalidInput, StoreUnavailable
+from tocsin.node.replication.home import Home
+from tocsin.node.replication.members import Members
+from tocsin.store.replicated.standing import Standing
+
+
+def members(standing: Standing, *, etcd: Any = None, process: Any = None) -> Members:
+    return Members(
+        etcd=etcd,
+        process=process,
+        peers=None,
+        standing=standing,
+        space=SimpleNamespace(problem="", used=0, quota=1),
+        seeds=Seeds(),
+        certified=False,
+    )
+
+
+@scenario
+async def test_a_node_that_was_stopped_differs_from_a_dead_one(cluster: Cluster) -> None:
+    leader, stopped, dead = await cluster.gather()
+    stopped.replica.standing.finished = True
+    await asyncio.sleep(2)
+    stopped.kill()
+    dead.kill()
+    await asyncio.sleep(10)
+    assert members(leader.replica.standing).look().problems == [
+        "n2 is stopped",
+        "n3 is not heard from: it is down, or cut off",
+    ]
+    # The log is kept for neither.
+    assert [one.role for one in leader.replica.roster.copies()] == ["leader", "silent", "silent"]
+
+
+@scenario
+async def test_a_node_without_a_majority_tells_a_new_one_the_cure(cluster: Cluster) -> None:
+    async def fail() -> None:
+        raise StoreUnavailable("etcd does not answer")
+
+    (node,) = await cluster.gather(1)
+    asked = members(node.replica.standing, etcd=SimpleNamespace(members=fail), process=object())
+    node.replica.standing.cut_off = StoreUnavailable("etcd does not answer")
+    with pytest.raises(StoreUnavailable, match=r"n1 reaches no majority.*start a new cluster"):
+        await asked.asked_in("127.0.0.2")
+
+
+def test_tls_takes_a_new_cluster_and_a_name_a_new_node(tmp_path: Path) -> None:
+    home = Home(f"sqlite:///{tmp_path}/tocsin.db")
+    with home.locked():
+        home.note(cluster_tls=False, node_name="n1")
+    with pytest.raises(InvalidInput, match="without it; start it so, or start a new cluster"):
+        home.require_same(cluster_tls=True)
+    with pytest.raises(InvalidInput, match="as n1; start it so, or let it leave"):
+        home.require_same(node_name="n2")
