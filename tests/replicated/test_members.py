@@ -45,6 +45,15 @@ def test_one_node_grows_to_three_and_shrinks(tmp_path: Path) -> None:
         assert "only node" in command(first, "cluster", "leave", "n1").stdout
         assert "start that node" in command(first, "cluster", "join", second.address).stdout
 
+        # A second node that cannot run does not take the majority with it.
+        third.env["TOCSIN_SECRET_KEY"] = "ab" * 32
+        third.start(ready=False)
+        waits_for(third, f"tocsin cluster join {third.address}")
+        first.post("/cluster/members", {"address": third.address}, expect=202)
+        assert (third.wait(), "lacks the master key" in third.log()) == (2, True), third.log()
+        first.post("/jobs/kept/trigger", expect=202)
+        del third.env["TOCSIN_SECRET_KEY"]
+
         # Data is never replaced by joining.
         third.start(ready=False)
         refused = second.run_to_end()
@@ -52,7 +61,7 @@ def test_one_node_grows_to_three_and_shrinks(tmp_path: Path) -> None:
         second.database.unlink()
 
         second.start(ready=False)
-        for node, admit in ((third, admit_as_scheduled_db), (second, admit_by_command)):
+        for node, admit in ((third, admit_by_command), (second, admit_as_scheduled_db)):
             waits_for(node, f"tocsin cluster join {node.address}")
             admit(first, node)
             node.wait_ready()

@@ -128,6 +128,11 @@ class EtcdProcess:
             self._process.kill()
             self._process.wait()
 
+    async def erase(self) -> None:
+        """End it, and remove its data."""
+        await self.stop()
+        await asyncio.to_thread(shutil.rmtree, self._data)
+
     def _listen(self, output: IO[bytes]) -> None:
         self.last_words, is_final = "", False
         with output:

@@ -90,7 +90,7 @@ class Joining:
         self._own = own
         self._waits = waits
         self.size = len(seeds.listed) or size
-        self.founded = False
+        self.founded = self.was_admitted = False
 
     async def start(self) -> None:
         """Start the member: again, as the founder, or when the others have admitted it."""
@@ -104,6 +104,7 @@ class Joining:
             if members:
                 admitted = await self._ask_in(members)
                 if admitted is not None:
+                    self.was_admitted = True
                     self._process.start(admitted | alone, founds=False)
                     return
             elif failures or len(others) + 1 < self.size:
@@ -135,6 +136,11 @@ class Joining:
             log.error("etcd.ended", last_words=self._process.last_words, again_in=pause)
             await asyncio.sleep(pause)
             await self.start()
+
+    async def begin_anew(self) -> None:
+        """Let the next start join again, but only if the others no longer count on this member."""
+        if await self._is_removed():
+            await self._process.erase()
 
     @property
     def _url(self) -> str:

@@ -14,7 +14,7 @@ from tocsin.cluster.addresses import Address, Seeds
 from tocsin.cluster.etcd.client import Denied, Etcd, require_safe
 from tocsin.cluster.etcd.process import EtcdProcess
 from tocsin.cluster.wire import Wire
-from tocsin.domain.errors import InvalidInput, StoreError, StoreUnavailable
+from tocsin.domain.errors import InvalidInput, SchemaMismatch, StoreError, StoreUnavailable
 from tocsin.engine.clock import SystemClock
 from tocsin.node.listening import listen
 from tocsin.node.replication.door import Door
@@ -57,9 +57,13 @@ async def taking_part(settings: Settings, listener: socket.socket) -> AsyncItera
         tls = None
         if settings.tls_cert is not None and settings.tls_key is not None:
             tls = ServerTls(settings.tls_cert, settings.tls_key).context
-        async with serving(not_yet, listener.dup(), tls=tls, most=settings.max_connections):
-            await start.open()
-        yield start.participant
+        try:
+            async with serving(not_yet, listener.dup(), tls=tls, most=settings.max_connections):
+                await start.open()
+            yield start.participant
+        except (InvalidInput, SchemaMismatch):
+            await start.withdraw()
+            raise
         await start.finish()
 
 
@@ -93,6 +97,7 @@ class _Start:
         self._at_first = self._look_at_file()
         self._tasks: list[asyncio.Task[None]] = []
         self._waited_for = ""
+        self._joining: Joining | None = None
         self.participant = self._assemble()
         self._snapshots = Snapshots(self._replica.readers, home.folder)
 
@@ -195,7 +200,7 @@ class _Start:
         if self._process is None:
             await self._check_given_etcd()
             return 0
-        joining = Joining(
+        joining = self._joining = Joining(
             process=self._process,
             peers=self._peers,
             seeds=self._seeds,
@@ -280,6 +285,17 @@ class _Start:
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
+
+    async def withdraw(self) -> None:
+        """Undo the joining of a node that cannot run: of two members, the other would stop too."""
+        if self._joining is None or not self._joining.was_admitted:
+            return
+        await self._end_tasks()
+        await self.participant.store.close()
+        await self.participant.members.pass_raft_on()
+        with suppress(StoreError):
+            await self.participant.members.forget(str(self._address))
+        await self._joining.begin_anew()
 
     async def finish(self) -> None:
         """After the node has stopped; raises what has stopped it."""
