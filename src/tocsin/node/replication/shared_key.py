@@ -9,11 +9,11 @@ from tocsin.domain.secrets import SIGNING
 from tocsin.engine.clock import SystemClock
 from tocsin.node.master_key import make_sealer
 from tocsin.node.replication.home import Home
+from tocsin.node.replication.snapshots import KeyedPeers
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.sealing import CannotOpen, Sealer
 from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import Store
-from tocsin.store.port.replication import Peers
 from tocsin.store.replicated.standing import Standing
 
 PROBE = "cluster probe"
@@ -44,7 +44,7 @@ class SharedKey:
             raise StoreUnavailable("this node is starting") from None
         return self._sealer().seal("", PROBE)
 
-    async def require(self, store: Store, standing: Standing, peers: Peers) -> None:
+    async def require(self, store: Store, standing: Standing, peers: KeyedPeers) -> None:
         """Raise ``InvalidInput`` where it is the wrong one."""
         is_leaders = await self._is_leaders(standing, peers)
         vault = Vault(store=store, sealer=self._sealer(), now=SystemClock().now)
@@ -58,11 +58,13 @@ class SharedKey:
             self._home.note(key_fits=fits)
         self._tried.set()
 
-    async def _is_leaders(self, standing: Standing, peers: Peers) -> bool:
+    async def _is_leaders(self, standing: Standing, peers: KeyedPeers) -> bool:
         """Whether another node leads and confirms it."""
         if not await standing.until(lambda: standing.leads or standing.leader, 1) or standing.leads:
             return False
         try:
+            if self.file is not None and not self.file.exists():
+                await peers.fetch_key(standing.leader)
             self._sealer().open(await peers.ask(standing.leader, "sealed", None, timeout=5), PROBE)
         except StoreUnavailable:
             return False

@@ -82,6 +82,11 @@ class KeyedPeers(PeerClient):
 
     @override
     async def fetch(self, address: str, into: Path) -> None:
+        await self.fetch_key(address)
+        await super().fetch(address, into)
+
+    async def fetch_key(self, address: str) -> None:
+        """Take a node's master key, unless a setting gives it."""
         if self._key is not None:
             text = await self.ask(address, "master_key", None, timeout=STALLED)
             if text is None:
@@ -92,4 +97,3 @@ class KeyedPeers(PeerClient):
                 # It belongs to a database that was moved away.
                 self._key.rename(f"{self._key}.{uuid.uuid4().hex[:8]}.old")
             write_private(self._key, text.encode())
-        await super().fetch(address, into)
