@@ -125,3 +125,15 @@ def test_a_flood_becomes_ready_by_and_by_and_lanes_take_turns() -> None:
     rest = leave(claims, NOW)
     assert claims.due == 0
     assert sorted([*first, *rest, dropped]) == sorted(ids([*flood, lone]))
+
+
+def test_only_a_claim_that_waits_alone_for_its_instant_leaves_in_the_short_way() -> None:
+    claims = HeldClaims(many_of_job=100)
+    lone, dropped = claim(JOB, NOW), claim(JOB, NOW + 1)
+    pair = [claim(job, NOW + 2) for job in (JOB, target_job("two", "http://two.example"))]
+    first, *_ = map(claims.add, (lone, dropped, *pair))
+    claims.drop(dropped.execution.id)
+    assert claims.leave_lone(NOW - 1) is None
+    assert claims.leave_lone(NOW) is first
+    assert (claims.leave_lone(NOW + 1), leave(claims, NOW + 1)) == (None, [])
+    assert (claims.leave_lone(NOW + 2), leave(claims, NOW + 2)) == (None, ids(pair))

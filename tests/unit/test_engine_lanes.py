@@ -393,3 +393,26 @@ def nothing_left(lanes: Lanes) -> bool:
             lanes.in_flight,
         )
     )
+
+
+@given(
+    limits=st.tuples(st.integers(1, 17), st.integers(1, 4), st.integers(1, 2), st.integers(1, 3)),
+    moves=st.lists(st.sampled_from([*ALL, None, None, None]), min_size=10, max_size=40),
+)
+def test_to_admit_a_claim_is_to_add_it_and_to_take(
+    limits: tuple[int, ...], moves: list[Job | None]
+) -> None:
+    names = ("max_in_flight", "max_per_lane", "max_per_job", "eager")
+    short, long = (Lanes(**dict(zip(names, limits, strict=True))) for _ in range(2))
+    by_short: list[Held] = []
+    by_long: list[Held] = []
+    for job in moves:
+        if job is not None:
+            twin = Held(held(long, job)[0].claim)
+            by_short += [twin] if short.admit(twin) else short.take()
+        elif by_long:
+            long.ended(by_long.pop(0))
+            short.ended(by_short.pop(0))
+            by_short += short.take()
+        by_long += long.take()
+        assert [id(one.claim) for one in by_short] == [id(one.claim) for one in by_long]

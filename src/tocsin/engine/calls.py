@@ -1,7 +1,7 @@
 """The calls under way, from their slot to their result."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from itertools import islice
 from typing import Protocol
@@ -73,10 +73,14 @@ class Calls:
 
     def start_some(self, now: Millis) -> bool:
         """Start ``START_AT_ONCE`` calls; whether more may start."""
+        return self.start(islice(self._lanes.take(), START_AT_ONCE), now)
+
+    def start(self, claims: Iterable[Held], now: Millis) -> bool:
+        """Start the calls of claims that have their slots; whether more may start."""
         since = self._clock.monotonic()
         started: list[Execution] = []
         on = True
-        for held in islice(self._lanes.take(), START_AT_ONCE):
+        for held in claims:
             held.since, held.started_at = since, now
             prepared, held.prepared = held.prepared, None
             try:

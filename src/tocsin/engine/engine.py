@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 import structlog
 
-from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged, News, WorkDue
+from tocsin.cluster.bus import Bus, CallsStarted, ExecutionsChanged, JobsChanged, News, WorkDue
 from tocsin.domain.errors import StoreError, StoreUnavailable
 from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
@@ -444,6 +444,8 @@ class Engine:
         self.fire_exact.nudge(due_at)
 
     def _hear(self, news: News) -> None:
+        if isinstance(news, CallsStarted):  # for each call, and ``match`` is slow
+            return
         match news:
             case JobsChanged():
                 if news.change not in {"created", "completed"}:

@@ -172,6 +172,21 @@ class HeldClaims:
         """The earliest instant that claims wait for."""
         return self._instants[0] if self._instants else None
 
+    def leave_lone(self, now: Millis) -> Held | None:
+        """The same as ``leave``, but cheaper, where one claim alone has the next instant."""
+        instants = self._instants
+        if self.due or not instants or instants[0] > now:
+            return None
+        sharing = self._leaving[instants[0]]
+        for waiting in sharing.values():
+            held = waiting[0]
+            if len(sharing) > 1 or len(waiting) > 1 or held.stage is not _WAITING:
+                break
+            del self._leaving[heappop(instants)]
+            held.stage = _READY
+            return held
+        return None
+
     def leave(self, now: Millis) -> Iterator[tuple[int, list[Held]]]:
         """Take claims whose instant has come, by lane; they become ready.
 

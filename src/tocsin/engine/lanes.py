@@ -97,6 +97,25 @@ class Lanes:
             self._slow[lane] = self._slow.get(lane, 0) + 1
             self._give_turn(lane)
 
+    def admit(self, held: Held) -> bool:
+        """Give a claim its slot where nothing waits and no limit is near; else ``add`` it."""
+        execution = held.claim.execution
+        lane, job_id = execution.lane, execution.job_id
+        calling = self._calling.get(lane, 0)
+        if (
+            self._ready
+            or self._set_aside
+            or self.in_flight >= self._max_ahead
+            or calling >= self._eager
+            or job_id in self._calling_of_job
+        ):
+            self.add(lane, (held,))
+            return False
+        self.in_flight += 1
+        self._calling[lane] = calling + 1
+        self._calling_of_job[job_id] = 1
+        return True
+
     def take(self) -> Iterator[Held]:
         """Claims that may start now; each takes a slot that ``ended`` gives back."""
         while self._turns:
@@ -136,7 +155,7 @@ class Lanes:
         if held.slow:
             held.slow = False
             _count_down(self._slow, lane)
-        if lane not in self._in_turns:
+        if self._ready and lane not in self._in_turns:
             self._give_turn(lane)
         if self._set_aside and job_id in self._set_aside:
             self._let_in(job_id)

@@ -163,12 +163,13 @@ class EventLog:
         return f"{self._incarnation}-{self._next - 1}"
 
     def _hear(self, news: News) -> None:
+        if isinstance(news, CallsStarted):  # for each call, and ``match`` is slow
+            self._add_started(list(map(kept_of, news.executions)))
+            return
         match news:
             case ExecutionsChanged(executions=executions):
                 if executions:
                     self._add("execution", [kept_of(execution) for execution in executions])
-            case CallsStarted(executions=executions):
-                self._add_started([kept_of(execution) for execution in executions])
             case JobsChanged(change=change, jobs=jobs):
                 if jobs:
                     self._add(f"job.{change}", [JOB_ROW(job) for job in jobs])

@@ -1,9 +1,11 @@
 """Deadlines of exchanges: many of them on few timers."""
 
 import asyncio
+from itertools import islice
 from typing import Protocol
 
 _PER_SECOND = 50
+_LOOK_BACK = 16
 
 
 class Expiring(Protocol):
@@ -31,11 +33,19 @@ class Deadlines:
         slot = int(deadline * _PER_SECOND) + 1
         entry = self._slots.get(slot)
         if entry is None:
+            self._drop_unused()
             timer = asyncio.get_running_loop().call_at(slot / _PER_SECOND, self._due, slot)
             entry = self._slots[slot] = (set(), timer)
         due = entry[0]
         due.add(who)
         return due
+
+    def _drop_unused(self) -> None:
+        """Cancel the newest timers that nobody needs: each one slows the loop's other timers."""
+        for slot, (due, timer) in list(islice(reversed(self._slots.items()), _LOOK_BACK)):
+            if not due:
+                timer.cancel()
+                del self._slots[slot]
 
     def close(self) -> None:
         """Tell nobody any more."""
