@@ -9,7 +9,7 @@ from tests.simulation.copies.cluster import Cluster, scenario
 from tests.simulation.copies.faults import ToPeers
 from tests.support import drive
 from tests.support.build import job
-from tocsin.domain.errors import (
+from tocsin.domain.errors import StoreFull, (
     InvalidInput,
     StoreUnavailable,
 )
@@ -192,3 +192,14 @@ async def test_data_that_the_log_does_not_have_is_never_replaced(
     with pytest.raises(InvalidInput, match=refusal):
         await cluster.start("n2").opened
     assert follower.rows == before
+
+
+@scenario
+async def test_a_leader_that_has_a_problem_still_gives_snapshots(cluster: Cluster) -> None:
+    (leader,) = await cluster.gather(1)
+    await write(leader, fact("a"))
+    leader.replica.standing.trouble = StoreFull("the disk is full")
+    await cluster.until(lambda: leader.replica.roster.copies()[0].problem)
+    new = cluster.start("n2")
+    await cluster.until(new.opened.done)
+    assert await new.store.get_fact("a") is not None

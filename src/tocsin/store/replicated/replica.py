@@ -248,7 +248,9 @@ class Replica:
         standing, copy = self.standing, self.copy
 
         def sources() -> list[str]:
-            others = [one for one in usable(self.roster.copies()) if not one.problem]
+            # A leader's problem lasts until its next commit, and its copy may be the only one.
+            whole = usable(self.roster.copies())
+            others = [one for one in whole if one.role == "leader" or not one.problem]
             others.sort(key=lambda one: (one.role != "leader", -one.position))
             return [one.address for one in others if one.address != self._own.address]
 
