@@ -5,6 +5,7 @@ import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, TypeVar
 
 import httptools
@@ -115,6 +116,24 @@ async def send(port: int, requests: Iterable[bytes], *, concurrency: int) -> Loa
             port,
         )
     await asyncio.gather(*ends)
+    load.seconds = time.perf_counter() - began
+    return load
+
+
+async def send_apart(port: int, requests: Iterable[bytes], *, concurrency: int) -> Load:
+    """The same with a new connection for each request."""
+    loop = asyncio.get_running_loop()
+    load, todo = Load(), iter(requests)
+
+    async def client() -> None:
+        for data in todo:
+            end = loop.create_future()
+            connection = partial(_Connection, iter([data]), load, end)
+            await loop.create_connection(connection, "127.0.0.1", port)
+            await end
+
+    began = time.perf_counter()
+    await asyncio.gather(*(client() for _ in range(concurrency)))
     load.seconds = time.perf_counter() - began
     return load
 

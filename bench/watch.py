@@ -38,21 +38,18 @@ OVER: Millis = 20 * SECOND
 def pings(bench: Bench, *, postgres: bool = False) -> list[Figure]:
     """``GET /ping/UUID`` over connections that are kept, each answered after its commit."""
     known = 1_000 if bench.quick else 10_000
-    count = 5_000 if bench.quick else 20_000
+    count = 5_000 if bench.quick else 30_000
     chance = random.Random(13)
     figures = Figures(f"pings{_where(postgres)}, {CONCURRENCY} at once, {known:,} monitors")
     processes = 2 if postgres else 1
     with bench.cluster(postgres=postgres, processes=processes) as cluster:
-        watched = [_up(one, now_ms()) for one in _nightly(known)]
+        watched = [_up(one, now_ms()) for one in _distinct(known)]
         _fill(cluster, watched)
         for number in range(bench.runs + 1):
             # The first round reaches every monitor.
             pinged = chance.choices(watched, k=count) if number else watched
-            asked = [
-                load.request("GET", f"/ping/{one.monitor.ping_id}", cluster.port, b"")
-                for one in pinged
-            ]
-            nothing = [load.request("GET", "/healthz", cluster.port, b"")] * (count // 3)
+            asked = [_get(f"/ping/{one.monitor.ping_id}") for one in pinged]
+            nothing = [_get("/healthz")] * (count // 3)
             bare = _send(cluster, nothing).rate
             cpu, database_cpu = cluster.cpu_seconds(), cluster.database_cpu_seconds()
             came = _send(cluster, asked)
@@ -67,6 +64,8 @@ def pings(bench: Bench, *, postgres: bool = False) -> list[Figure]:
             figures.add("CPU per ping, node", "µs", cpu / count * 1e6)
             if postgres:
                 figures.add("CPU per ping, PostgreSQL", "µs", database_cpu / count * 1e6)
+            rate = _send(cluster, asked[: count // 6], keep=False).rate
+            figures.add("with a connection each", "/s", rate)
     return figures.all()
 
 
@@ -127,8 +126,15 @@ def _where(postgres: bool) -> str:
     return " on PostgreSQL" if postgres else ""
 
 
-def _send(cluster: Cluster, requests: Sequence[bytes]) -> load.Load:
-    result = load.run(lambda: load.send(cluster.port, requests, concurrency=CONCURRENCY))
+def _get(path: str) -> bytes:
+    """A request as curl sends it."""
+    headers = "Host: 127.0.0.1\r\nUser-Agent: curl/8.5.0\r\nAccept: */*"
+    return f"GET {path} HTTP/1.1\r\n{headers}\r\n\r\n".encode()
+
+
+def _send(cluster: Cluster, requests: Sequence[bytes], *, keep: bool = True) -> load.Load:
+    send = load.send if keep else load.send_apart
+    result = load.run(lambda: send(cluster.port, requests, concurrency=CONCURRENCY))
     result.check(200)
     return result
 
@@ -139,6 +145,13 @@ def _nightly(count: int) -> Iterator[Monitor]:
     for number in range(count):
         schedule = Schedule(kind=Cron(expression=f"{number % 60} {later} * * *"))
         yield monitor(f"nightly-{number}", schedule)
+
+
+def _distinct(count: int) -> Iterator[Monitor]:
+    """Half by cron and half by interval, each with a definition of its own."""
+    for number, one in enumerate(_nightly(count)):
+        every = Schedule(kind=Every(interval=HOUR + number % 60 * MINUTE, anchor=0))
+        yield monitor(one.name, every if number % 2 else one.spec.schedule, title=f"Host {number}")
 
 
 def _up(one: Monitor, now: Millis) -> Watched:
