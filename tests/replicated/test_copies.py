@@ -9,8 +9,9 @@ from tests.simulation.copies.cluster import Cluster, scenario
 from tests.simulation.copies.faults import ToPeers
 from tests.support import drive
 from tests.support.build import job
-from tocsin.domain.errors import StoreFull, (
+from tocsin.domain.errors import (
     InvalidInput,
+    StoreFull,
     StoreUnavailable,
 )
 from tocsin.node import databases
