@@ -239,6 +239,7 @@ async def _things(path: str, examples: Mapping[tuple[str, str], Any]) -> dict[st
         reports = f"{API_PATH}/monitors/{name}/reports"
         await API.ask("POST", reports, status=202, json={"status": "failed", "message": "no"})
         report = (await API.get(reports))["items"][0]["id"]
+        await API.ask("POST", reports, status=202, json={"status": "started"})
         return {"ref": name, "report": report} if "{report}" in path else {"ref": name}
     return {"ref": await _new_ref(path)} if "{ref}" in path else {}
 
