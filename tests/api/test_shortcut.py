@@ -100,3 +100,19 @@ async def test_a_server_that_ends_answers_the_ping_under_way() -> None:
         asking = asyncio.create_task(ask(port, f"GET {PATH} HTTP/1.1\r\n\r\n"))
         await came.wait()
     assert (await asking).endswith(b"\r\n\r\nOK")
+
+
+async def test_a_kept_connection_is_closed_when_idle_and_not_during_a_request() -> None:
+    async def hear(ping: Ping) -> Heard:
+        await asyncio.sleep(2.1 if ping.method == "POST" else 0)
+        return Heard.OK
+
+    config = Config(not_yet, ws="none", lifespan="off", timeout_keep_alive=2)
+    shortcut = Shortcut(PREFIX, Pings(not_yet, hear=hear).answer, trusted=[])
+    async with serving(config, shortcut) as port:
+        reader, writer = await asyncio.open_connection("127.0.0.1", port)
+        for method in ("GET", "POST", "GET"):
+            writer.write(f"{method} {PATH} HTTP/1.1\r\n\r\n".encode())
+            await reader.readuntil(b"\r\n\r\nOK")
+        assert await reader.read() == b""
+        writer.close()

@@ -57,6 +57,9 @@ class BoundedHttp(HttpToolsProtocol):
     """When what is being read began."""
     _coming: asyncio.TimerHandle | None = None
     _going: asyncio.TimerHandle | None = None
+    _idling: asyncio.TimerHandle | None = None
+    _idle_since: float | None = None
+    """When the last answer was sent, if nothing came since."""
     _unread: int = 0
     """Bytes of answers that waited when they were last looked at."""
     _has_refused: bool = False
@@ -84,10 +87,10 @@ class BoundedHttp(HttpToolsProtocol):
         """They are gone."""
         if self.on_lost is not None:
             self.on_lost(self)
-        for timer in (self._coming, self._going):
+        for timer in (self._coming, self._going, self._idling):
             if timer is not None:
                 timer.cancel()
-        self._coming = self._going = None
+        self._coming = self._going = self._idling = None
         self._later = b""
         self.pipeline.clear()
         running = self._running
@@ -145,7 +148,7 @@ class BoundedHttp(HttpToolsProtocol):
 
     def _take(self, data: bytes) -> None:
         """Read on, until there are requests that have to wait."""
-        self._unset_keepalive_if_required()
+        self._idle_since = None
         for start in range(0, len(data), PIECE):
             if self.pipeline:
                 # Each that waits takes much more memory than its bytes.
@@ -244,14 +247,22 @@ class BoundedHttp(HttpToolsProtocol):
         """A request is answered, and the next one may have its turn."""
         if self._has_refused:
             return
-        super().on_response_complete()
         if self.transport.is_closing():
             return
+        self.flow.resume_reading()
+        now = self.loop.time()
+        if self.pipeline:
+            self._start_asgi_task(*self.pipeline.pop())
+        else:
+            # One timer for many requests; uvicorn would set and cancel one for each.
+            self._idle_since = now
+            if self._idling is None:
+                self._idling = self.loop.call_later(self.timeout_keep_alive, self._look_at_idler)
         if self.pipeline:
             self.flow.pause_reading()
             return
         # What of the next one is there already had to wait, and has all its time yet.
-        self._since = self.loop.time()
+        self._since = now
         if self._later:
             later, self._later = self._later, b""
             self._take(later)
@@ -279,9 +290,15 @@ class BoundedHttp(HttpToolsProtocol):
         self._unread = unread
         self._going = self.loop.call_later(READ_SECONDS, self._look_at_reader)
 
-    def timeout_keep_alive_handler(self) -> None:
-        """Nothing was asked for a while."""
-        self._close()
+    def _look_at_idler(self) -> None:
+        self._idling = None
+        if self._idle_since is None:
+            return
+        left = self._idle_since + self.timeout_keep_alive - self.loop.time()
+        if left > 0:
+            self._idling = self.loop.call_later(left, self._look_at_idler)
+        else:
+            self._close()
 
     def _refuse(self, status: int, code: str, detail: str) -> None:
         if self._has_refused or self.transport.is_closing():

@@ -13,6 +13,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Sequence
 from ipaddress import ip_address, ip_network
+from typing import Any
 
 import structlog
 import uvicorn
@@ -31,6 +32,9 @@ HANDSHAKE_SECONDS: float = 10.0
 
 PAUSE: float = 0.2
 """Seconds until the next try after a connection could not be taken, for want of files say."""
+
+ACCEPT_AT_ONCE = 16
+"""Connections that are accepted in one turn of the event loop."""
 
 TOLD_EVERY = 60.0
 """Seconds between two lines in the log about connections that are not taken."""
@@ -117,19 +121,17 @@ class Server(uvicorn.Server):
         loop = asyncio.get_running_loop()
         while True:
             try:
-                connection, address = await loop.sock_accept(listener)
+                self._admit(*await loop.sock_accept(listener))
+                # Most pings bring a connection of their own, and a turn of a busy loop is long.
+                for _ in range(ACCEPT_AT_ONCE - 1):
+                    self._admit(*listener.accept())
+            except BlockingIOError:
+                pass
             except OSError as error:
                 if error.errno != errno.ECONNABORTED:  # the client has left again
                     self._tell("connections.not_taken", error=str(error))
                     await asyncio.sleep(PAUSE)
                 continue
-            client = plain(address[0])
-            where = neighbourhood(client)
-            if self._has_room(client, where):
-                self._start(asyncio.create_task(self._take(connection, client, where)))
-            else:
-                connection.close()
-                self._refused()
             # Others have their turn, however many come at once.
             await asyncio.sleep(0)
 
@@ -155,7 +157,13 @@ class Server(uvicorn.Server):
         found = ip_address(address.partition("%")[0])
         return any(found in network for network in self._trusted)
 
-    async def _take(self, connection: socket.socket, address: str, where: str) -> None:
+    def _admit(self, connection: socket.socket, peer: tuple[Any, ...]) -> None:
+        address = plain(peer[0])
+        where = neighbourhood(address)
+        if not self._has_room(address, where):
+            connection.close()
+            self._refused()
+            return
         protocol = BoundedHttp(
             self.config, self.server_state, self.lifespan.state, asyncio.get_running_loop()
         )
@@ -164,10 +172,14 @@ class Server(uvicorn.Server):
         protocol.access_log = False
         self._open[protocol] = where
         self._by_address[where] += 1
+        self._start(protocol.loop.create_task(self._take(connection, address, protocol)))
+
+    async def _take(self, connection: socket.socket, address: str, protocol: BoundedHttp) -> None:
         tls = self.config.ssl
         try:
+            connection.setblocking(False)
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            await asyncio.get_running_loop().connect_accepted_socket(
+            await protocol.loop.connect_accepted_socket(
                 lambda: protocol,
                 connection,
                 ssl=tls,
