@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 import pytest
 
+from tests.support import drive
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every, triggered
 from tests.support.drive import by_overlap
@@ -20,6 +21,7 @@ from tocsin.engine.teller import NotTold
 from tocsin.store.port import Store
 from tocsin.store.port.alerts import IncidentQuery
 from tocsin.store.port.documents import DocumentKind
+from tocsin.store.port.upkeep import Outlook
 from tocsin.store.sql.part import Part
 
 HOSTILE = "long " * 2_000 + "\0 \ud83d \U0001f600 ' \" \\ %s :name {}"
@@ -178,3 +180,30 @@ async def test_an_overrun_counts_only_of_an_execution_that_is_live(desk: AlertDe
     await desk.store.note_overruns(found)
     await desk.wait(SECOND)
     assert desk.news() == ["ops opened hangs"]
+
+
+async def test_one_look_shows_all_that_is_due(desk: AlertDesk) -> None:
+    store, desk.outbox_sleeps = desk.store, True
+    empty = await store.outlook(NOW, fact="some")
+    assert empty == Outlook(documents=empty.documents)
+    await store.set_fact("some", "value", if_value=None)
+    await desk.rule(remind=DAY)
+    await desk._put(DocumentKind.BOARD, "night", {})
+    await desk.monitor("waits", schedule=every(HOUR))
+    await desk.fail("import")
+    await desk.job("held")
+    await drive.join(store)
+    await drive.claim_one(store)
+    seen = await store.outlook(NOW, fact="some")
+    assert seen.documents != empty.documents
+    assert seen == Outlook(
+        look_at=await store.next_look(),
+        alarm_at=NOW + DAY,
+        notice_at=NOW,
+        lapse_at=NOW + 5 * SECOND,
+        documents=seen.documents,
+        boards=True,
+        fact="value",
+    )
+    await store.leave("inc-a")
+    assert (await store.outlook(NOW, fact="some")).orphans

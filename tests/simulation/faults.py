@@ -36,6 +36,7 @@ READS = frozenset(
         "next_alarm",
         "next_due",
         "next_look",
+        "outlook",
         "open",
         "close",
     }

@@ -22,8 +22,9 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.settle import void
 from tocsin.engine.clock import LEAN, SharedClock
-from tocsin.engine.engine import Engine, EngineOptions
+from tocsin.engine.engine import Engine
 from tocsin.engine.meter import NoMeter
+from tocsin.engine.options import EngineOptions
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.service import JobService

@@ -85,6 +85,7 @@ from tocsin.store.port import (
     Voider,
     fresh_part,
 )
+from tocsin.store.port.upkeep import Outlook
 
 Hook: TypeAlias = Callable[[str], Awaitable[None]]
 """Awaited with the name of a method."""
@@ -643,6 +644,15 @@ class MemoryStore(Unwatched):
             for node in lapsed:
                 state.drop(state.nodes, node.incarnation)
             return lapsed
+
+    async def outlook(self, now: Millis, *, fact: str) -> Outlook:
+        async with self._transaction("outlook") as state:
+            owners = {one.owner for one in state.all_live() if one.state is State.CLAIMED}
+            return Outlook(
+                lapse_at=min((one.lease_until for one in state.nodes.values()), default=None),
+                orphans=not owners <= set(state.nodes),
+                fact=state.facts.get(fact),
+            )
 
     async def rescue(
         self, *, now: Millis, decide: Rescuer, limit: int = 1_000

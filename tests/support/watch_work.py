@@ -41,6 +41,7 @@ def work(store: Any) -> None:
     store.look(look, now=now)
     assert store.next_alarm(now) is None
     assert store.next_due() == NOW
+    assert store.outlook(now, fact="none").notice_at == NOW
     dues = store.take_due(now=now, until=now + MINUTE, limit=10)
     assert len(dues) >= 3
     for due in dues:

@@ -21,8 +21,9 @@ from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.execution import Reason, State, closed
 from tocsin.domain.job import JobStatus
-from tocsin.engine.engine import Engine, EngineOptions
+from tocsin.engine.engine import Engine
 from tocsin.engine.meter import NoMeter
+from tocsin.engine.options import EngineOptions
 from tocsin.services.common.ids import Uuid7
 
 

@@ -112,13 +112,15 @@ class FireLoop:
                 await asyncio.sleep(self._troubles.failed(error))
                 continue
             self._troubles.passed()
-            await asyncio.sleep(GATHER)
+            gathered_at = self._clock.monotonic() + GATHER
             self._arm(look_again)
             await self._wake.wait()
             if self._timer is not None:
                 self._timer.cancel()
                 self._timer = None
             self._looks_at = float("inf")
+            if (rest := gathered_at - self._clock.monotonic()) > 0:
+                await asyncio.sleep(min(rest, GATHER))
 
     def _arm(self, look_again: Millis) -> None:
         """Wake at an instant; never later than a poll: the wall clock may have been set back."""

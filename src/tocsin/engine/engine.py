@@ -2,14 +2,13 @@
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
-from dataclasses import dataclass
-from typing import Any, TypeVar
+from collections.abc import Callable, Coroutine, Sequence
+from typing import Any
 
 import structlog
 
 from tocsin.cluster.bus import Bus, CallsStarted, ExecutionsChanged, JobsChanged, News, WorkDue
-from tocsin.domain.errors import StoreError, StoreUnavailable
+from tocsin.domain.errors import StoreError
 from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule.zones import rules_in_force
@@ -30,48 +29,19 @@ from tocsin.engine.duties.silence import Silence
 from tocsin.engine.duties.timekeeper import Timekeeper
 from tocsin.engine.duties.zone_rules import ZoneKeeper
 from tocsin.engine.lease import Lease
+from tocsin.engine.leaving import STORE_PATIENCE, Leaving
+from tocsin.engine.lookout import Lookout
 from tocsin.engine.loop import Duty, Troubles, every
 from tocsin.engine.meter import Meter
+from tocsin.engine.options import EngineOptions
 from tocsin.engine.recorder import Recorder
 from tocsin.engine.teller import Teller
 from tocsin.store.port import Node, Store
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
-T = TypeVar("T")
-
 # Members as names of the module: see domain/value.py.
 _PENDING, _CLAIMED, _SKIPPED = State.PENDING, State.CLAIMED, State.SKIPPED
-
-STORE_PATIENCE = 5.0
-"""Seconds that a stopping node gives its store beyond the grace of the calls."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class EngineOptions:
-    """What a node may take on and how often it looks; times in milliseconds."""
-
-    node_name: str
-    address: str = ""
-    version: str = ""
-    horizon: Millis = 1_000
-    poll: Millis = 500
-    max_held: int = 20_000
-    max_in_flight: int = 1_000
-    max_per_lane: int = 250
-    max_per_job: int = 100
-    lease_ttl: Millis = 5_000
-    heartbeat_interval: Millis = 1_000
-    adopt_interval: Millis = 10_000
-    shutdown_grace: Millis = 30_000
-    retention: Millis = 30 * 86_400_000
-    audit_retention: Millis = 400 * 86_400_000
-    monitor_retention: Millis = 30 * 86_400_000
-    public_url: str = ""
-    """Where people find the pages; empty where that is not known."""
-    timezone: str = "UTC"
-    """The zone in which alerts give times."""
-    retention_interval: Millis = 60_000
 
 
 class Engine:
@@ -103,7 +73,7 @@ class Engine:
         self._new_id = new_id
         self._meter = meter
         self._started_at: Millis | None = None
-        self._stop_by = float("-inf")
+        self._stopping = False
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self.lease = Lease(clock=clock, ttl=options.lease_ttl)
         self.recorder = Recorder(store=store, lease=self.lease, clock=clock, bus=bus, meter=meter)
@@ -119,7 +89,7 @@ class Engine:
             max_per_lane=options.max_per_lane,
             max_per_job=options.max_per_job,
         )
-        claiming = Claiming(
+        claiming = self._claiming = Claiming(
             store=store,
             dispatcher=self.dispatcher,
             lease=self.lease,
@@ -148,6 +118,9 @@ class Engine:
             interval=options.heartbeat_interval,
             introduce=self._introduce,
         )
+        self.lookout = Lookout(
+            store=store, clock=clock, meter=meter, interval=options.heartbeat_interval
+        )
         self.rescue = Rescue(
             store=store,
             lease=self.lease,
@@ -155,6 +128,7 @@ class Engine:
             bus=bus,
             meter=meter,
             interval=options.heartbeat_interval,
+            outlook=self.lookout.latest,
         )
         self.zones = ZoneKeeper(
             store=store, incarnation=lambda: self.lease.incarnation, since=clock.now()
@@ -197,11 +171,6 @@ class Engine:
         options = self._options
         beat = options.heartbeat_interval / 1_000
         tidy = options.retention_interval / 1_000
-
-        def alerting() -> float:
-            # Without any channel or rule nobody waits to be told.
-            return beat / 4 if self.alarm.policies else beat
-
         duties = [
             Duty(
                 name="heartbeat",
@@ -212,17 +181,20 @@ class Engine:
             ),
             Duty(name="rescue", interval=lambda: self.rescue.pause, step=self.rescue.step),
             Duty(name="rewind", interval=beat, step=self.rewind.step),
-            Duty(name="zones", interval=beat, step=self.zones.step, everywhere=True),
-            # However slow the heartbeat: a long wait between two steps would count as an outage.
-            Duty(name="silence", interval=min(beat, 1.0), step=self.silence.step),
-            Duty(name="alarm", interval=alerting, step=self.alarm.step),
-            Duty(name="overruns", interval=beat, step=self.overruns.step),
+            Duty(name="zones", wanted=self.zones.wanted, step=self.zones.step, everywhere=True),
+            Duty(name="silence", wanted=self.silence.wanted, step=self.silence.step),
+            Duty(name="alarm", wanted=self.alarm.wanted, step=self.alarm.step),
+            Duty(
+                name="overruns",
+                wanted=lambda *_: self.dispatcher.in_flight > 0,
+                step=self.overruns.step,
+            ),
             Duty(name="retention", interval=tidy, step=self.retention.step),
             Duty(name="reports", interval=tidy, step=self.watch_retention.step),
             Duty(name="audit", interval=tidy, step=self.audit_retention.step),
         ]
         if self.outbox is not None:
-            duties.append(Duty(name="outbox", interval=alerting, step=self.outbox.step))
+            duties.append(Duty(name="outbox", wanted=self.outbox.wanted, step=self.outbox.step))
         if self.timekeeper.active:
             # Apart from the heartbeat, which must not wait until one of several samples counts.
             duties.append(
@@ -242,17 +214,22 @@ class Engine:
             await self.heartbeat.step(self._clock.now())
             # Nothing may be planned by other rules than those of the store.
             await self.zones.step(self._clock.now())
+        if self._stopping:
+            return
         loops = {
             "fire": self.fire.run,
             "fire_exact": self.fire_exact.run,
             "adopt": self.adoption.run,
             "recorder": self.recorder.run,
             **{duty.name: self._loop_of(duty) for duty in self._duties},
+            "lookout": self.lookout.run,
         }
         self._tasks = {name: asyncio.create_task(run(), name=name) for name, run in loops.items()}
 
     def _loop_of(self, duty: Duty) -> Callable[[], Coroutine[Any, Any, None]]:
         async def step() -> None:
+            if duty.wanted is not None:
+                await self.lookout.until(duty.wanted)
             if not duty.everywhere:
                 await self._leads.wait()
             await duty.step(self._clock.now())
@@ -277,6 +254,7 @@ class Engine:
         self.rewind.forget()
         self.silence.forget()
         self._leads.set()
+        self.lookout.soon()
         self._nudge(self._clock.now())
 
     async def stop_telling(self) -> None:
@@ -292,8 +270,14 @@ class Engine:
         the last ones. What it does not take by then is left to be rescued by others, or by the
         next start: a store that is away, or does not answer at all, holds up no stop.
         """
-        grace = self._options.shutdown_grace / 1_000
-        self._stop_by = self._clock.monotonic() + grace + STORE_PATIENCE
+        self._stopping = True
+        leaving = Leaving(
+            store=self._store,
+            claiming=self._claiming,
+            recorder=self.recorder,
+            bus=self._bus,
+            options=self._options,
+        )
         tasks = self._tasks
         if tasks:
             # A claim that is cut off in the middle would be committed and then held by nobody.
@@ -305,87 +289,14 @@ class Engine:
         for name, task in tasks.items():
             if name not in lasting:
                 await _cancel(task)
-        await self._hand_over()
-        unstarted = self.dispatcher.take_unstarted()
-        await asyncio.gather(
-            self._give_back(self.lease.incarnation, unstarted),
-            self.dispatcher.finish(max(0, round(1_000 * (self._time_left - STORE_PATIENCE)))),
-        )
-        try:
-            await asyncio.wait_for(self.recorder.flush(), self._time_left)
-        except TimeoutError:
-            log.error(  # noqa: TRY400  # the traceback of a time-out says nothing
-                "results.not_stored", count=self.recorder.waiting
-            )
+        await leaving.finish()
         for task in tasks.values():
             await _cancel(task)
         if self.outbox is not None:
-            await self.outbox.finish(min(STORE_PATIENCE, self._time_left))
-        await self._leave()
+            await self.outbox.finish(min(STORE_PATIENCE, leaving.time_left))
+        await leaving.leave()
         self.lease.lost()
         self._deaf()
-
-    @property
-    def _time_left(self) -> float:
-        """Seconds that the store still has while this node stops; one at least."""
-        return max(1.0, self._stop_by - self._clock.monotonic())
-
-    async def _answered(self, asked: Awaitable[T]) -> T:
-        """The store's answer; raises ``StoreUnavailable`` where none comes in time."""
-        try:
-            return await asyncio.wait_for(asked, self._time_left)
-        except TimeoutError:
-            raise StoreUnavailable("the store did not answer in time") from None
-
-    async def _hand_over(self) -> None:
-        """Give back what others can have in time; what is due before that leaves from here.
-
-        Others look again within a poll, or sooner where they hear of it. What is given back and
-        due by then would be late.
-        """
-        options = self._options
-        hold = min(options.poll * 3 // 2, options.horizon, options.shutdown_grace)
-        later = self.dispatcher.take_unstarted(after=self._clock.now() + hold)
-        give_back = asyncio.create_task(self._give_back(self.lease.incarnation, later))
-        if self.dispatcher.unstarted:
-            await asyncio.sleep(hold / 1_000)
-        await give_back
-
-    async def _give_back(self, incarnation: str, execution_ids: list[str]) -> None:
-        """Let others have what has not started: rescued later, it would count as lost."""
-        troubles = Troubles("give_back", self._meter)
-        give_up_at = self._clock.monotonic() + self._time_left
-        while execution_ids:
-            try:
-                await self._answered(
-                    self._store.give_back(incarnation, execution_ids, now=self._clock.now())
-                )
-            except StoreError as error:
-                pause = troubles.failed(error)
-                if self._clock.monotonic() + pause > give_up_at:
-                    log.error(  # noqa: TRY400  # an answer of the store, not a bug
-                        "give_back.failed", count=len(execution_ids), error=str(error)
-                    )
-                    return
-                await asyncio.sleep(pause)
-            else:
-                # At the next poll of the others it would be late.
-                self._bus.publish(WorkDue(at=self._clock.now()))
-                return
-
-    async def _leave(self) -> None:
-        incarnation = self.lease.incarnation
-        if not incarnation or self.recorder.waiting:
-            return
-        try:
-            # Claims whose commit looked failed: nobody adopted them, so none has started.
-            owned = await self._answered(self._store.owned_versions(incarnation))
-            await self._give_back(
-                incarnation, [one for one in owned if not self.dispatcher.holds(one)]
-            )
-            await self._answered(self._store.leave(incarnation))
-        except StoreError as error:
-            log.warning("leave.failed", error=str(error))
 
     def problems(self) -> list[str]:
         """Why this node does not fire, as sentences; empty when it does."""

@@ -3,17 +3,22 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from typing import TypeAlias
 
 import structlog
 
 from tocsin.domain.errors import NotLeader, Revoked, StoreError
 from tocsin.domain.instant import Millis
 from tocsin.engine.meter import Meter
+from tocsin.store.port.upkeep import Outlook
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
 LONGEST_PAUSE = 2.0
 """The longest wait between two tries while the store fails, in seconds."""
+
+Wanted: TypeAlias = Callable[[Outlook, Millis], bool]
+"""Whether a duty has something to do at an instant."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -21,9 +26,11 @@ class Duty:
     """Something that a node does from time to time beside firing."""
 
     name: str
-    interval: float | Callable[[], float]
+    interval: float | Callable[[], float] = 0.0
     """Seconds between two steps; asked for after each step where it varies."""
     step: Callable[[Millis], Awaitable[object]]
+    wanted: Wanted | None = None
+    """Where it is given, each step also waits until the lookout sees work."""
     to_the_end: bool = False
     """Whether it goes on while a node stops, until the last result is stored."""
     everywhere: bool = False

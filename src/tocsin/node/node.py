@@ -159,6 +159,7 @@ class Node:
             pause=self._pause_for_rule,
             also=self._more_duties(reach),
         )
+        store.on_alerts(self._engine.lookout.soon)
         self._metrics.watch(
             in_flight=lambda: self._engine.dispatcher.in_flight,
             held=lambda: self._engine.dispatcher.held,
@@ -225,7 +226,9 @@ class Node:
             sealer=self._sealer,
             public_url=settings.public_url or self._url,
         )
-        duties = [Duty(name="boards", interval=5.0, step=boards.step)]
+        duties = [
+            Duty(name="boards", interval=5.0, wanted=lambda seen, _: seen.boards, step=boards.step)
+        ]
         if settings.watchdog_url:
             watchdog = Watchdog(
                 settings.watchdog_url,

@@ -8,7 +8,7 @@ from tocsin.domain.egress import EgressRules
 from tocsin.domain.job import Misfire, MisfirePolicy
 from tocsin.domain.proxy import ProxyRules
 from tocsin.domain.retry import RetryPolicy
-from tocsin.engine.engine import EngineOptions
+from tocsin.engine.options import EngineOptions
 from tocsin.node.settings import Settings
 from tocsin.services.jobs.definitions import JobDefaults
 

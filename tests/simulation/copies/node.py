@@ -13,8 +13,9 @@ from tocsin.domain.errors import StoreError, StoreFull
 from tocsin.domain.instant import Millis
 from tocsin.engine.caller import CallResult, Ended
 from tocsin.engine.clock import SharedClock
-from tocsin.engine.engine import Engine, EngineOptions
+from tocsin.engine.engine import Engine
 from tocsin.engine.meter import NoMeter
+from tocsin.engine.options import EngineOptions
 from tocsin.store.port import Claim
 from tocsin.store.replicated.copy import Copy
 from tocsin.store.replicated.replica import Replica

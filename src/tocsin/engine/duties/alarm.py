@@ -8,9 +8,7 @@ from tocsin.domain.alerts.respond import Pause
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock
 from tocsin.store.port import Store
-
-LEARN_EVERY = 5.0
-"""Seconds after which a changed rule holds on every node, at most."""
+from tocsin.store.port.upkeep import Outlook
 
 Pauser: TypeAlias = Callable[[Pause], Awaitable[None]]
 """Pauses a job for a rule."""
@@ -27,17 +25,25 @@ class Alarm:
         self._store = store
         self._clock = clock
         self._pause = pause
-        self._learn_at = float("-inf")
+        self._documents = 0
+        self._learned: int | None = None
+        """The mark of the documents as it was seen last, and when they were read."""
         self.policies: Mapping[str, Policy] = {}
         """By namespace, as of a few seconds ago."""
+
+    def wanted(self, outlook: Outlook, now: Millis) -> bool:
+        """Whether a step would do anything."""
+        self._documents = outlook.documents
+        due = outlook.alarm_at is not None and outlook.alarm_at <= now
+        return due or self._learned != self._documents
 
     async def step(self, now: Millis) -> int:
         """Work off what has come; returns how many transactions it took."""
         if not self._clock.ready:
             return 0
-        if self._clock.monotonic() >= self._learn_at:
+        if (mark := self._documents) != self._learned:
             self.policies = await self._store.learn_limits()
-            self._learn_at = self._clock.monotonic() + LEARN_EVERY
+            self._learned = mark
         due = await self._store.next_alarm(now)
         done = 0
         more = due is not None and due <= now

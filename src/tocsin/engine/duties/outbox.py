@@ -15,6 +15,7 @@ from tocsin.engine.clock import Clock
 from tocsin.engine.teller import NotTold, Teller
 from tocsin.store.port import Store
 from tocsin.store.port.alerts import Delivery, Due
+from tocsin.store.port.upkeep import Outlook
 
 log = structlog.stdlib.get_logger("tocsin.alerts")
 
@@ -68,6 +69,10 @@ class Outbox:
         self._turns: dict[tuple[str, str], _Turn] = {}
         """By namespace and channel."""
         self._tasks: set[asyncio.Task[None]] = set()
+
+    def wanted(self, outlook: Outlook, now: Millis) -> bool:
+        """Whether a step would do anything."""
+        return bool(self._turns) or (outlook.notice_at is not None and outlook.notice_at <= now)
 
     async def step(self, now: Millis) -> int:
         """Take what is due; returns how many notices that were. They are told beside this."""

@@ -1,5 +1,7 @@
 """Taking over from the dead: ending lapsed leases, giving their executions to the living."""
 
+from collections.abc import Callable
+
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import SECOND, Millis
@@ -10,6 +12,7 @@ from tocsin.engine.lease import Lease
 from tocsin.engine.meter import Meter
 from tocsin.engine.outcomes import log, log_outcomes
 from tocsin.store.port import Store
+from tocsin.store.port.upkeep import Outlook
 
 BATCH = 1_000
 """Executions rescued in one transaction at most."""
@@ -37,6 +40,7 @@ class Rescue:
         bus: Bus,
         meter: Meter,
         interval: Millis,
+        outlook: Callable[[], Outlook | None] = lambda: None,
     ) -> None:
         self._store = store
         self._lease = lease
@@ -44,6 +48,7 @@ class Rescue:
         self._bus = bus
         self._meter = meter
         self._interval = interval / 1_000
+        self._outlook = outlook
         self._jumps = Jumps(clock)
         self._next_lapse: Millis | None = None
         """When the first of the other leases ends, unless it is renewed."""
@@ -66,6 +71,10 @@ class Rescue:
         if self._jumps.since_last(now) >= AHEAD:
             # The others renew by the new time within a heartbeat.
             self._lease.doubt_others()
+        seen = self._outlook()
+        if seen and not seen.orphans and (seen.lapse_at or 0) > now + 1_000 * self._interval:
+            self._next_lapse = None  # No lease ends before the next step.
+            return 0
         may_revoke = self._lease.settled
         if may_revoke:
             for node in await self._store.revoke_lapsed(now=now, by=self._lease.incarnation):

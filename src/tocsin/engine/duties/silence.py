@@ -10,6 +10,7 @@ from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.engine.clock import Clock
 from tocsin.store.port import Store
 from tocsin.store.port.monitors import HEARD_AT
+from tocsin.store.port.upkeep import Outlook
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
@@ -30,6 +31,11 @@ class Silence:
         """When it was noted last, here, that reports can be heard."""
         self._behind: str | None = None
         """Up to which monitor they were brought back to the present; ``None``: from the first."""
+
+    def wanted(self, outlook: Outlook, now: Millis) -> bool:
+        """Whether a step would do anything."""
+        noted = self._noted is not None and -BACK < now - self._noted < NOTED_EVERY
+        return not noted or (outlook.look_at is not None and outlook.look_at <= now)
 
     async def step(self, now: Millis) -> int:
         """Note that reports can be heard, and look; returns how many monitors were changed."""

@@ -17,6 +17,7 @@ from tocsin.domain.replan import Replan, go_by
 from tocsin.domain.schedule.rules import ZoneRules, rules_by_path
 from tocsin.domain.schedule.zones import rules_in_force
 from tocsin.store.port import JobQuery, JobView, Node, Store
+from tocsin.store.port.upkeep import Outlook
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
@@ -38,6 +39,11 @@ class ZoneKeeper:
         self._since = since
         """What was changed from then on may have been planned by this node's own rules."""
         self._settled = ""
+
+    def wanted(self, outlook: Outlook, _now: Millis) -> bool:
+        """Whether a step would do anything."""
+        version = (outlook.fact or "").partition(" ")[0]
+        return not version == self._settled == rules_in_force().version
 
     async def step(self, now: Millis) -> int:
         """Compare this node's rules with those of the store; returns how many timers have moved."""

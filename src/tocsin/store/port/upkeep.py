@@ -25,11 +25,32 @@ class Stats:
     """The jobs whose fires are next, with the due instant."""
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Outlook:
+    """Whether the duties of a node have anything to do."""
+
+    look_at: Millis | None = None
+    alarm_at: Millis | None = None
+    notice_at: Millis | None = None
+    """As ``next_look``, ``next_alarm`` and ``next_due`` say."""
+    lapse_at: Millis | None = None
+    """When the first lease ends."""
+    orphans: bool = False
+    """Whether executions are claimed by a node that is gone."""
+    documents: int = 0
+    """Changes whenever a document does."""
+    boards: bool = False
+    fact: str | None = None
+
+
 class UpkeepStore(Protocol):
     """Retention, facts and statistics."""
 
     async def ping(self) -> None:
         """Prove that the store answers and that it can be written to; raises a ``StoreError``."""
+
+    async def outlook(self, now: Millis, *, fact: str) -> Outlook:
+        """What is due next, and one fact, at a cost that grows with neither jobs nor monitors."""
 
     async def get_fact(self, name: str) -> str | None:
         """A store-wide fact, or ``None`` if it is unset."""

@@ -46,6 +46,7 @@ from tocsin.store.sql.notices import (
     store_tells,
 )
 from tocsin.store.sql.outcomes import NO_LIMITS
+from tocsin.store.sql.outlook import NEXT_ALARM, NEXT_DUE
 from tocsin.store.sql.part import Part, reading, urgent, writing
 from tocsin.store.sql.policies import policies_of
 from tocsin.store.sql.signals import LAST_INCIDENT, add_signals, take_pauses, waiting_subjects
@@ -53,15 +54,12 @@ from tocsin.store.sql.situation import cases_of, views_of
 from tocsin.store.sql.tables import executions
 from tocsin.store.sql.watch_rows import DELIVERY
 from tocsin.store.sql.watch_tables import (
-    BEHIND,
     CLOSED,
-    EXPECTED,
     OPEN,
     deliveries,
     incident_subjects,
     incidents,
     notices,
-    signals,
 )
 
 BATCH = 500
@@ -72,17 +70,6 @@ FAULTS = 3
 
 DUE = 200
 """Incidents that time has changed, of one transaction at most."""
-
-# Built once: an idle node asks several times a second.
-_NEXT_ALARM = select(
-    select(signals.c.at).limit(1).scalar_subquery(),
-    select(incidents.c.look_at)
-    .where(text(EXPECTED))
-    .order_by(incidents.c.look_at)
-    .limit(1)
-    .scalar_subquery(),
-)
-_NEXT_DUE = select(notices.c.due_at).where(text(BEHIND)).order_by(notices.c.due_at).limit(1)
 
 
 class SqlAlerts(Part, AlertStore):
@@ -127,7 +114,7 @@ class SqlAlerts(Part, AlertStore):
     @override
     @reading
     def next_alarm(self, conn: Connection, now: Millis) -> Millis | None:
-        signal, earliest = conn.execute(_NEXT_ALARM).one()
+        signal, earliest = conn.execute(NEXT_ALARM).one()
         due: Millis | None = earliest if signal is None else now
         return due
 
@@ -230,7 +217,7 @@ class SqlAlerts(Part, AlertStore):
     @override
     @reading
     def next_due(self, conn: Connection) -> Millis | None:
-        earliest: Millis | None = conn.scalar(_NEXT_DUE)
+        earliest: Millis | None = conn.scalar(NEXT_DUE)
         return earliest
 
     @override

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from sqlalchemy import Connection, bindparam, delete, insert, select, text, update
+from sqlalchemy import Connection, bindparam, delete, insert, select, update
 from typing_extensions import override
 
 from tocsin.domain.execution import Execution
@@ -12,6 +12,7 @@ from tocsin.domain.job import Json
 from tocsin.store.port import Node, NodeStore, Rescuer
 from tocsin.store.sql.held import claimed_by, jobs_of, readable
 from tocsin.store.sql.outcomes import note_ended
+from tocsin.store.sql.outlook import owners
 from tocsin.store.sql.part import Part, reading, urgent
 from tocsin.store.sql.rows import (
     EXECUTION_WIDTH,
@@ -21,7 +22,7 @@ from tocsin.store.sql.rows import (
     node_row,
 )
 from tocsin.store.sql.statements import Result, Stored
-from tocsin.store.sql.tables import CLAIMED, executions, nodes
+from tocsin.store.sql.tables import nodes
 
 _RENEW = (
     update(nodes)
@@ -95,7 +96,7 @@ class SqlNodes(Part, NodeStore):
     ) -> Sequence[Execution]:
         del now  # `decide` knows it
         rows: list[Row] = []
-        for owner in _owners(conn):
+        for owner in owners(conn):
             if not self._statements.node_exists(conn, owner):
                 rows += claimed_by(conn, owner, limit, lock=True)
         rows = sorted(rows, key=lambda row: str(row[0]))[:limit]
@@ -119,15 +120,3 @@ class SqlNodes(Part, NodeStore):
         ]
         note_ended(conn, self._statements, [after for after in rescued if after.state.final])
         return rescued
-
-
-def _owners(conn: Connection) -> list[str]:
-    """Who owns claimed executions: one look into the index for each, however much each owns."""
-    owners: list[str] = []
-    following = select(executions.c.owner).where(text(CLAIMED), executions.c.owner.is_not(None))
-    following = following.order_by(executions.c.owner).limit(1)
-    owner = conn.execute(following).scalar()
-    while owner is not None:
-        owners.append(owner)
-        owner = conn.execute(following.where(executions.c.owner > owner)).scalar()
-    return owners

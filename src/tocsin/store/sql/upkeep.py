@@ -9,9 +9,11 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.planning import Timer
 from tocsin.domain.tally import Tally
 from tocsin.store.port import Stats, UpkeepStore
+from tocsin.store.port.upkeep import Outlook
 from tocsin.store.sql import counters
 from tocsin.store.sql.facts import get_fact, set_fact
 from tocsin.store.sql.history import delete_history
+from tocsin.store.sql.outlook import outlook_of
 from tocsin.store.sql.part import Part, reading, urgent, writing
 from tocsin.store.sql.stats import count, has_others, minutes_since, next_fires_of
 from tocsin.store.sql.tables import CLAIMED, LIVE
@@ -26,6 +28,11 @@ class SqlUpkeep(Part, UpkeepStore):
     @urgent
     def ping(self, conn: Connection) -> None:
         self._statements.add_to_counters(conn, {PING: 1})
+
+    @override
+    @reading
+    def outlook(self, conn: Connection, now: Millis, *, fact: str) -> Outlook:
+        return outlook_of(conn, now, fact)
 
     @override
     @reading

@@ -1,0 +1,123 @@
+"""How a node that stops lets go of its work."""
+
+import asyncio
+from collections.abc import Awaitable
+from typing import TypeVar
+
+import structlog
+
+from tocsin.cluster.bus import Bus, WorkDue
+from tocsin.domain.errors import StoreError, StoreUnavailable
+from tocsin.engine.claiming import Claiming
+from tocsin.engine.loop import Troubles
+from tocsin.engine.options import EngineOptions
+from tocsin.engine.recorder import Recorder
+from tocsin.store.port import Store
+
+log = structlog.stdlib.get_logger("tocsin.engine")
+
+T = TypeVar("T")
+
+STORE_PATIENCE = 5.0
+"""Seconds that a stopping node gives its store beyond the grace of the calls."""
+
+
+class Leaving:
+    """One stop, whose time runs from when this is made."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        claiming: Claiming,
+        recorder: Recorder,
+        bus: Bus,
+        options: EngineOptions,
+    ) -> None:
+        self._store = store
+        self._dispatcher = claiming.dispatcher
+        self._lease = claiming.lease
+        self._clock = claiming.clock
+        self._meter = claiming.meter
+        self._recorder = recorder
+        self._bus = bus
+        self._options = options
+        self._stop_by = self._clock.monotonic() + options.shutdown_grace / 1_000 + STORE_PATIENCE
+
+    async def finish(self) -> None:
+        """Give back what has not started, finish the calls, and record them."""
+        await self._hand_over()
+        unstarted = self._dispatcher.take_unstarted()
+        await asyncio.gather(
+            self._give_back(self._lease.incarnation, unstarted),
+            self._dispatcher.finish(max(0, round(1_000 * (self.time_left - STORE_PATIENCE)))),
+        )
+        try:
+            await asyncio.wait_for(self._recorder.flush(), self.time_left)
+        except TimeoutError:
+            log.error(  # noqa: TRY400  # the traceback of a time-out says nothing
+                "results.not_stored", count=self._recorder.waiting
+            )
+
+    @property
+    def time_left(self) -> float:
+        """Seconds that the store still has while this node stops; one at least."""
+        return max(1.0, self._stop_by - self._clock.monotonic())
+
+    async def _answered(self, asked: Awaitable[T]) -> T:
+        """The store's answer; raises ``StoreUnavailable`` where none comes in time."""
+        try:
+            return await asyncio.wait_for(asked, self.time_left)
+        except TimeoutError:
+            raise StoreUnavailable("the store did not answer in time") from None
+
+    async def _hand_over(self) -> None:
+        """Give back what others can have in time; what is due before that leaves from here.
+
+        Others look again within a poll, or sooner where they hear of it. What is given back and
+        due by then would be late.
+        """
+        options = self._options
+        hold = min(options.poll * 3 // 2, options.horizon, options.shutdown_grace)
+        later = self._dispatcher.take_unstarted(after=self._clock.now() + hold)
+        give_back = asyncio.create_task(self._give_back(self._lease.incarnation, later))
+        if self._dispatcher.unstarted:
+            await asyncio.sleep(hold / 1_000)
+        await give_back
+
+    async def _give_back(self, incarnation: str, execution_ids: list[str]) -> None:
+        """Let others have what has not started: rescued later, it would count as lost."""
+        troubles = Troubles("give_back", self._meter)
+        give_up_at = self._clock.monotonic() + self.time_left
+        while execution_ids:
+            try:
+                await self._answered(
+                    self._store.give_back(incarnation, execution_ids, now=self._clock.now())
+                )
+            except StoreError as error:
+                pause = troubles.failed(error)
+                if self._clock.monotonic() + pause > give_up_at:
+                    log.error(  # noqa: TRY400  # an answer of the store, not a bug
+                        "give_back.failed", count=len(execution_ids), error=str(error)
+                    )
+                    return
+                await asyncio.sleep(pause)
+            else:
+                # At the next poll of the others it would be late.
+                self._bus.publish(WorkDue(at=self._clock.now()))
+                return
+
+    async def leave(self) -> None:
+        """End the lease, unless results are left for others to rescue."""
+        incarnation = self._lease.incarnation
+        if not incarnation or self._recorder.waiting:
+            return
+        try:
+            # Claims whose commit looked failed: nobody adopted them, so none has started.
+            owned = await self._answered(self._store.owned_versions(incarnation))
+            await self._give_back(
+                incarnation, [one for one in owned if not self._dispatcher.holds(one)]
+            )
+            await self._answered(self._store.leave(incarnation))
+        except StoreError as error:
+            log.warning("leave.failed", error=str(error))

@@ -1,0 +1,32 @@
+"""The settings of an engine."""
+
+from dataclasses import dataclass
+
+from tocsin.domain.instant import Millis
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class EngineOptions:
+    """What a node may take on and how often it looks; times in milliseconds."""
+
+    node_name: str
+    address: str = ""
+    version: str = ""
+    horizon: Millis = 1_000
+    poll: Millis = 500
+    max_held: int = 20_000
+    max_in_flight: int = 1_000
+    max_per_lane: int = 250
+    max_per_job: int = 100
+    lease_ttl: Millis = 5_000
+    heartbeat_interval: Millis = 1_000
+    adopt_interval: Millis = 10_000
+    shutdown_grace: Millis = 30_000
+    retention: Millis = 30 * 86_400_000
+    audit_retention: Millis = 400 * 86_400_000
+    monitor_retention: Millis = 30 * 86_400_000
+    public_url: str = ""
+    """Where people find the pages; empty where that is not known."""
+    timezone: str = "UTC"
+    """The zone in which alerts give times."""
+    retention_interval: Millis = 60_000

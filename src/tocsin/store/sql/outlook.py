@@ -1,0 +1,79 @@
+"""What is due next, in one statement: all that the duties of an idle node ask."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from sqlalchemy import (
+    Column,
+    Connection,
+    Select,
+    bindparam,
+    exists,
+    func,
+    literal_column,
+    select,
+    text,
+)
+
+from tocsin.domain.instant import Millis
+from tocsin.store.port.documents import DocumentKind
+from tocsin.store.port.upkeep import Outlook
+from tocsin.store.sql.tables import CLAIMED, executions, facts, nodes
+from tocsin.store.sql.watch_tables import (
+    BEHIND,
+    EXPECTED,
+    documents,
+    incidents,
+    notices,
+    signals,
+    watches,
+)
+
+
+def _first(column: Column[Any], condition: str) -> Select[Any]:
+    # With a limit that is a parameter PostgreSQL would plan it anew each time.
+    return select(column).where(text(condition)).order_by(column).limit(literal_column("1"))
+
+
+_OWNER = _first(executions.c.owner, f"{CLAIMED} AND owner IS NOT NULL")
+_NEXT_OWNER = _OWNER.where(executions.c.owner > bindparam("after"))
+_LIVING = select(nodes.c.incarnation)
+
+NEXT_DUE = _first(notices.c.due_at, BEHIND)
+NEXT_ALARM = select(
+    select(func.min(signals.c.at)).scalar_subquery(),
+    _first(incidents.c.look_at, EXPECTED).scalar_subquery(),
+)
+_ALL = NEXT_ALARM.add_columns(
+    _first(watches.c.look_at, EXPECTED).scalar_subquery(),
+    NEXT_DUE.scalar_subquery(),
+    select(func.min(nodes.c.lease_until)).scalar_subquery(),
+    _OWNER.scalar_subquery(),
+    select(func.sum(documents.c.updated_at + documents.c.version)).scalar_subquery(),
+    exists().where(documents.c.kind == DocumentKind.BOARD.value),
+    select(facts.c.value).where(facts.c.name == bindparam("fact")).scalar_subquery(),
+)
+
+
+def outlook_of(conn: Connection, now: Millis, fact: str) -> Outlook:
+    """See ``UpkeepStore.outlook``."""
+    found = conn.execute(_ALL, {"fact": fact}).one()
+    signal, alarm_at, look_at, notice_at, lapse_at, owner, mark, boards, value = found
+    return Outlook(
+        look_at=look_at,
+        alarm_at=alarm_at if signal is None else now,
+        notice_at=notice_at,
+        lapse_at=lapse_at,
+        orphans=owner is not None and not set(conn.scalars(_LIVING)).issuperset(owners(conn)),
+        documents=int(mark or 0),
+        boards=bool(boards),
+        fact=value,
+    )
+
+
+def owners(conn: Connection) -> Iterator[str]:
+    """Who owns claimed executions: one look into the index for each, however much each owns."""
+    owner = conn.scalar(_OWNER)
+    while owner is not None:
+        yield owner
+        owner = conn.scalar(_NEXT_OWNER, {"after": owner})

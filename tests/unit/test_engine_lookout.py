@@ -1,0 +1,110 @@
+"""Whole engines in virtual time: what they ask while idle, and how soon they tell."""
+
+import asyncio
+from collections import Counter
+
+import pytest
+from tests.support.alert_desk import AlertDesk
+from tests.support.build import DAY, MINUTE, NOW, SECOND, every
+from tests.support.engine_lab import HandCaller, ManualClock, play
+from tests.support.monitors import report
+from tests.support.stores import InMemory
+
+from tocsin.cluster.bus import Bus
+from tocsin.domain.errors import StoreUnavailable
+from tocsin.domain.monitors.hear import hear
+from tocsin.domain.monitors.watch import Said
+from tocsin.engine.engine import Engine
+from tocsin.engine.meter import NoMeter
+from tocsin.engine.options import EngineOptions
+from tocsin.services.common.ids import Uuid7
+
+
+async def desk_on(store: InMemory) -> AlertDesk:
+    desk = await AlertDesk(store).open()
+    desk.clock = desk.channels.clock = ManualClock(follows=True)
+    return desk
+
+
+async def started(desk: AlertDesk) -> Engine:
+    new_id = Uuid7(desk.clock.now)
+    engine = Engine(
+        store=desk.store,
+        caller=HandCaller(desk.clock),
+        clock=desk.clock,
+        bus=Bus(),
+        meter=NoMeter(),
+        new_id=new_id,
+        new_entry_id=new_id,
+        options=EngineOptions(node_name="node"),
+        teller=desk.channels,
+    )
+    await engine.start()
+    return engine
+
+
+def test_an_idle_node_looks_once_a_second_for_all_its_duties() -> None:
+    asked: Counter[str] = Counter()
+
+    async def count(method: str) -> None:
+        asked[method] += 1
+
+    async def story() -> None:
+        desk = await desk_on(InMemory(before=count))
+        await desk.monitor("import", schedule=every(DAY))
+        engine = await started(desk)
+        await asyncio.sleep(15.3)
+        asked.clear()
+        await asyncio.sleep(10)
+        assert [asked.pop(one) for one in ("claim", "renew", "outlook")] == [20, 10, 10]
+        assert asked.total() < 10, asked
+        await desk.rule(late=SECOND)
+        await asyncio.sleep(1)
+        assert engine.alarm.policies["default"].rules
+        await engine.stop()
+        await desk.store.close()
+
+    play(story)
+
+
+@pytest.mark.parametrize("trouble", ["none", "no hints", "no outlook", "a node dies"])
+def test_silence_is_told_within_two_seconds_of_its_grace(trouble: str) -> None:
+    async def refuse(method: str) -> None:
+        if trouble == "no outlook" and method == "outlook":
+            raise StoreUnavailable("not now")
+
+    async def story() -> None:
+        desk = await desk_on(InMemory(before=refuse))
+        await desk.monitor("import", schedule=every(MINUTE), grace=10)
+        engines = [await started(desk)]
+        if trouble != "no hints":
+            desk.store.on_alerts(engines[0].lookout.soon)
+        if trouble == "a node dies":
+            await asyncio.sleep(0.5)
+            engines.append(await started(desk))
+            # It looks first, and dies between the commit and the message.
+            desk.store.on_alerts(lambda: [one.cancel() for one in engines[1]._tasks.values()])
+        await asyncio.sleep(65)
+        (told,) = desk.channels.news
+        assert 0 <= told.at - (NOW + MINUTE + 10) < (1_300 if trouble == "none" else 2_000)
+        for engine in engines:
+            await engine.stop()
+        await desk.store.close()
+
+    play(story)
+
+
+def test_a_reported_failure_does_not_wait_for_the_next_look() -> None:
+    async def story() -> None:
+        desk = await desk_on(InMemory())
+        one = await desk.monitor("import")
+        engine = await started(desk)
+        desk.store.on_alerts(engine.lookout.soon)
+        await asyncio.sleep(1.3)
+        await desk.store.hear([(one.id, report(Said.FAILED, desk.clock.now()))], hear)
+        await asyncio.sleep(0.01)
+        assert desk.news() == ["ops opened import"]
+        await engine.stop()
+        await desk.store.close()
+
+    play(story)
