@@ -3,9 +3,12 @@
 from collections.abc import Callable
 from itertools import count
 
+import pytest
+
 from tests.support.alerts import NOW
 from tests.support.slack import TOKEN, FakeSlack
 from tests.support.stores import InMemory
+from tocsin.delivery.channels import boards
 from tocsin.delivery.channels.boards import Boards
 from tocsin.delivery.channels.port import Means
 from tocsin.domain.instant import HOUR
@@ -99,3 +102,31 @@ async def test_a_program_without_a_schedule_that_never_ran_is_not_all_clear(
     (summary,) = slack.ops.thread(slack.ops.posts[0])
     assert "registered" in summary.seen
     assert "All clear" not in summary.seen
+
+
+async def test_an_error_shows_on_the_board_and_its_channel_until_it_is_over(
+    slack: FakeSlack, slack_means: Means
+) -> None:
+    night = await Night(slack, slack_means).begin()
+    board = await night.service.get("night")
+    slack.ops.archived = True
+    assert await night.at(0) + await night.at(0.1) == 0
+    error = await night.service.error_of(board)
+    assert "archived" in str(error)
+    assert await night.store.failing_channels(None) == {("default", "ops"): f"board night: {error}"}
+    slack.ops.archived = False
+    assert await night.at(0.2) == 1
+    assert await night.service.error_of(board) is None
+    history = await night.store.list_deliveries("default", "ops")
+    assert [one.error is None for one in history] == [True, False]
+
+
+async def test_a_failure_beyond_the_first_page_of_monitors_is_shown(
+    slack: FakeSlack, slack_means: Means, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(boards, "PAGE", 1)
+    night = await Night(slack, slack_means).begin()
+    await night.at(1.5)
+    await night.report("second", Said.FAILED)
+    await night.at(1.51)
+    assert "Failed" in slack.ops.read[0].seen

@@ -93,6 +93,7 @@ export function tellingLabel(telling: string): string {
     acknowledged: "Acknowledged",
     closed: "Closed",
     test: "Test",
+    board: "Board",
   };
   return known[telling as Telling] ?? capital(telling);
 }

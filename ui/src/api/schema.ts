@@ -1822,6 +1822,59 @@ export interface components {
             window?: string;
         };
         /**
+         * BoardList
+         * @description All boards, by name.
+         */
+        BoardList: {
+            /** Items */
+            items: components["schemas"]["BoardOut"][];
+            /** Next Cursor */
+            next_cursor: string | null;
+        };
+        /**
+         * BoardOut
+         * @description A table of monitors in Slack.
+         */
+        BoardOut: {
+            /** Channel */
+            channel: string;
+            /**
+             * Created At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            created_at: string;
+            /** Days */
+            days: string[];
+            /** Enabled */
+            enabled: boolean;
+            /**
+             * Error
+             * @description Why the last update could not be sent.
+             */
+            error: string | null;
+            /** Every */
+            every: string;
+            /** Name */
+            name: string;
+            /** Tags */
+            tags: string[];
+            /** Timezone */
+            timezone: string;
+            /** Title */
+            title: string;
+            /**
+             * Updated At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            updated_at: string;
+            /** Version */
+            version: number;
+            /** Window */
+            window: string;
+        };
+        /**
          * CalendarDayOut
          * @description The results of one local day.
          */
@@ -2158,40 +2211,6 @@ export interface components {
             items: components["schemas"]["DeliveryOut"][];
             /** Next Cursor */
             next_cursor: string | null;
-        };
-        /**
-         * DocumentList
-         * @description All of a kind, by name.
-         */
-        DocumentList: {
-            /** Items */
-            items: components["schemas"]["DocumentOut"][];
-            /** Next Cursor */
-            next_cursor: string | null;
-        };
-        /**
-         * DocumentOut
-         * @description Common fields of rules, silences, channels and boards.
-         */
-        DocumentOut: {
-            /**
-             * Created At
-             * Format: date-time
-             * @example 2026-12-24T18:00:00Z
-             */
-            created_at: string;
-            /** Enabled */
-            enabled: boolean;
-            /** Name */
-            name: string;
-            /**
-             * Updated At
-             * Format: date-time
-             * @example 2026-12-24T18:00:00Z
-             */
-            updated_at: string;
-            /** Version */
-            version: number;
         };
         /**
          * EchoOut
@@ -5683,7 +5702,7 @@ export interface components {
          * @description The reason for a notification.
          * @enum {string}
          */
-        Telling: "opened" | "changed" | "grew" | "reopened" | "reminder" | "escalated" | "acknowledged" | "closed" | "test";
+        Telling: "opened" | "changed" | "grew" | "reopened" | "reminder" | "escalated" | "acknowledged" | "closed" | "test" | "board";
         /**
          * TestOut
          * @description The result of a test.
@@ -5883,6 +5902,8 @@ export type BandOut = components['schemas']['BandOut'];
 export type BatchIn = components['schemas']['BatchIn'];
 export type BatchPutIn = components['schemas']['BatchPutIn'];
 export type BoardIn = components['schemas']['BoardIn'];
+export type BoardList = components['schemas']['BoardList'];
+export type BoardOut = components['schemas']['BoardOut'];
 export type CalendarDayOut = components['schemas']['CalendarDayOut'];
 export type CalendarOut = components['schemas']['CalendarOut'];
 export type CapacitiesOut = components['schemas']['CapacitiesOut'];
@@ -5901,8 +5922,6 @@ export type DatabaseOut = components['schemas']['DatabaseOut'];
 export type DeliveryMode = components['schemas']['DeliveryMode'];
 export type DeliveryOut = components['schemas']['DeliveryOut'];
 export type DeliveryPage = components['schemas']['DeliveryPage'];
-export type DocumentList = components['schemas']['DocumentList'];
-export type DocumentOut = components['schemas']['DocumentOut'];
 export type EchoOut = components['schemas']['EchoOut'];
 export type ErrorKind = components['schemas']['ErrorKind'];
 export type EscalationIn = components['schemas']['EscalationIn'];
@@ -6160,7 +6179,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["DocumentList"];
+                    "application/json": components["schemas"]["BoardList"];
                 };
             };
             /** @description Missing or invalid key */
@@ -6240,7 +6259,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["DocumentOut"];
+                    "application/json": components["schemas"]["BoardOut"];
                 };
             };
             /** @description Missing or invalid key */
@@ -6338,7 +6357,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["DocumentOut"];
+                    "application/json": components["schemas"]["BoardOut"];
                 };
             };
             /** @description The new board */
@@ -6347,7 +6366,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["DocumentOut"];
+                    "application/json": components["schemas"]["BoardOut"];
                 };
             };
             /** @description The body is not JSON */

@@ -1,6 +1,6 @@
 """``/api/v1/rules``, ``/silences``, ``/boards`` and ``/owners``: settings kept under names."""
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Annotated, Any, TypeAlias
 
 from fastapi import FastAPI, Path, Query, Request, Response
@@ -8,8 +8,8 @@ from fastapi import FastAPI, Path, Query, Request, Response
 from tocsin.api.alerts.examples import BOARD, OWNER, RULE, SILENCE
 from tocsin.api.alerts.render import document_json, silence_json
 from tocsin.api.alerts.shapes import (
-    DocumentList,
-    DocumentOut,
+    BoardList,
+    BoardOut,
     OwnerList,
     OwnerOut,
     RuleList,
@@ -44,6 +44,13 @@ _BODY = (400, 413, 415)
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add rules, silences, boards and owners."""
+
+    async def silence(document: Document) -> dict[str, Any]:
+        return silence_json(document, context.now())
+
+    async def board(document: Document) -> dict[str, Any]:
+        return document_json(document) | {"error": await context.services.boards.error_of(document)}
+
     _add(
         app,
         context,
@@ -59,7 +66,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         lambda services: services.silences,
         taken=takes(SilenceIn, SILENCE),
         shown=(SilenceOut, SilenceList),
-        render=lambda document: silence_json(document, context.now()),
+        render=silence,
     )
     _add(
         app,
@@ -67,7 +74,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         "board",
         lambda services: services.boards,
         taken=takes(BoardIn, BOARD),
-        shown=(DocumentOut, DocumentList),
+        shown=(BoardOut, BoardList),
+        render=board,
     )
     _add(
         app,
@@ -80,6 +88,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
 
 
+async def _plain(document: Document) -> dict[str, Any]:
+    return document_json(document)
+
+
 def _add(
     app: FastAPI,
     context: ApiContext,
@@ -88,7 +100,7 @@ def _add(
     *,
     taken: dict[str, Any],
     shown: tuple[Any, Any],
-    render: Callable[[Document], dict[str, Any]] = document_json,
+    render: Callable[[Document], Awaitable[dict[str, Any]]] = _plain,
     large: bool = False,
 ) -> None:
     limit = context.body_limits.batch if large else context.body_limits.body
@@ -108,7 +120,8 @@ def _add(
     )
     @needs(Action.READ, whole=True)
     async def list_them(request: Request) -> Response:
-        return json_answer(items_json(map(render, await of(request).list()), None))
+        items = [await render(one) for one in await of(request).list()]
+        return json_answer(items_json(items, None))
 
     @app.get(
         f"{prefix}/{{name}}",
@@ -119,7 +132,7 @@ def _add(
     )
     @needs(Action.READ, whole=True)
     async def get_one(name: DocumentRef, request: Request) -> Response:
-        return json_answer(render(await of(request).get(name)))
+        return json_answer(await render(await of(request).get(name)))
 
     @app.put(
         f"{prefix}/{{name}}",
@@ -143,7 +156,7 @@ def _add(
     ) -> Response:
         data = await read_json(request, limit)
         found, new = await of(request).put(name, data, only_check=dry_run)
-        return json_answer(render(found), 201 if new else 200)
+        return json_answer(await render(found), 201 if new else 200)
 
     @app.delete(
         f"{prefix}/{{name}}",

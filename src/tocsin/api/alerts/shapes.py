@@ -172,10 +172,23 @@ class OwnerList(TypedDict):
     next_cursor: str | None
 
 
-class DocumentList(TypedDict):
-    """All of a kind, by name."""
+class BoardOut(DocumentOut):
+    """A table of monitors in Slack."""
 
-    items: list[DocumentOut]
+    channel: str
+    title: str
+    window: str
+    timezone: str
+    days: list[str]
+    tags: list[str]
+    every: str
+    error: Annotated[str | None, Field(description="Why the last update could not be sent.")]
+
+
+class BoardList(TypedDict):
+    """All boards, by name."""
+
+    items: list[BoardOut]
     next_cursor: str | None
 
 

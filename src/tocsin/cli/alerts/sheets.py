@@ -97,7 +97,8 @@ def _silence(one: Shown) -> Cells:
 
 
 def _board(one: Shown) -> Cells:
-    return one["channel"], f"{one['window']} {one['timezone']}", _scope(one)
+    error = Text(one_line(one.get("error") or ""), style="red")
+    return one["channel"], f"{one['window']} {one['timezone']}", _scope(one), error
 
 
 def _scope(when: Shown) -> str:
@@ -110,5 +111,5 @@ _TABLES: Mapping[str, tuple[Sequence[str], Callable[[Shown], Cells]]] = {
     "channel": (("KIND", "DEFAULT", "LAST MESSAGE"), _channel),
     "rule": (("FOR", "TELLS", "SETTINGS"), _rule),
     "silence": (("FOR", "STATE", "PASSES", "REASON"), _silence),
-    "board": (("CHANNEL", "WINDOW", "FOR"), _board),
+    "board": (("CHANNEL", "WINDOW", "FOR", "ERROR"), _board),
 }

@@ -22,6 +22,8 @@ class Telling(StrEnum):
     ACKNOWLEDGED = "acknowledged"
     CLOSED = "closed"
     TEST = "test"
+    BOARD = "board"
+    """Only in the history of a channel: a board failed, or works again."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -53,6 +53,15 @@ class BoardService(DocumentService):
             raise InvalidInput.of("window", str(error)) from None
         return Content(data=content, enabled=given.get("enabled") is not False)
 
+    async def error_of(self, board: Document) -> str | None:
+        """Why a board could not be sent the last time."""
+        return (await self._store.get_fact(error_fact(board)) or None) if board.enabled else None
+
+
+def error_fact(board: Document) -> str:
+    """The fact that holds a board's last error; empty after a success."""
+    return f"board_error/{board.namespace}/{board.name}/{board.created_at}"
+
 
 def board_of(data: Mapping[str, Json], url: str | None) -> Board:
     """The board of a document; raises ``ValueError`` where its window cannot be read."""
