@@ -207,3 +207,22 @@ async def test_one_look_shows_all_that_is_due(desk: AlertDesk) -> None:
     )
     await store.leave("inc-a")
     assert (await store.outlook(NOW, fact="some")).orphans
+
+
+async def test_open_incidents_follow_changes_of_their_rule(desk: AlertDesk) -> None:
+    async def told_within(minutes: int) -> list[str]:
+        await desk.wait(minutes * MINUTE)
+        return desk.news()
+
+    await desk.channel("boss", default=False)
+    await desk.fail("import")
+    assert await told_within(10) == ["ops opened import"]
+    await desk.rule(remind=15 * MINUTE)
+    assert await told_within(5) == ["ops reminder import"]
+    await desk.rule(escalate_after=HOUR, escalate_to=("boss",))
+    assert await told_within(44) == []
+    assert await told_within(1) == ["boss escalated import"], "counted from the first message"
+    await desk.rule(escalate_after=MINUTE, escalate_to=("boss",), remind=HOUR)
+    assert await told_within(30) == [], "not escalated again"
+    await desk.store.delete_document(DocumentKind.RULE, "default", "rule")
+    assert await told_within(600) == []

@@ -112,7 +112,8 @@ class AlertDesk:
         document = Document(
             kind=kind, namespace="default", name=name, created_at=now, updated_at=now, data=data
         )
-        assert await self.store.put_document(document, if_version=None)
+        there = name in {one.name for one in await self.store.list_documents("default", kind)}
+        assert await self.store.put_document(document, if_version=1 if there else None)
 
     # --- what happens
 

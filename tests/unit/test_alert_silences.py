@@ -176,3 +176,14 @@ def test_quiet_hours_begin_and_end_for_good_where_they_say_so() -> None:
     )
     hours = (23, 23 + 24, 23 + 48)
     assert [quiet.until(NOW + hour * HOUR) for hour in hours] == [None, NOW + 2 * DAY, None]
+
+
+async def test_a_new_rule_keeps_to_an_acknowledgement(desk: AlertDesk) -> None:
+    await desk.fail("import")
+    await take_care(desk)
+    desk.news()
+    await desk.rule(remind=HOUR, escalate_after=MINUTE, escalate_to=("ops",))
+    await desk.wait(DAY - MINUTE)
+    assert desk.news() == []
+    await desk.wait(MINUTE)
+    assert desk.news() == ["ops escalated import"]

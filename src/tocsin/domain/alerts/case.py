@@ -45,6 +45,8 @@ class Case:
     recovered: bool = True
     """Whether its recovery is told."""
     remind: Millis | None = None
+    escalate_from: Millis | None = None
+    """From when the time until an escalation counts; ``None``: from the opening."""
     escalate_at: Millis | None = None
     escalate_to: tuple[str, ...] = ()
     expires_at: Millis | None = None

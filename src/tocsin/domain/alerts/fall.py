@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from tocsin.domain.alerts.case import Case
 from tocsin.domain.alerts.incident import Severity, Subject, Trouble
 from tocsin.domain.alerts.policy import Rule
-from tocsin.domain.alerts.proceed import ACKNOWLEDGED_FOR
+from tocsin.domain.alerts.proceed import under
 from tocsin.domain.instant import DAY, Millis
 
 ONCE_KEPT: Millis = DAY
@@ -47,16 +47,5 @@ class Fall:
 
     def followed_up(self, case: Case, now: Millis) -> Case:
         """The case with what the rule says about the time to come."""
-        rule = self.rule
-        escalate_at = None
-        if rule.escalate_after is not None:
-            rests = 0 if case.acknowledged_at is None else case.acknowledged_at + ACKNOWLEDGED_FOR
-            escalate_at = max(now + rule.escalate_after, rests)
-        return replace(
-            case,
-            recovered=rule.recovered,
-            remind=rule.remind,
-            escalate_at=escalate_at,
-            escalate_to=rule.escalate_to,
-            expires_at=now + ONCE_KEPT if self.once else None,
-        )
+        expires_at = now + ONCE_KEPT if self.once else None
+        return under(replace(case, escalate_from=now, expires_at=expires_at), self.rule)

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from tocsin.domain.alerts.case import Case, Tell, close, tells_of
 from tocsin.domain.alerts.incident import Closing, Subject
 from tocsin.domain.alerts.notice import Telling
-from tocsin.domain.alerts.policy import Policy
+from tocsin.domain.alerts.policy import FOREVER, Policy, Rule
 from tocsin.domain.instant import DAY, Millis
 
 ACKNOWLEDGED_FOR: Millis = DAY
@@ -53,6 +53,8 @@ def proceed(case: Case, down: Sequence[Subject], policy: Policy, now: Millis) ->
     if case.loud_at is None and case.escalate_at is not None and case.pending_at is not None:
         # It follows when people have been told, and did not care.
         case = replace(case, escalate_at=case.escalate_at + now - case.pending_at)
+    if case.loud_at is None:
+        case = replace(case, escalate_from=now)
     tells = {}
     if case.escalate_at is not None and case.escalate_at <= now:
         known = {channel.name for channel in policy.channels if channel.enabled}
@@ -72,6 +74,37 @@ def proceed(case: Case, down: Sequence[Subject], policy: Policy, now: Millis) ->
         case = replace(case, pending=None, pending_at=None)
     told = replace(case, loud_at=now, held_until=None)
     return Progress(case=told, tells=tuple(tells.values()))
+
+
+def under(case: Case, rule: Rule) -> Case:
+    """The case with what a rule says about reminders, the escalation and the recovery."""
+    escalate_at = None
+    if rule.escalate_after is not None:
+        rests = 0 if case.acknowledged_at is None else case.acknowledged_at + ACKNOWLEDGED_FOR
+        escalate_at = max((case.escalate_from or case.opened_at) + rule.escalate_after, rests)
+    return replace(
+        case,
+        recovered=rule.recovered,
+        remind=rule.remind,
+        escalate_at=escalate_at,
+        escalate_to=rule.escalate_to,
+    )
+
+
+def rules_changed(case: Case, down: Sequence[Subject], before: Policy, after: Policy) -> Case:
+    """An open case by the new rules of what is down; where they differ, the earliest counts."""
+    pairs = dict.fromkeys((before.rule_for(one), after.rule_for(one)) for one in down)
+    if all(under(case, old) == under(case, new) for old, new in pairs):
+        return case
+    wanted = [under(case, new) for _, new in pairs]
+    first = min(wanted, key=lambda one: one.escalate_at or FOREVER)
+    escalated = case.escalate_at is None and set(first.escalate_to) <= set(case.escalate_to)
+    return replace(
+        first,
+        recovered=any(one.recovered for one in wanted),
+        remind=min((one.remind for one in wanted if one.remind is not None), default=None),
+        escalate_at=None if escalated else first.escalate_at,
+    )
 
 
 def acknowledge(case: Case, by: str, now: Millis) -> Progress:

@@ -32,7 +32,6 @@ from tocsin.store.port.documents import DocumentKind
 from tocsin.store.sql.alarming import advance, decide
 from tocsin.store.sql.audit import note
 from tocsin.store.sql.cases import due_cases, store_cases
-from tocsin.store.sql.documents import documents_of
 from tocsin.store.sql.facts import hold_fact
 from tocsin.store.sql.ids import first_id, is_id
 from tocsin.store.sql.incident_list import deliveries_of, find_incidents, last_deliveries
@@ -48,7 +47,7 @@ from tocsin.store.sql.notices import (
 from tocsin.store.sql.outcomes import NO_LIMITS
 from tocsin.store.sql.outlook import NEXT_ALARM, NEXT_DUE
 from tocsin.store.sql.part import Part, reading, urgent, writing
-from tocsin.store.sql.policies import policies_of
+from tocsin.store.sql.policies import documents_of, policies_of
 from tocsin.store.sql.signals import LAST_INCIDENT, add_signals, take_pauses, waiting_subjects
 from tocsin.store.sql.situation import cases_of, views_of
 from tocsin.store.sql.tables import executions

@@ -1,17 +1,18 @@
 """Rules, silences and channels as alerts go by them."""
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, TypeVar
 
 import structlog
-from sqlalchemy import Connection
+from sqlalchemy import Connection, select
 
 from tocsin.domain.alerts.codec import rule_from_json, silence_from_json
 from tocsin.domain.alerts.policy import Destination, Policy, Silence
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import Document, DocumentKind
-from tocsin.store.sql.documents import documents_of
+from tocsin.store.sql.rows import load_json, storable
+from tocsin.store.sql.watch_tables import documents
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -20,14 +21,12 @@ T = TypeVar("T")
 
 def policies_of(conn: Connection) -> dict[str, Policy]:
     """The policy of each namespace, from its documents."""
-    documents = documents_of(
-        conn, None, DocumentKind.CHANNEL, DocumentKind.RULE, DocumentKind.SILENCE
-    )
+    stored = documents_of(conn, None, DocumentKind.CHANNEL, DocumentKind.RULE, DocumentKind.SILENCE)
     by_kind: dict[tuple[str, DocumentKind], list[Document]] = defaultdict(list)
-    for document in documents:
+    for document in stored:
         by_kind[document.namespace, document.kind].append(document)
     found = {}
-    for namespace in {document.namespace for document in documents}:
+    for namespace in {document.namespace for document in stored}:
         rules = _read_all(by_kind[namespace, DocumentKind.RULE], rule_from_json)
         found[namespace] = Policy(
             rules=tuple(sorted(rules, key=lambda rule: (rule.position, rule.name))),
@@ -42,12 +41,10 @@ def policies_of(conn: Connection) -> dict[str, Policy]:
     return found
 
 
-def _read_all(
-    documents: Iterable[Document], read: Callable[[str, Mapping[str, Any]], T]
-) -> list[T]:
+def _read_all(stored: Iterable[Document], read: Callable[[str, Mapping[str, Any]], T]) -> list[T]:
     """What is enabled and can be read: one that cannot must not silence all alerts."""
     found = []
-    for one in documents:
+    for one in stored:
         try:
             if one.enabled:
                 found.append(read(one.name, one.data))
@@ -63,3 +60,27 @@ def _silence(name: str, data: Mapping[str, Any]) -> Silence:
     if silence.recurring is not None:
         zone_offsets(silence.recurring.timezone)  # Raises where it is not known here.
     return silence
+
+
+def documents_of(
+    conn: Connection, namespace: str | None, *kinds: DocumentKind
+) -> Sequence[Document]:
+    """Those of some kinds, by kind, namespace and name."""
+    wanted = select(documents).where(documents.c.kind.in_([kind.value for kind in kinds]))
+    if namespace is not None:
+        wanted = wanted.where(documents.c.namespace == storable(namespace))
+    wanted = wanted.order_by(documents.c.kind, documents.c.namespace, documents.c.name)
+    return [
+        Document(
+            kind=DocumentKind(row.kind),
+            namespace=row.namespace,
+            name=row.name,
+            version=row.version,
+            created_at=row.created_at,
+            updated_at=row.updated_at,
+            enabled=bool(row.enabled),
+            data=load_json(row.data),
+            sealed=row.sealed,
+        )
+        for row in conn.execute(wanted)
+    ]
