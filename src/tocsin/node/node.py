@@ -235,7 +235,14 @@ class Node:
                 call=self._client.call,
                 problems=lambda: self._engine.problems(),  # noqa: PLW0108  # made after this
             )
-            duties.append(Duty(name="watchdog", interval=WATCHDOG_EVERY, step=watchdog.step))
+            duties.append(
+                Duty(
+                    name="watchdog",
+                    interval=WATCHDOG_EVERY,
+                    step=watchdog.step,
+                    wanted=lambda *_: not self._engine.problems(),
+                )
+            )
         return duties
 
     def _make_services(self) -> Services:
