@@ -130,3 +130,26 @@ async def test_a_failure_beyond_the_first_page_of_monitors_is_shown(
     await night.report("second", Said.FAILED)
     await night.at(1.51)
     assert "Failed" in slack.ops.read[0].seen
+
+
+@pytest.mark.parametrize(
+    ("hour", "fields", "told"),
+    [
+        (1, {"tags": ["nightly"]}, ["ops"]),
+        (7, {"tags": ["nightly"]}, []),
+        (1, {}, []),
+        (1, {"tags": ["nightly"], "channels": []}, []),
+    ],
+)
+async def test_a_failure_is_posted_beside_the_board_though_its_channel_is_no_default(
+    slack: FakeSlack, slack_means: Means, hour: int, fields: dict[str, object], told: list[str]
+) -> None:
+    night = await Night(slack, slack_means).begin()
+    await night.service.put(
+        "night", {"channel": "ops", "window": "00:00-06:00", "tags": ["nightly"]}
+    )
+    await night.monitors.create({"name": "import", **fields})
+    night.now = OPENED + hour * HOUR
+    await night.report("import", Said.FAILED)
+    due = await night.store.take_due(now=night.now, until=night.now + HOUR, limit=9)
+    assert [one.channel for one in due] == told

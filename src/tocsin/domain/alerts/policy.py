@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 
+from tocsin.domain.alerts.board import Window
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind, Trouble
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule
@@ -141,27 +142,47 @@ class Destination:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class Beside:
+    """A board as far as alerts look at it: its channel hears of its monitors during its window."""
+
+    channel: str
+    tags: tuple[str, ...]
+    window: Window
+
+    def shows(self, subject: Subject, now: Millis) -> bool:
+        """Whether a subject is on the board now."""
+        scope = Scope(kinds=(SubjectKind.MONITOR,), tags=self.tags)
+        return scope.covers(subject) and self.window.around(now) is not None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Policy:
     """The rules, silences and channels of a namespace."""
 
     rules: tuple[Rule, ...] = ()
     silences: tuple[Silence, ...] = ()
     channels: tuple[Destination, ...] = ()
+    boards: tuple[Beside, ...] = ()
 
     def rule_for(self, subject: Subject) -> Rule:
         """The first rule that covers a subject, or the default."""
         return next((rule for rule in self.rules if rule.scope.covers(subject)), DEFAULT)
 
-    def told(self, rule: Rule, own: Sequence[str] | None) -> tuple[str, ...]:
+    def told(
+        self, rule: Rule, own: Sequence[str] | None, subject: Subject, now: Millis
+    ) -> tuple[str, ...]:
         """The channels that are told of a subject; ``own`` are those that it names itself."""
         wanted = own if own is not None else rule.channels
         enabled = [channel for channel in self.channels if channel.enabled]
         there = {channel.name for channel in self.channels}
         # A name that is mistyped, or of a channel that was deleted, must not silence an alert.
         if wanted is None or (wanted and there.isdisjoint(wanted)):
-            return tuple(channel.name for channel in enabled if channel.default)
+            wanted = [channel.name for channel in enabled if channel.default]
+        elif not wanted:
+            return ()
+        beside = [board.channel for board in self.boards if board.shows(subject, now)]
         known = {channel.name for channel in enabled}
-        return tuple(name for name in dict.fromkeys(wanted) if name in known)
+        return tuple(name for name in dict.fromkeys((*wanted, *beside)) if name in known)
 
     def quiet_until(
         self, subjects: Sequence[Subject], severity: Severity, now: Millis

@@ -164,7 +164,7 @@ class _Desk:
             subject=subject,
             rule=rule,
             severity=severity,
-            channels=policy.told(rule, known.channels),
+            channels=policy.told(rule, known.channels, subject, self._now),
             held=policy.quiet_until([subject], severity, self._now) is not None,
             once=known.once,
         )

@@ -7,8 +7,9 @@ from typing import Any, TypeVar
 import structlog
 from sqlalchemy import Connection, select
 
+from tocsin.domain.alerts.board import Window
 from tocsin.domain.alerts.codec import rule_from_json, silence_from_json
-from tocsin.domain.alerts.policy import Destination, Policy, Silence
+from tocsin.domain.alerts.policy import Beside, Destination, Policy, Silence
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.sql.rows import load_json, storable
@@ -21,7 +22,14 @@ T = TypeVar("T")
 
 def policies_of(conn: Connection) -> dict[str, Policy]:
     """The policy of each namespace, from its documents."""
-    stored = documents_of(conn, None, DocumentKind.CHANNEL, DocumentKind.RULE, DocumentKind.SILENCE)
+    stored = documents_of(
+        conn,
+        None,
+        DocumentKind.CHANNEL,
+        DocumentKind.RULE,
+        DocumentKind.SILENCE,
+        DocumentKind.BOARD,
+    )
     by_kind: dict[tuple[str, DocumentKind], list[Document]] = defaultdict(list)
     for document in stored:
         by_kind[document.namespace, document.kind].append(document)
@@ -31,6 +39,7 @@ def policies_of(conn: Connection) -> dict[str, Policy]:
         found[namespace] = Policy(
             rules=tuple(sorted(rules, key=lambda rule: (rule.position, rule.name))),
             silences=tuple(_read_all(by_kind[namespace, DocumentKind.SILENCE], _silence)),
+            boards=tuple(_read_all(by_kind[namespace, DocumentKind.BOARD], _board)),
             channels=tuple(
                 Destination(
                     name=one.name, default=bool(one.data.get("default")), enabled=one.enabled
@@ -53,6 +62,11 @@ def _read_all(stored: Iterable[Document], read: Callable[[str, Mapping[str, Any]
                 "document.unreadable", kind=str(one.kind), name=one.name, error=repr(error)
             )
     return found
+
+
+def _board(_name: str, data: Mapping[str, Any]) -> Beside:
+    window = Window.read(data["window"], timezone=data["timezone"], days=data["days"])
+    return Beside(channel=data["channel"], tags=tuple(data["tags"]), window=window)
 
 
 def _silence(name: str, data: Mapping[str, Any]) -> Silence:
