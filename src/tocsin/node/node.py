@@ -24,34 +24,23 @@ from tocsin.api.gate.open_gate import OpenGate
 from tocsin.api.gate.rates import Rates, read_rate
 from tocsin.api.gate.throttle import by_key
 from tocsin.cluster.bus import Bus
-from tocsin.delivery.channels.boards import Boards
-from tocsin.delivery.channels.means import Reach
-from tocsin.delivery.channels.registry import all_kinds, described
-from tocsin.delivery.channels.teller import ChannelTeller
-from tocsin.delivery.deliver import Deliver
-from tocsin.delivery.http import EgressGuard, SystemResolver
+from tocsin.delivery.channels.registry import described
 from tocsin.delivery.shown import shown_request
-from tocsin.delivery.signing import Signers
-from tocsin.delivery.watchdog import EVERY as WATCHDOG_EVERY
-from tocsin.delivery.watchdog import Watchdog
 from tocsin.domain.access import DEFAULT_NAMESPACE, EVERYWHERE
 from tocsin.domain.alerts.respond import Pause
 from tocsin.domain.audit import Actor
 from tocsin.domain.errors import Conflict, NotFound, StoreError
-from tocsin.domain.execution import Attempt
 from tocsin.domain.key import Rate
 from tocsin.domain.schedule.zones import rules_in_force
 from tocsin.domain.secrets import SIGNING
-from tocsin.engine.caller import NotStarted
 from tocsin.engine.clock import Clock, SharedClock
 from tocsin.engine.engine import Engine
-from tocsin.engine.loop import Duty
 from tocsin.node import databases
 from tocsin.node.demo import demo_jobs
 from tocsin.node.first_key import ensure_first_key, make_by_hand
-from tocsin.node.master_key import make_sealer
 from tocsin.node.neighbours import Neighbours
-from tocsin.node.options import egress_rules, engine_options, http_client, job_defaults
+from tocsin.node.options import engine_options, job_defaults
+from tocsin.node.outbound import Outbound
 from tocsin.node.processes.role import Line, Role
 from tocsin.node.processes.siblings import Siblings
 from tocsin.node.replication.roles import Roles
@@ -64,10 +53,9 @@ from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import Scope
 from tocsin.services.figures.cluster import ClusterService
 from tocsin.services.figures.pulse import Pulse
-from tocsin.services.secrets.vault import Vault
 from tocsin.services.together import Channels, Services, make_services
 from tocsin.store.migrations import HEAD as SCHEMA_REVISION
-from tocsin.store.port import Claim, Limits, Store
+from tocsin.store.port import Limits, Store
 from tocsin.telemetry.metrics import Metrics
 
 if TYPE_CHECKING:
@@ -112,63 +100,31 @@ class Node:
         self._orphaned = self._furnished = False
         self._version = installed_version("tocsin")
         self._bus = Bus()
-        self._egress = egress_rules(settings, url, own=settings.demo)
-        self._sealer = make_sealer(
-            key=settings.secret_key,
-            key_file=settings.secret_key_file,
-            database=settings.database,
-        )
-        self._vault = Vault(store=store, sealer=self._sealer, now=clock.now)
-        self._client = http_client(settings, self._egress, self._version)
-        self._kinds = all_kinds(apprise=settings.apprise)
-        self._signers = Signers(self._vault)
-        self._resolver = SystemResolver()
-        reach = Reach(
-            call=self._client.call,
-            guard=EgressGuard(self._egress),
-            resolver=self._resolver,
-            signers=self._signers,
-        )
-        self._teller = ChannelTeller(
-            store=store,
-            kinds=self._kinds,
-            reach=reach,
-            sealer=self._sealer,
+        self._out = Outbound(
+            settings,
+            store,
+            url,
+            clock,
+            version=self._version,
+            alias=alias,
+            may_send=lambda: self._engine.lease.held,
         )
         self._metrics = Metrics(version=self._version, node=settings.node_name)
-        self._deliver = Deliver(
-            client=self._client,
-            clock=clock,
-            node_name=settings.node_name,
-            max_response=settings.max_response,
-            excerpt=settings.excerpt,
-            may_send=lambda: self._engine.lease.held,
-            vault=self._vault,
-            alias=alias,
-        )
         self._engine = Engine(
             store=store,
-            caller=self._deliver,
+            caller=self._out.deliver,
             clock=clock,
             bus=self._bus,
             meter=self._metrics,
             new_id=lambda: str(uuid.uuid4()),
             new_entry_id=Uuid7(clock.now),
             options=engine_options(settings, url, self._version),
-            teller=self._teller,
+            teller=self._out.teller,
             pause=self._pause_for_rule,
-            also=self._more_duties(reach),
+            also=self._out.duties(lambda: self._engine.problems()),  # noqa: PLW0108  # not made yet
         )
         store.on_alerts(self._engine.lookout.soon)
-        self._metrics.watch(
-            in_flight=lambda: self._engine.dispatcher.in_flight,
-            held=lambda: self._engine.dispatcher.held,
-            lease_held=lambda: self._engine.lease.held,
-            clock_set_back=lambda: self._engine.rewind.set_back / 1_000,
-            clock_offset=(
-                (lambda: clock.offset_ms / 1_000) if isinstance(clock, SharedClock) else None
-            ),
-        )
+        self._watch_engine()
         self._events = EventLog(
             self._bus, incarnation=uuid.uuid4().hex[:8], capacity=settings.events_kept
         )
@@ -201,6 +157,18 @@ class Node:
         hear = self._services.pings.hear if self._participant is None else None
         self._server = make_server(settings, front, self._tls, self._metrics, hear)
 
+    def _watch_engine(self) -> None:
+        clock = self._clock
+        self._metrics.watch(
+            in_flight=lambda: self._engine.dispatcher.in_flight,
+            held=lambda: self._engine.dispatcher.held,
+            lease_held=lambda: self._engine.lease.held,
+            clock_set_back=lambda: self._engine.rewind.set_back / 1_000,
+            clock_offset=(
+                (lambda: clock.offset_ms / 1_000) if isinstance(clock, SharedClock) else None
+            ),
+        )
+
     def _make_front(self, api: FastAPI) -> ASGIApp:
         if self._participant is None:
             return api
@@ -217,42 +185,14 @@ class Node:
         self._engine.follow()
         return self._participant.attach(api, roles, self._metrics)
 
-    def _more_duties(self, reach: Reach) -> Sequence[Duty]:
-        """What delivery does from time to time."""
-        settings = self._settings
-        boards = Boards(
-            store=self._store,
-            reach=reach,
-            sealer=self._sealer,
-            public_url=settings.public_url or self._url,
-        )
-        duties = [
-            Duty(name="boards", interval=5.0, wanted=lambda seen, _: seen.boards, step=boards.step)
-        ]
-        if settings.watchdog_url:
-            watchdog = Watchdog(
-                settings.watchdog_url,
-                call=self._client.call,
-                problems=lambda: self._engine.problems(),  # noqa: PLW0108  # made after this
-            )
-            duties.append(
-                Duty(
-                    name="watchdog",
-                    interval=WATCHDOG_EVERY,
-                    step=watchdog.step,
-                    wanted=lambda *_: not self._engine.problems(),
-                )
-            )
-        return duties
-
     def _make_services(self) -> Services:
         settings, rate = self._settings, self._rate
         return make_services(
             store=self._store,
             bus=self._bus,
             now=self._clock.now,
-            vault=self._vault,
-            sealer=self._sealer,
+            vault=self._out.vault,
+            sealer=self._out.sealer,
             cluster=ClusterService(
                 store=self._store,
                 now=self._clock.now,
@@ -262,18 +202,18 @@ class Node:
                 schema_revision=SCHEMA_REVISION,
                 membership=None if self._participant is None else self._participant.members,
             ),
-            call=self._try,
+            call=self._out.try_call,
             show=shown_request,
             limits=Limits(max_jobs=settings.max_jobs, max_bytes=settings.max_definition_bytes),
-            defaults=job_defaults(settings, self._egress),
+            defaults=job_defaults(settings, self._out.egress),
             max_batch=settings.max_batch,
             degraded_ratio=settings.degraded_ratio,
             keep=settings.retention,
             forget_keys=self._sign_in.forget,
             channels=Channels(
-                kinds=self._kinds,
-                described=described(self._kinds.values()),
-                test=self._teller.test,
+                kinds=self._out.kinds,
+                described=described(self._out.kinds.values()),
+                test=self._out.teller.test,
                 timezone=settings.alert_timezone,
             ),
             by_ping_key=self._sign_in.by_ping_key if settings.auth == "on" else _anybody,
@@ -318,7 +258,7 @@ class Node:
 
     def signing_keys(self) -> Sequence[str]:
         """What that program verifies calls with."""
-        return self._vault.valid_values(DEFAULT_NAMESPACE, SIGNING)
+        return self._out.vault.valid_values(DEFAULT_NAMESPACE, SIGNING)
 
     async def run(
         self, listener: socket.socket, *, settled: Callable[[], None] = lambda: None
@@ -332,7 +272,7 @@ class Node:
             loop.add_reader(self._line.fileno(), self._supervisor_gone, self._line)
         if self._participant is None:
             await self._furnish()
-        upkeep = [asyncio.create_task(self._vault.run(), name="vault")]
+        upkeep = [asyncio.create_task(self._out.vault.run(), name="vault")]
         if self._tls is not None:
             upkeep.append(asyncio.create_task(self._tls.run(), name="tls"))
         settled()
@@ -376,8 +316,7 @@ class Node:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(1):
                 await self._sign_in.settle()
-        await self._resolver.close()
-        await self._client.close()
+        await self._out.close()
         for task in upkeep:
             task.cancel()
         await self._rates.close()
@@ -403,7 +342,7 @@ class Node:
     async def _lead(self) -> None:
         """Take over; keys and secrets may have changed on the last leader a moment ago."""
         self._sign_in.forget()
-        await self._vault.refresh()
+        await self._out.vault.refresh()
         if not self._furnished:
             await self._furnish()
         await self._engine.lead()
@@ -427,12 +366,6 @@ class Node:
         # It may be gone, or paused by somebody else.
         with contextlib.suppress(NotFound, Conflict):
             await jobs.pause(pause.job_id)
-
-    async def _try(self, claim: Claim) -> Attempt | None:
-        try:
-            return (await self._deliver.call(claim)).attempt
-        except NotStarted:
-            return None
 
     async def _ensure_first_key(self) -> None:
         settings = self._settings

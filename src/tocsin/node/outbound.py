@@ -1,0 +1,113 @@
+"""What a node calls with: one HTTP client for jobs and alerts, its egress rules and secrets."""
+
+from collections.abc import Callable, Sequence
+
+from tocsin.delivery.channels.boards import Boards
+from tocsin.delivery.channels.means import Reach
+from tocsin.delivery.channels.registry import all_kinds
+from tocsin.delivery.channels.teller import ChannelTeller
+from tocsin.delivery.deliver import Deliver
+from tocsin.delivery.http import EgressGuard, SystemResolver
+from tocsin.delivery.signing import Signers
+from tocsin.delivery.watchdog import EVERY as WATCHDOG_EVERY
+from tocsin.delivery.watchdog import Watchdog
+from tocsin.domain.execution import Attempt
+from tocsin.engine.caller import NotStarted
+from tocsin.engine.clock import Clock
+from tocsin.engine.loop import Duty
+from tocsin.node.master_key import make_sealer
+from tocsin.node.options import egress_rules, http_client
+from tocsin.node.settings import Settings
+from tocsin.services.secrets.vault import Vault
+from tocsin.store.port import Claim, Store
+
+
+class Outbound:
+    """The parts of ``delivery``, built from the settings."""
+
+    def __init__(
+        self,
+        settings: Settings,
+        store: Store,
+        url: str,
+        clock: Clock,
+        *,
+        version: str,
+        alias: tuple[str, str] | None,
+        may_send: Callable[[], bool],
+    ) -> None:
+        self._settings = settings
+        self._store = store
+        self._url = url
+        self.egress = egress_rules(settings, url, own=settings.demo)
+        self.sealer = make_sealer(
+            key=settings.secret_key,
+            key_file=settings.secret_key_file,
+            database=settings.database,
+        )
+        self.vault = Vault(store=store, sealer=self.sealer, now=clock.now)
+        self._client = http_client(settings, self.egress, version)
+        self.kinds = all_kinds(apprise=settings.apprise)
+        self._resolver = SystemResolver()
+        self._reach = Reach(
+            call=self._client.call,
+            guard=EgressGuard(self.egress),
+            resolver=self._resolver,
+            signers=Signers(self.vault),
+        )
+        self.teller = ChannelTeller(
+            store=store,
+            kinds=self.kinds,
+            reach=self._reach,
+            sealer=self.sealer,
+        )
+        self.deliver = Deliver(
+            client=self._client,
+            clock=clock,
+            node_name=settings.node_name,
+            max_response=settings.max_response,
+            excerpt=settings.excerpt,
+            may_send=may_send,
+            vault=self.vault,
+            alias=alias,
+        )
+
+    def duties(self, problems: Callable[[], list[str]]) -> Sequence[Duty]:
+        """Slack boards, and the watchdog, which is silent while there are ``problems``."""
+        settings = self._settings
+        boards = Boards(
+            store=self._store,
+            reach=self._reach,
+            sealer=self.sealer,
+            public_url=settings.public_url or self._url,
+        )
+        duties = [
+            Duty(name="boards", interval=5.0, wanted=lambda seen, _: seen.boards, step=boards.step)
+        ]
+        if settings.watchdog_url:
+            watchdog = Watchdog(
+                settings.watchdog_url,
+                call=self._client.call,
+                problems=problems,
+            )
+            duties.append(
+                Duty(
+                    name="watchdog",
+                    interval=WATCHDOG_EVERY,
+                    step=watchdog.step,
+                    wanted=lambda *_: not problems(),
+                )
+            )
+        return duties
+
+    async def try_call(self, claim: Claim) -> Attempt | None:
+        """Make a test call; ``None`` if this node may not call now."""
+        try:
+            return (await self.deliver.call(claim)).attempt
+        except NotStarted:
+            return None
+
+    async def close(self) -> None:
+        """Close all connections."""
+        await self._resolver.close()
+        await self._client.close()
