@@ -3,6 +3,7 @@
 import socket
 from collections.abc import Awaitable, Callable
 
+from tocsin.delivery.channels.pace import Pace
 from tocsin.delivery.channels.port import Means, NotTold
 from tocsin.delivery.http import Guard, HttpOutcome, HttpRequest, Resolver
 from tocsin.delivery.signing import Signers
@@ -26,6 +27,7 @@ class Reach:
         self._guard = guard
         self._resolver = resolver
         self._signers = signers
+        self._pace = Pace()
 
     def means(self, namespace: str) -> Means:
         """Those of the channels of one namespace, which has its own signing key."""
@@ -34,7 +36,7 @@ class Reach:
             signer = None if self._signers is None else self._signers.of(namespace, None, at)
             return None if signer is None else signer.sign(key, at // 1_000, body)
 
-        return Means(call=self._call, addresses=self._addresses, sign=sign)
+        return Means(call=self._call, addresses=self._addresses, sign=sign, turn=self._pace.turn)
 
     async def _addresses(self, host: str, port: int) -> list[str]:
         """As `Means` says; a host that spells an address is that address."""

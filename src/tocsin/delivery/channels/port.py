@@ -1,6 +1,7 @@
 """What every channel can do, and what it is given to do it with."""
 
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -24,6 +25,8 @@ class Means:
     """The addresses of a host that may be connected to; raises ``NotTold`` where there is none."""
     sign: Callable[[str, Millis, bytes], str | None]
     """The ``webhook-signature`` of an id, an instant and a body; ``None`` where there is no key."""
+    turn: Callable[[str], AbstractAsyncContextManager[object]] = nullcontext
+    """Around a post to a place that takes one a second."""
 
 
 class Channel(Protocol):

@@ -69,7 +69,9 @@ class Slack(Declared):
 def api_of(settings: Mapping[str, Json], means: Means) -> SlackApi:
     """The Web API, by the settings of a channel of this kind."""
     given = Given(Slack.settings, settings)
-    return SlackApi(means.call, url=given.text("api_url"), token=given.text("token"))
+    return SlackApi(
+        means, channel=given.text("channel"), url=given.text("api_url"), token=given.text("token")
+    )
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

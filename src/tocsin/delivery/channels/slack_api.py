@@ -1,17 +1,18 @@
 """Slack's Web API, as far as alerts need it: post, edit, and find what was posted."""
 
 import json
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 from hashlib import blake2b
 from typing import Any, Final
 from urllib.parse import urlencode
 
 from tocsin.delivery.channels.calls import encoded
-from tocsin.delivery.channels.port import NotTold
+from tocsin.delivery.channels.port import Means, NotTold
 from tocsin.delivery.channels.slack_errors import Refused, unanswered
 from tocsin.delivery.channels.slack_text import Message
-from tocsin.delivery.http.message import HttpOutcome, HttpRequest
+from tocsin.delivery.http.message import HttpRequest
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 
@@ -51,10 +52,9 @@ class Place:
 class SlackApi:
     """Calls of one app; all raise ``NotTold``, and ``Refused`` where Slack said no."""
 
-    def __init__(
-        self, call: Callable[[HttpRequest], Awaitable[HttpOutcome]], *, url: str, token: str
-    ) -> None:
-        self._call = call
+    def __init__(self, means: Means, *, channel: str, url: str, token: str) -> None:
+        self._call = means.call
+        self._turn = partial(means.turn, f"{_digest(token)}/{channel}")
         self._url = url.rstrip("/")
         self._headers = (("Authorization", f"Bearer {token}"),)
 
@@ -79,7 +79,8 @@ class SlackApi:
         }
         if thread:
             arguments |= {"thread_ts": thread, "reply_broadcast": aloud}
-        return await self._say("chat.postMessage", arguments, message, _mark(key, notice))
+        async with self._turn():
+            return await self._say("chat.postMessage", arguments, message, _mark(key, notice))
 
     async def edit(self, place: Place, message: Message) -> None:
         """Replace what a message says; nobody is notified."""

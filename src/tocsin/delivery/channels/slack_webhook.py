@@ -55,7 +55,8 @@ class SlackWebhookChannel:
         if notice.quiet or (notice.telling is Telling.ACKNOWLEDGED and notice.told):
             return
         aloud = notice.telling in _ALOUD and notice.incident.open
-        await self._post((call_out if aloud else incident_message)(notice, self._mention))
+        async with self._means.turn(self._url):
+            await self._post((call_out if aloud else incident_message)(notice, self._mention))
 
     async def _post(self, message: Message) -> None:
         said: dict[str, Json] = {"text": message.text, "unfurl_links": False, "unfurl_media": False}

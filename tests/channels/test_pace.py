@@ -1,0 +1,37 @@
+"""Slack is posted to once a second, in virtual time."""
+
+import asyncio
+
+import pytest
+
+from tests.support.alerts import notice
+from tests.support.engine_lab import play
+from tests.support.slack import TOKEN
+from tocsin.delivery.channels.means import Reach
+from tocsin.delivery.channels.port import Kind, NotTold
+from tocsin.delivery.channels.slack import Slack
+from tocsin.delivery.channels.slack_webhook import SlackWebhook
+from tocsin.domain.alerts.notice import Telling
+
+
+@pytest.mark.parametrize("kind", [Slack(), SlackWebhook()], ids=lambda kind: kind.name)
+def test_posts_to_one_channel_are_a_second_apart_and_hold_up_no_other(kind: Kind) -> None:
+    async def story() -> None:
+        time, posted = asyncio.get_running_loop().time, []
+
+        async def call(_: object) -> None:
+            posted.append(time())
+            raise NotTold("no answer")
+
+        reach = Reach(call=call, guard=None, resolver=None, signers=None)
+
+        async def tell(name: str) -> None:
+            bot = {"token": TOKEN, "channel": f"#{name}"}
+            settings = bot if kind.name == "slack" else {"url": f"https://hooks.example/{name}"}
+            with pytest.raises(NotTold, match="no answer"):
+                await kind.make(settings, reach.means("default")).tell(notice(Telling.OPENED))
+
+        await asyncio.gather(*map(tell, ("ops", "ops", "ops", "other")))
+        assert [at - posted[0] for at in posted] == pytest.approx([0, 0, 1.1, 2.2])
+
+    play(story)
