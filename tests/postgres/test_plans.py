@@ -44,7 +44,7 @@ from tocsin.store.sql.statements import Busy, Result
 STATEMENTS = PostgresStatements()
 SMALL = {
     "nodes", "counters", "tallies", "alembic_version", "requests", "documents", "outages",
-    "signals",
+    "signals", "secrets",
 }  # fmt: skip
 LARGE = [
     "monitors", "watches", "reports", "transitions", "incidents", "incident_subjects", "notices",

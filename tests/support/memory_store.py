@@ -651,6 +651,7 @@ class MemoryStore(Unwatched):
             return Outlook(
                 lapse_at=min((one.lease_until for one in state.nodes.values()), default=None),
                 orphans=not owners <= set(state.nodes),
+                secrets=sum(one.updated_at + one.version for one in state.secrets.values()),
                 fact=state.facts.get(fact),
             )
 

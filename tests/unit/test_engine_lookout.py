@@ -14,10 +14,14 @@ from tocsin.cluster.bus import Bus
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.monitors.hear import hear
 from tocsin.domain.monitors.watch import Said
+from tocsin.domain.secrets import SIGNING
 from tocsin.engine.engine import Engine
 from tocsin.engine.meter import NoMeter
 from tocsin.engine.options import EngineOptions
 from tocsin.services.common.ids import Uuid7
+from tocsin.services.secrets.sealing import Sealer
+from tocsin.services.secrets.service import SecretService
+from tocsin.services.secrets.vault import Vault
 
 
 async def desk_on(store: InMemory) -> AlertDesk:
@@ -104,6 +108,25 @@ def test_a_reported_failure_does_not_wait_for_the_next_look() -> None:
         await desk.store.hear([(one.id, report(Said.FAILED, desk.clock.now()))], hear)
         await asyncio.sleep(0.01)
         assert desk.news() == ["ops opened import"]
+        await engine.stop()
+        await desk.store.close()
+
+    play(story)
+
+
+def test_a_secret_from_another_node_is_known_after_the_next_look() -> None:
+    async def story() -> None:
+        desk = await desk_on(InMemory())
+        shared = {"store": desk.store, "sealer": Sealer([b"k" * 32]), "now": desk.clock.now}
+        own, engine = Vault(**shared), await started(desk)
+        keeping = asyncio.create_task(own.run(engine.lookout.until))
+        await asyncio.sleep(3.3)
+        other = SecretService(**shared, vault=Vault(**shared), new_id=Uuid7(desk.clock.now))
+        await other.ensure_signing("default")
+        assert own.get("default", SIGNING) is None
+        await asyncio.sleep(1)
+        assert own.get("default", SIGNING) is not None
+        keeping.cancel()
         await engine.stop()
         await desk.store.close()
 

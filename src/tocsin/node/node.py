@@ -272,7 +272,9 @@ class Node:
             loop.add_reader(self._line.fileno(), self._supervisor_gone, self._line)
         if self._participant is None:
             await self._furnish()
-        upkeep = [asyncio.create_task(self._out.vault.run(), name="vault")]
+        upkeep = [
+            asyncio.create_task(self._out.vault.run(self._engine.lookout.until), name="vault")
+        ]
         if self._tls is not None:
             upkeep.append(asyncio.create_task(self._tls.run(), name="tls"))
         settled()

@@ -1,7 +1,6 @@
 """The secrets of all namespaces, decrypted in memory, for whoever makes the calls."""
 
-import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -13,11 +12,9 @@ from tocsin.domain.job import Target
 from tocsin.domain.secrets import SIGNING_FIELD, SIGNING_PREFIX, secrets_of
 from tocsin.services.secrets.sealing import CannotOpen, Sealer
 from tocsin.store.port import Store, StoredSecret
+from tocsin.store.port.upkeep import Outlook
 
 log = structlog.stdlib.get_logger("tocsin.secrets")
-
-LOOK_EVERY = 2.0
-"""Seconds between two looks whether another node has changed a secret."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True, repr=False)
@@ -48,6 +45,7 @@ class Vault:
         self._sealer = sealer
         self._now = now
         self._mark: str | None = None
+        self._seen: int | None = None
         self._opened: dict[tuple[str, str], Opened] = {}
         self._unreadable: frozenset[tuple[str, str]] = frozenset()
         self._failed = False
@@ -138,8 +136,10 @@ class Vault:
         self._mark = mark
         self.changes += 1
 
-    async def run(self) -> None:
-        """Keep up, whatever the store does."""
+    async def run(
+        self, until: Callable[[Callable[[Outlook, Millis], bool]], Awaitable[None]]
+    ) -> None:
+        """Keep up, whatever the store does; ``until`` waits for an outlook that fits."""
         while True:
             try:
                 await self.refresh()
@@ -149,7 +149,11 @@ class Vault:
                 self._failed = True
             else:
                 self._failed = False
-            await asyncio.sleep(LOOK_EVERY)
+            await until(self._is_behind)
+
+    def _is_behind(self, outlook: Outlook, _now: Millis) -> bool:
+        seen, self._seen = self._seen, outlook.secrets
+        return self._failed or seen != outlook.secrets
 
     @staticmethod
     def _open(sealer: Sealer, stored: StoredSecret) -> Opened:

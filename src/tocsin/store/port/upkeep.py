@@ -39,6 +39,8 @@ class Outlook:
     """Whether executions are claimed by a node that is gone."""
     documents: int = 0
     """Changes whenever a document does."""
+    secrets: int = 0
+    """The same of secrets."""
     boards: bool = False
     fact: str | None = None
 

@@ -18,7 +18,7 @@ from sqlalchemy import (
 from tocsin.domain.instant import Millis
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.upkeep import Outlook
-from tocsin.store.sql.tables import CLAIMED, executions, facts, nodes
+from tocsin.store.sql.tables import CLAIMED, executions, facts, nodes, secrets
 from tocsin.store.sql.watch_tables import (
     BEHIND,
     EXPECTED,
@@ -50,6 +50,7 @@ _ALL = NEXT_ALARM.add_columns(
     select(func.min(nodes.c.lease_until)).scalar_subquery(),
     _OWNER.scalar_subquery(),
     select(func.sum(documents.c.updated_at + documents.c.version)).scalar_subquery(),
+    select(func.sum(secrets.c.updated_at + secrets.c.version)).scalar_subquery(),
     exists().where(documents.c.kind == DocumentKind.BOARD.value),
     select(facts.c.value).where(facts.c.name == bindparam("fact")).scalar_subquery(),
 )
@@ -58,7 +59,7 @@ _ALL = NEXT_ALARM.add_columns(
 def outlook_of(conn: Connection, now: Millis, fact: str) -> Outlook:
     """See ``UpkeepStore.outlook``."""
     found = conn.execute(_ALL, {"fact": fact}).one()
-    signal, alarm_at, look_at, notice_at, lapse_at, owner, mark, boards, value = found
+    signal, alarm_at, look_at, notice_at, lapse_at, owner, mark, hidden, boards, value = found
     return Outlook(
         look_at=look_at,
         alarm_at=alarm_at if signal is None else now,
@@ -66,6 +67,7 @@ def outlook_of(conn: Connection, now: Millis, fact: str) -> Outlook:
         lapse_at=lapse_at,
         orphans=owner is not None and not set(conn.scalars(_LIVING)).issuperset(owners(conn)),
         documents=int(mark or 0),
+        secrets=int(hidden or 0),
         boards=bool(boards),
         fact=value,
     )
