@@ -15,11 +15,13 @@ _READ = f"""
     FROM monitors CROSS JOIN watches ON monitor_id = id
     WHERE id IN (SELECT value FROM json_each(?))"""  # noqa: S608
 _SIZES = range(256, 0, -16)
+# OR FAIL: an error ends the transaction anyway, so SQLite need not copy pages to undo a statement.
 _INSERT = Batch(
-    "INSERT INTO reports (monitor_id, id, at, said, size, data) VALUES (?, ?, ?, ?, ?, ?)", _SIZES
+    "INSERT OR FAIL INTO reports (monitor_id, id, at, said, size, data) VALUES (?, ?, ?, ?, ?, ?)",
+    _SIZES,
 )
 _UPDATE = Batch(
-    """UPDATE watches SET health = v.column2, due_at = v.column3, look_at = v.column4,
+    """UPDATE OR FAIL watches SET health = v.column2, due_at = v.column3, look_at = v.column4,
         reports = v.column5, data = v.column6
     FROM (VALUES (?, ?, ?, ?, ?, ?)) AS v WHERE monitor_id = v.column1""",
     _SIZES,
