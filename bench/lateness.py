@@ -74,7 +74,7 @@ def measure(
         ("lateness p99", percentile(lateness, 0.99), percentile(bare, 0.99)),
         ("lateness max", max(lateness), max(bare)),
     ):
-        figures.add(name, "ms", value, baseline_name="bare timers", baseline=bare_value)
+        figures.add(name, "ms", value, baseline_name="bare timers", baseline=round(bare_value, 2))
     figures.add("earliest call", "ms", min(lateness))
     figures.add("missing", "fires", missing)
     figures.add("double", "fires", double)

@@ -1,0 +1,44 @@
+"""The one timer on which all held claims wait."""
+
+import asyncio
+from collections import deque
+from collections.abc import Callable
+
+from tocsin.domain.instant import Millis
+
+BUSY_WAKES = 30
+BUSY_WITHIN: Millis = 100
+"""After so many wakes within this time, the instants of two milliseconds share one. A call may then
+leave a millisecond later, and a fire costs a tenth less."""
+
+
+class Waker:
+    """Calls a function at an instant, or up to a millisecond early; then it must be set again."""
+
+    def __init__(self, wake: Callable[[], None]) -> None:
+        self._wake = wake
+        self._timer: asyncio.TimerHandle | None = None
+        self._instant: Millis | None = None
+        self._last: deque[Millis] = deque([0] * BUSY_WAKES, BUSY_WAKES)
+
+    def set(self, instant: Millis | None, now: Millis) -> None:
+        """Wake at this instant and at no other; ``None``: at none."""
+        if instant == self._instant:
+            return
+        self.cancel()
+        if instant is not None:
+            least = 2 if 0 <= now - self._last[0] <= BUSY_WITHIN else 1
+            delay = max(instant - now, least) / 1_000
+            self._instant = instant
+            self._timer = asyncio.get_running_loop().call_later(delay, self._ring, instant)
+
+    def cancel(self) -> None:
+        """Do not wake."""
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = self._instant = None
+
+    def _ring(self, instant: Millis) -> None:
+        self._timer = self._instant = None
+        self._last.append(instant)
+        self._wake()
