@@ -1,6 +1,7 @@
 """Pings on a real socket: the short way answers and stores as the long one does."""
 
 import asyncio
+import gc
 import re
 import socket
 from collections.abc import AsyncIterator
@@ -12,6 +13,7 @@ import pytest
 from tests.api.harness import Api
 from tocsin.api.app import create_api
 from tocsin.api.monitors.pings import PREFIX, Hear, Pings
+from tocsin.api.server.protocol import BoundedHttp
 from tocsin.api.server.server import Config, Server
 from tocsin.api.server.shortcut import Shortcut
 from tocsin.domain.errors import TooMany
@@ -116,3 +118,19 @@ async def test_a_kept_connection_is_closed_when_idle_and_not_during_a_request() 
             await reader.readuntil(b"\r\n\r\nOK")
         assert await reader.read() == b""
         writer.close()
+
+
+async def test_a_closed_connection_is_freed_without_the_garbage_collector() -> None:
+    async def hear(_: Ping) -> Heard:
+        return Heard.OK
+
+    config = Config(not_yet, ws="none", lifespan="off")
+    shortcut = Shortcut(PREFIX, Pings(not_yet, hear=hear).answer, trusted=[])
+    gc.disable()
+    try:
+        async with serving(config, shortcut) as port:
+            assert (await ask(port, LAST)).endswith(b"OK")
+        left = [one for one in gc.get_objects() if type(one) is BoundedHttp]
+    finally:
+        gc.enable()
+    assert not [one for one in left if one.config is config]

@@ -98,6 +98,11 @@ class BoundedHttp(HttpToolsProtocol):
             running.disconnected = True
             running.message_event.set()
         super().connection_lost(exc)
+        # Without reference cycles it is freed now; the garbage collector seldom runs.
+        cast("OneWrite", self.transport).lost()
+        for cycle in (running, self.cycle):
+            if cycle is not None:
+                cycle.on_response = lambda: None
 
     # --- what comes in
 

@@ -56,6 +56,10 @@ class OneWrite:
         self._held, self._size = [], 0
         self._transport.abort()
 
+    def lost(self) -> None:
+        """Drop the reference to the protocol: the connection has ended."""
+        self._lingers = lambda: False
+
     def _flush(self) -> None:
         held = self._held
         if held:
