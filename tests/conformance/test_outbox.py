@@ -10,11 +10,14 @@ from tests.support import build, drive
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, NOW, every
 from tests.support.monitors import report
+from tocsin.domain.alerts.respond import Pause
+from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.job import DeliveryMode, Misfire, MisfirePolicy
 from tocsin.domain.monitors.hear import hear
 from tocsin.domain.monitors.look import look
 from tocsin.domain.monitors.watch import Said
 from tocsin.domain.retry import RetryPolicy
+from tocsin.engine.duties.alarm import Alarm
 from tocsin.store.sql import alarming
 
 # ruff: noqa: F811  # the fixtures
@@ -165,10 +168,22 @@ async def test_a_recovery_does_not_overtake_a_failure_that_was_put_off(
     assert [view.case.closing for view in await desk.incidents()] == ["recovered"]
 
 
-async def test_a_pause_is_handed_out_once(desk: AlertDesk) -> None:
+async def test_a_pause_is_handed_out_until_it_is_carried_out(desk: AlertDesk) -> None:
     await desk.rule(pause_after=1)
     await drive.join(desk.store)
     await recorded(desk)
     assert await desk.store.next_alarm(NOW) == NOW
     (pause,) = (await desk.store.alarm(now=NOW)).pauses
+    tried: list[Pause] = []
+
+    async def carry_out(one: Pause) -> None:
+        tried.append(one)
+        if len(tried) == 1:
+            raise StoreUnavailable("away")
+
+    duty = Alarm(store=desk.store, clock=desk.clock, pause=carry_out)
+    with pytest.raises(StoreUnavailable):
+        await duty.step(NOW)
+    await duty.step(NOW)
+    assert tried == [pause, pause]
     assert (pause.job_id, await desk.store.next_alarm(NOW)) == (desk.known["it"].id, None)

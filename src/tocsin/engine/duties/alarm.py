@@ -47,10 +47,12 @@ class Alarm:
         due = await self._store.next_alarm(now)
         done = 0
         more = due is not None and due <= now
-        while more:
-            alarmed = await self._store.alarm(now=now)
+        paused: list[str] = []
+        while more or paused:
+            alarmed = await self._store.alarm(now=now, paused=paused)
             more = alarmed.more
             done += 1
             for pause in alarmed.pauses:
                 await self._pause(pause)
+            paused = [pause.job_id for pause in alarmed.pauses]
         return done

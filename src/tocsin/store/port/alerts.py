@@ -96,10 +96,11 @@ class AlertStore(Protocol):
     def on_alerts(self, listener: Callable[[], None]) -> None:
         """Name who is called after a commit of this process that left notices or pauses."""
 
-    async def alarm(self, *, now: Millis) -> Alarmed:
+    async def alarm(self, *, now: Millis, paused: Sequence[str] = ()) -> Alarmed:
         """Store what follows from stored signals and from the time, and hand out the pauses.
 
-        One node at a time does this. Signals on which it fails stay.
+        One node at a time does this. Signals on which it fails stay. A pause is handed out until
+        a call names its job's id in ``paused``.
         """
 
     async def learn_limits(self) -> Mapping[str, Policy]:

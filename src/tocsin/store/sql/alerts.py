@@ -48,7 +48,7 @@ from tocsin.store.sql.outcomes import NO_LIMITS
 from tocsin.store.sql.outlook import NEXT_ALARM, NEXT_DUE
 from tocsin.store.sql.part import Part, reading, urgent, writing
 from tocsin.store.sql.policies import documents_of, policies_of
-from tocsin.store.sql.signals import LAST_INCIDENT, add_signals, take_pauses, waiting_subjects
+from tocsin.store.sql.signals import LAST_INCIDENT, add_signals, waiting_pauses, waiting_subjects
 from tocsin.store.sql.situation import cases_of, views_of
 from tocsin.store.sql.tables import executions
 from tocsin.store.sql.watch_rows import DELIVERY
@@ -76,7 +76,7 @@ class SqlAlerts(Part, AlertStore):
 
     @override
     @urgent
-    def alarm(self, conn: Connection, *, now: Millis) -> Alarmed:
+    def alarm(self, conn: Connection, *, now: Millis, paused: Sequence[str] = ()) -> Alarmed:
         hold_fact(conn, LAST_INCIDENT, "0")
         ids = waiting_subjects(conn, BATCH)
         done = bool(ids) and decide(conn, self._statements, self._cache, ids, now)
@@ -89,7 +89,7 @@ class SqlAlerts(Part, AlertStore):
                     break
         if due := due_cases(conn, now, DUE):
             advance(conn, due, policies_of(conn), now)
-        return Alarmed(more=done or len(due) == DUE, pauses=take_pauses(conn))
+        return Alarmed(more=done or len(due) == DUE, pauses=waiting_pauses(conn, paused))
 
     @override
     @reading

@@ -129,7 +129,16 @@ def store_pauses(conn: Connection, pauses: Sequence[Pause]) -> None:
         conn.info[Raised].leaves_work = True
 
 
-def take_pauses(conn: Connection) -> list[Pause]:
-    """The pauses that were asked for, which are deleted."""
-    asked = delete(signals).where(signals.c.at == 0, ~_WAITS).returning(signals.c.data)
-    return _PAUSE.read_all(conn.scalars(asked))
+def waiting_pauses(conn: Connection, done: Sequence[str]) -> list[Pause]:
+    """Some pauses that were asked for; those of the jobs in ``done`` are deleted first."""
+    asked = signals.c.at == 0, ~_WAITS
+    forget = delete(signals).where(*asked)
+    if done:
+        conn.execute(forget.where(signals.c.subject_id.in_(done)))
+    found = []
+    for row in conn.execute(select(signals).where(*asked).limit(CHUNK)).all():
+        if (pause := _PAUSE.read(row.data)) is None:
+            conn.execute(forget.where(signals.c.subject_id == row.subject_id))
+        else:
+            found.append(pause)
+    return found
