@@ -265,3 +265,24 @@ def test_a_queue_that_was_taken_back_has_its_whole_length_again() -> None:
 
 def queued(world: World, job: Job) -> int:
     return sum(row.queued for row in world.rows(job.id))
+
+
+def test_what_is_rescued_after_the_clock_was_set_back_does_not_wait_for_hours() -> None:
+    world = World()
+
+    async def story(world: World) -> None:
+        node = world.start_node("a")
+        world.jump(2 * HOUR)
+        await world.sleep(6)
+        job = await world.create(hours(cron="0 12 1 6 *"))
+        world.receiver.script = lambda _claim: replace(OK, takes=5.0)
+        await node.ask(lambda: node.executions.trigger(job.id, {}, key=None))
+        await world.sleep(1)
+        node.kill()
+        world.jump(-2 * HOUR)
+        again = world.start_node("b")
+        await world.sleep(60)
+        assert [one.state for one in world.state.executions.values()] == [State.SUCCEEDED]
+        await again.ask(lambda: again.jobs.delete(job.id))
+
+    world.run(story)

@@ -63,6 +63,11 @@ def rewind(
     )
 
 
+def brought_back(execution: Execution, job: Job, now: Millis) -> Execution:
+    """The same for one that a dead node still held when the rest of its job was reverted."""
+    return _without_future(execution, job, now) or execution
+
+
 def _without_future(execution: Execution, job: Job, now: Millis) -> Execution | None:
     """The execution as it is to be; ``None`` where there is to be none."""
     by_schedule = execution.trigger is TriggerKind.SCHEDULE

@@ -128,6 +128,7 @@ class Engine:
             bus=bus,
             meter=meter,
             interval=options.heartbeat_interval,
+            horizon=options.horizon,
             outlook=self.lookout.latest,
         )
         self.zones = ZoneKeeper(

@@ -6,6 +6,7 @@ from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.job import Job
+from tocsin.domain.rewind import brought_back
 from tocsin.domain.settle import rescue
 from tocsin.engine.clock import Clock, Jumps
 from tocsin.engine.lease import Lease
@@ -40,6 +41,7 @@ class Rescue:
         bus: Bus,
         meter: Meter,
         interval: Millis,
+        horizon: Millis = SECOND,
         outlook: Callable[[], Outlook | None] = lambda: None,
     ) -> None:
         self._store = store
@@ -48,6 +50,7 @@ class Rescue:
         self._bus = bus
         self._meter = meter
         self._interval = interval / 1_000
+        self._horizon = horizon
         self._outlook = outlook
         self._jumps = Jumps(clock)
         self._next_lapse: Millis | None = None
@@ -85,7 +88,12 @@ class Rescue:
             owner = execution.owner or ""
             name = self._names.get(owner, f"with incarnation {owner[:8]}")
             # Not ``now``: this node may have stood still since, while the other one was calling.
-            return rescue(execution, job, node=name, now=self._clock.now())
+            at = self._clock.now()
+            after = rescue(execution, job, node=name, now=at)
+            # Only a clock that was set back since can have claimed beyond the horizon.
+            if job is not None and (after.available_at or 0) > at + self._horizon + AHEAD:
+                return brought_back(after, job, at)
+            return after
 
         count = 0
         while True:
