@@ -11,6 +11,7 @@ from tests.simulation.world import World
 from tocsin.domain.execution import State
 from tocsin.domain.instant import DAY, HOUR, format_instant
 from tocsin.domain.job import Job, JobStatus
+from tocsin.engine import recorder
 
 YEARS = 3_653 * DAY
 
@@ -284,5 +285,30 @@ def test_what_is_rescued_after_the_clock_was_set_back_does_not_wait_for_hours() 
         await world.sleep(60)
         assert [one.state for one in world.state.executions.values()] == [State.SUCCEEDED]
         await again.ask(lambda: again.jobs.delete(job.id))
+
+    world.run(story)
+
+
+def test_a_retry_that_is_stored_after_the_clock_was_set_back_does_not_wait_for_hours(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(recorder, "GATHER", 5.0)
+    world = World()
+
+    async def story(world: World) -> None:
+        node = world.start_node("a")
+        world.jump(2 * HOUR)
+        await world.sleep(6)
+        job = await world.create(hours(cron="0 12 1 6 *"))
+        world.receiver.script = lambda claim: (
+            OK if claim.execution.attempts else replace(OK, status=503)
+        )
+        await node.ask(lambda: node.executions.trigger(job.id, {}))
+        await world.sleep(1)
+        world.jump(-2 * HOUR)
+        await world.sleep(60)
+        (ended,) = world.state.executions.values()
+        assert (ended.state, len(ended.attempts)) == (State.SUCCEEDED, 2)
+        await node.ask(lambda: node.jobs.delete(job.id))
 
     world.run(story)

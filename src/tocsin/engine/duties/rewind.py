@@ -19,6 +19,7 @@ from tocsin.domain.planning import Timer
 from tocsin.domain.rewind import Rewound, rewind
 from tocsin.engine.claiming import Claiming
 from tocsin.engine.clock import Jumps
+from tocsin.engine.held import Held
 from tocsin.store.port import Cursor, Store
 
 log = structlog.stdlib.get_logger("tocsin.engine")
@@ -59,6 +60,9 @@ class Rewind:
         """The stored mark, as far as it is known; ``None`` before the first look."""
         self._strands = False
         """Whether claims may be held that wait for an instant far ahead."""
+        self._unstored: set[Held] = set()
+        """Results from before the clock went back; a retry among them is dated far ahead."""
+        self._reached: Millis = 0
         self._to_tell: Millis = 0
         """How far the time had come when it went back, until the store knows."""
         self._open = False
@@ -79,6 +83,10 @@ class Rewind:
             self._notice(reached - now)
             self._to_tell = max(self._to_tell, reached)
             self._strands = True
+            self._unstored, self._reached = self._claiming.dispatcher.recording(), reached
+        elif self._unstored and self._unstored.isdisjoint(self._claiming.dispatcher.recording()):
+            self._unstored.clear()
+            self._to_tell = max(self._to_tell, self._reached)  # Once more, for these.
         elif self._mark is not None and not self._unfinished and abs(now - self._mark) < LAG:
             return 0
         if self._strands:
