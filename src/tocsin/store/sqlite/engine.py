@@ -4,6 +4,8 @@ import sqlite3
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
+from contextvars import ContextVar
+from functools import cache
 from pathlib import Path
 from threading import Lock
 from typing import Literal, TypeAlias, TypeVar
@@ -34,6 +36,9 @@ READER_CACHE_KIB = 8 * 1024
 
 Mode: TypeAlias = Literal["rw", "rwc"]
 T = TypeVar("T")
+
+_make: ContextVar[Callable[[], sqlite3.Connection]] = ContextVar("make")
+"""How the engine opens the connection that this thread asks for."""
 
 
 class _Compiler(SQLiteCompiler):
@@ -73,11 +78,22 @@ def connect(
             raise
         return made
 
-    engine: Engine = create_engine(
+    _make.set(make)
+    return _engine().connect()
+
+
+@cache
+def _engine() -> Engine:
+    """One for all connections, so that each statement is compiled once."""
+
+    def make() -> sqlite3.Connection:
+        return _make.get()()
+
+    engine = create_engine(
         "sqlite://", creator=make, poolclass=NullPool, isolation_level="AUTOCOMMIT"
     )
     engine.dialect.statement_compiler = _Compiler
-    return engine.connect()
+    return engine
 
 
 def _configure(made: sqlite3.Connection, path: str, *, reader: bool) -> None:
