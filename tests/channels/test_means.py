@@ -7,7 +7,7 @@ import pytest
 
 from tests.support.alerts import NOW, notice
 from tests.support.mail import MailBox, receiving
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 from tocsin.delivery.channels.email import Email
 from tocsin.delivery.channels.means import Reach
 from tocsin.delivery.channels.port import NotTold
@@ -81,7 +81,7 @@ async def test_a_name_without_addresses_is_tried_again(box: MailBox, host: str, 
 
 
 async def test_notices_are_signed_with_the_key_of_their_namespace() -> None:
-    store, sealer = MemoryStore(), Sealer([b"k" * 32])
+    store, sealer = InMemory(), Sealer([b"k" * 32])
     vault = Vault(store=store, sealer=sealer, now=lambda: NOW)
     secrets = SecretService(
         store=store, vault=vault, sealer=sealer, now=lambda: NOW, new_id=lambda: "id"

@@ -5,20 +5,23 @@ import tempfile
 from collections.abc import Awaitable, Callable
 from functools import cache, wraps
 from inspect import iscoroutinefunction
+from operator import attrgetter
 from pathlib import Path
 from typing import Any, TypeAlias
 
-from sqlalchemy import Connection, delete, func, select
+from sqlalchemy import Connection, Row, delete, func, insert, select
 
 from tests.support.memory_store import MemoryStore
 from tests.support.one_connection import at_once
 from tests.support.postgres import new_database
 from tests.support.replicated_store import ComparedStore
+from tocsin.domain.execution import Execution
 from tocsin.store.port import Store
 from tocsin.store.postgres import PostgresStore
 from tocsin.store.postgres.database import PostgresDatabase
 from tocsin.store.postgres.statements import PostgresStatements
 from tocsin.store.sql.all_tables import metadata
+from tocsin.store.sql.rows import execution_of
 from tocsin.store.sqlite import Inline, SqliteStore, migrate
 
 STORES = ("memory", "sqlite", "postgres", "replicated")
@@ -49,6 +52,23 @@ class InMemory(SqliteStore):
             return {name: conn.execute(query).scalar_one() for name, query in counted.items()}
 
         return at_once(self._db.read(count))
+
+    @property
+    def executions(self) -> dict[str, Execution]:
+        """All executions by id."""
+        return {name: execution_of(row) for name, row in self.table("executions").items()}
+
+    def table(self, name: str) -> dict[Any, Row[Any]]:
+        """The rows of a table by their primary key."""
+        table = metadata.tables[name]
+        key = attrgetter(*table.primary_key.columns.keys())
+        rows = at_once(self._db.read(lambda conn: conn.execute(select(table)).all()))
+        return {key(row): row for row in rows}
+
+    def put(self, table: str, /, **row: Any) -> None:
+        """Write a row behind the store's back."""
+        statement = insert(metadata.tables[table]).prefix_with("OR REPLACE").values(row)
+        at_once(self._db.write(lambda conn: conn.execute(statement)))
 
     def __getattribute__(self, name: str) -> Any:
         found = super().__getattribute__(name)

@@ -12,7 +12,7 @@ from uuid import uuid4
 import pytest
 from hostile_server import answered, calling, failed, holding, request, serving
 from tests.support.build import NOW
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.delivery.credentials import Credentials, Mask, MissingSecret
 from tocsin.delivery.http.excerpt import readable
@@ -31,7 +31,7 @@ def to(location: str) -> bytes:
 
 
 async def vault_with(**values: str) -> Vault:
-    store, sealer = MemoryStore(), Sealer([b"k" * 32])
+    store, sealer = InMemory(), Sealer([b"k" * 32])
     vault = Vault(store=store, sealer=sealer, now=lambda: NOW)
     service = SecretService(
         store=store, vault=vault, sealer=sealer, now=lambda: NOW, new_id=lambda: str(uuid4())

@@ -13,7 +13,7 @@ import pytest
 from hostile_server import HostileServer, Seen, answering, calling, on_both_loops, serving
 from tests.support.build import NOW, at, attempt, execution, job
 from tests.support.engine_lab import ManualClock
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.delivery.deliver import LONGEST_STEP, PREPARED_BYTES, Deliver
 from tocsin.delivery.http import HttpClient
@@ -72,7 +72,7 @@ async def delivering(
     answers: Sequence[bytes] = (ANSWER,) * 9, *, signed: bool = True
 ) -> AsyncIterator[Lab]:
     """A server, and what calls it, over one connection that is idle."""
-    store = MemoryStore()
+    store = InMemory()
     sealer = Sealer([b"k" * 32])
     vault = Vault(store=store, sealer=sealer, now=lambda: NOW)
     secrets = SecretService(

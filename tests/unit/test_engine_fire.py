@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from tests.support.build import NO_LIMITS, NOW, at, changed, every, new_job, node, triggered
 from tests.support.engine_lab import INCARNATION, Bench, play, target_job, turns
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import ExecutionsChanged, JobsChanged
 from tocsin.domain.errors import Revoked, StoreUnavailable
@@ -27,7 +27,7 @@ ALLOW = {"overlap": Overlap.ALLOW}
 SKIP = {"overlap": Overlap.SKIP}
 
 
-class Asked(MemoryStore):
+class Asked(InMemory):
     """Notes what it was asked for."""
 
     def __init__(self) -> None:
@@ -102,7 +102,7 @@ class FireBench(Bench):
         self.loops[2].cancel()
 
     def rows(self) -> Sequence[Execution]:
-        return sorted(self.store.state.executions.values(), key=lambda row: row.id)
+        return sorted(self.store.executions.values(), key=lambda row: row.id)
 
 
 def jobs_at(
@@ -456,7 +456,7 @@ def test_what_is_replaced_is_aborted_before_its_successor_starts() -> None:
         first, second = bench.caller.ids
         assert bench.caller.aborted == [first]
         assert order == ["closed"]
-        assert bench.store.state.executions[first].reason is Reason.REPLACED
+        assert bench.store.executions[first].reason is Reason.REPLACED
         assert first != second
 
     play(story)
@@ -720,7 +720,8 @@ def test_a_stray_is_looked_for_at_once() -> None:
         await bench.store.add_execution(
             hand, admit=lambda of, live: admit(of.spec.overlap, live), now=NOW
         )
-        bench.store.state.put_execution(hand)
+        row = bench.store.table("executions")[hand.id]._asdict()
+        bench.store.put("executions", **row | {"state": "claimed", "owner": INCARNATION})
         bench.dispatcher.on_stray()
         await asyncio.sleep(0.01)
         assert hand.id in bench.caller.ids

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from tests.support.build import NO_LIMITS, NOW, claim_request, new_job, node
 from tests.support.engine_lab import Bench, play, target_job, turns
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.domain.errors import Revoked, StoreUnavailable
 from tocsin.domain.execution import Reason
@@ -25,7 +25,7 @@ class Beating(Bench):
         super().__init__()
         self.gates: dict[str, asyncio.Event] = {}
         self.errors: dict[str, Exception] = {}
-        self.store = MemoryStore(after=self._after)
+        self.store = InMemory(after=self._after)
         self.introduced = 0
         self.heartbeat = Heartbeat(
             store=self.store,
@@ -69,7 +69,7 @@ def test_the_first_beat_joins_and_the_others_renew() -> None:
         assert bench.lease.incarnation == "inc-1"
         bench.clock.pass_by(4_000)
         await bench.beat()
-        assert list(bench.store.state.nodes) == ["inc-1"]
+        assert list(bench.store.table("nodes")) == ["inc-1"]
         bench.clock.pass_by(4_000)
         assert bench.lease.held
 
@@ -193,7 +193,7 @@ def test_a_node_joins_only_where_it_knows_the_time_but_keeps_the_lease_that_it_h
         bench = Beating()
         bench.clock.ready = False
         await bench.beat()
-        assert (bench.lease.incarnation, bench.store.state.nodes) == ("", {})
+        assert (bench.lease.incarnation, bench.store.table("nodes")) == ("", {})
         bench.clock.ready = True
         await bench.beat()
         assert bench.lease.held

@@ -15,7 +15,7 @@ from tests.support.engine_lab import (
     turns,
     with_version,
 )
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain.errors import StoreUnavailable
@@ -31,11 +31,11 @@ class Whole:
     """An engine whose loops do not run; the test steps them."""
 
     def __init__(
-        self, *, store: MemoryStore | None = None, follows: bool = False, **options: Any
+        self, *, store: InMemory | None = None, follows: bool = False, **options: Any
     ) -> None:
         self.clock = ManualClock(follows=follows)
         self.caller = HandCaller(self.clock)
-        self.store = MemoryStore() if store is None else store
+        self.store = InMemory() if store is None else store
         self.bus = Bus()
         numbers: Iterator[int] = iter(range(1, 1_000))
         self.engine = Engine(
@@ -152,7 +152,7 @@ def test_a_node_tells_with_each_heartbeat_what_it_has_on_hand() -> None:
         whole.caller.succeed(first.execution.id)
         await turns()
         await whole.join()
-        said = whole.store.state.nodes[incarnation].load
+        (said,) = (one.load for one in await whole.store.nodes() if one.incarnation == incarnation)
         assert isinstance(said, dict)
         assert {
             "held": 3,
@@ -170,7 +170,7 @@ def test_a_node_that_was_stopped_hears_nothing_any_more() -> None:
         whole = Whole()
         await whole.join()
         await whole.engine.stop()
-        assert whole.store.state.nodes == {}
+        assert whole.store.table("nodes") == {}
         job = target_job("j")
         whole.engine.dispatcher.hold(many(job, 1, NOW + 500))
         whole.bus.publish(
@@ -181,7 +181,7 @@ def test_a_node_that_was_stopped_hears_nothing_any_more() -> None:
     play(story)
 
 
-class Away(MemoryStore):
+class Away(InMemory):
     """A store that is gone for good: it refuses, or (``silent``) it does not even answer."""
 
     def __init__(self) -> None:

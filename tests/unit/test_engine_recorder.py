@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from tests.support.build import NO_LIMITS, NOW, claim_request, fail, new_job, node, succeed
 from tests.support.engine_lab import INCARNATION, ManualClock, play, target_job, turns
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.errors import StoreUnavailable
@@ -18,9 +18,10 @@ from tocsin.engine.lease import Lease
 from tocsin.engine.meter import NoMeter
 from tocsin.engine.recorder import BATCH, GATHER, GATHER_AGAIN, GATHER_MORE, SMALL_BATCH, Recorder
 from tocsin.store.port import Claim, Recorded, Voider
+from tocsin.store.sql.rows import tally_of
 
 
-class Picky(MemoryStore):
+class Picky(InMemory):
     """Refuses the results that it is told to, and counts its transactions."""
 
     def __init__(self) -> None:
@@ -212,7 +213,8 @@ def test_what_may_not_have_been_stored_is_stored_again_before_anything_newer() -
         assert await desk.recorder.step() == 2
         assert desk.forgotten == [first.execution.id, second.execution.id]
         assert [row.id for row in desk.told] == desk.forgotten, "and told once"
-        assert sum(tally.succeeded for tally in desk.store.state.tallies.values()) == 2
+        tallies = desk.store.table("tallies").values()
+        assert sum(tally_of(row.data).succeeded for row in tallies) == 2
 
     play(story)
 
@@ -291,7 +293,7 @@ def test_a_result_that_the_store_cannot_take_is_stored_without_its_details() -> 
         assert desk.forgotten == [good.execution.id]
         await desk.recorder.step()
         assert desk.forgotten == [good.execution.id, bad.execution.id]
-        (attempt,) = desk.store.state.executions[bad.execution.id].attempts
+        (attempt,) = desk.store.executions[bad.execution.id].attempts
         assert (attempt.http_status, attempt.error) == (503, "not storable")
         assert desk.recorder._plain == set()
 

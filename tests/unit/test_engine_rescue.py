@@ -3,7 +3,7 @@
 import pytest
 from tests.support.build import NO_LIMITS, NOW, claim_request, new_job, node
 from tests.support.engine_lab import INCARNATION, ManualClock, kinds, play, target_job
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.execution import ErrorKind, State
@@ -19,7 +19,7 @@ class Ward:
 
     def __init__(self) -> None:
         self.clock = ManualClock()
-        self.store = MemoryStore()
+        self.store = InMemory()
         self.lease = Lease(clock=self.clock, ttl=5_000)
         self.bus = Bus()
         self.told: list[int] = []
@@ -68,10 +68,10 @@ def test_the_dead_are_revoked_and_their_executions_tried_again() -> None:
         await ward.dead()
         await ward.alive(6)
         assert await ward.step() == 1
-        (row,) = ward.store.state.executions.values()
+        (row,) = ward.store.executions.values()
         assert (row.state, row.owner, kinds(row)) == (State.PENDING, None, [ErrorKind.LOST])
         assert row.attempts[0].node == "node of inc-dead"
-        assert list(ward.store.state.nodes) == [INCARNATION]
+        assert list(ward.store.table("nodes")) == [INCARNATION]
         assert ward.told == [1]
         assert await ward.step() == 0
 
@@ -85,7 +85,7 @@ def test_a_node_that_has_just_come_back_itself_revokes_nobody() -> None:
         ward.clock.pass_by(60_000)
         await ward.alive(4)
         assert await ward.step() == 0
-        assert "inc-dead" in ward.store.state.nodes
+        assert "inc-dead" in ward.store.table("nodes")
         await ward.alive(1)
         assert await ward.step() == 1
 
@@ -111,7 +111,7 @@ def test_a_rescuer_that_stood_still_takes_nothing_that_may_have_left_for_not_beg
         await ward.alive(1)
         # The instant at which it began this step: before those calls were due.
         assert await ward.rescue.step(NOW - 1_000) == 1
-        (row,) = ward.store.state.executions.values()
+        (row,) = ward.store.executions.values()
         assert kinds(row) == [ErrorKind.LOST]
 
     play(story)
@@ -147,7 +147,7 @@ def test_a_node_that_does_not_know_the_time_keeps_its_hands_off() -> None:
         await ward.alive(6)
         ward.clock.ready = False
         assert await ward.step() == 0
-        assert "inc-dead" in ward.store.state.nodes
+        assert "inc-dead" in ward.store.table("nodes")
 
     play(story)
 
@@ -170,7 +170,7 @@ def test_it_looks_again_when_the_next_lease_ends() -> None:
         ward.clock.pass_by(60)
         ward.lease.renewed(ward.clock.monotonic())
         await ward.step()
-        assert "inc-other" not in ward.store.state.nodes
+        assert "inc-other" not in ward.store.table("nodes")
         assert ward.rescue.pause == 1.0
 
     play(story)

@@ -6,7 +6,7 @@ import pytest
 from tests.support.access import build_audit
 from tests.support.build import DAY, HOUR, NOW
 from tests.support.engine_lab import play
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.domain.audit import SYSTEM
 from tocsin.engine.duties.retention import BATCH, PAUSE, AuditRetention, Retention
@@ -18,7 +18,7 @@ def always(_now: int) -> bool:
     return True
 
 
-class Full(MemoryStore):
+class Full(InMemory):
     """A store with so many old executions."""
 
     def __init__(self, old: int) -> None:
@@ -57,11 +57,11 @@ def test_nothing_old_costs_one_look() -> None:
 
 def test_old_entries_of_the_audit_log_go_by_whole_days_and_that_is_told() -> None:
     async def story() -> None:
-        store = MemoryStore()
+        store = InMemory()
         today = NOW // DAY * DAY
         ages = [today - 10 * DAY - 1] * (BATCH + 3) + [today - 10 * DAY, NOW]
-        for number, at in enumerate(ages):
-            await store.add_audit([build_audit("job.create", id=f"{at:012x}-{number:06}", at=at)])
+        for at in ages:
+            await store.add_audit([build_audit("job.create", id=Uuid7(lambda at=at: at)(), at=at)])
         new_id = Uuid7(lambda: today + 23 * HOUR)
         retention = AuditRetention(store=store, keep=10 * DAY, new_id=new_id, trusts=always)
         # Whenever it is looked on that day, the same days are too old.

@@ -10,7 +10,7 @@ from structlog.testing import capture_logs
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, job, node
 from tests.support.drive import add, claim
 from tests.support.engine_lab import ManualClock, play
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import Millis
@@ -47,7 +47,7 @@ class _Dispatcher:
 class One:
     """A node's rewind, with the clock in the test's hands."""
 
-    def __init__(self, store: MemoryStore, name: str = "inc-a", clock: Any = None) -> None:
+    def __init__(self, store: InMemory, name: str = "inc-a", clock: Any = None) -> None:
         self.store = store
         self.name = name
         self.clock: ManualClock = clock or ManualClock()
@@ -80,7 +80,7 @@ def test_a_clock_that_goes_on_costs_a_write_now_and_then() -> None:
         async def note(method: str) -> None:
             asked.append(method)
 
-        one = One(MemoryStore(before=note))
+        one = One(InMemory(before=note))
         await one.join()
         await one.step()
         asked.clear()
@@ -97,14 +97,14 @@ def test_a_clock_that_goes_on_costs_a_write_now_and_then() -> None:
 @pytest.mark.parametrize("ahead", [10 * MINUTE, 2 * HOUR, 3_653 * DAY])
 def test_a_clock_that_was_ahead_is_told_once_and_timers_go_back(ahead: Millis) -> None:
     async def story() -> None:
-        one = One(MemoryStore())
+        one = One(InMemory())
         await one.join()
         await add(one.store, minutely := job("minutely"))
         await one.step()
         one.clock.wall += ahead
         await claim(one.store, one.clock.now())
         await one.step()
-        assert one.store.state.timers[minutely.id].fire_at > NOW + 9 * MINUTE
+        assert one.store.table("timers")[minutely.id].fire_at > NOW + 9 * MINUTE
         one.clock.wall -= ahead
         with capture_logs() as logs:
             assert await one.step() == 1
@@ -112,7 +112,7 @@ def test_a_clock_that_was_ahead_is_told_once_and_timers_go_back(ahead: Millis) -
                 assert await one.step() == 0
         assert [entry["event"] for entry in logs] == ["clock.set_back", "clock.taken_back"]
         assert abs(logs[0]["by_ms"] - ahead) <= SECOND
-        assert one.store.state.timers[minutely.id].fire_at == NOW + MINUTE
+        assert one.store.table("timers")[minutely.id].fire_at == NOW + MINUTE
         assert abs(one.rewind.set_back - ahead) <= SECOND
         one.clock.pass_by(HOUR)
         assert one.rewind.set_back == 0
@@ -123,7 +123,7 @@ def test_a_clock_that_was_ahead_is_told_once_and_timers_go_back(ahead: Millis) -
 
 def test_a_claim_between_two_steps_says_how_far_the_clock_was() -> None:
     async def story() -> None:
-        one = One(MemoryStore())
+        one = One(InMemory())
         await one.join()
         await one.step()
         one.claiming.latest = one.clock.now() + HOUR
@@ -136,7 +136,7 @@ def test_a_claim_between_two_steps_says_how_far_the_clock_was() -> None:
 
 def test_a_correction_of_less_than_a_second_is_none() -> None:
     async def story() -> None:
-        one = One(MemoryStore())
+        one = One(InMemory())
         await one.join()
         await one.step()
         with capture_logs() as logs:
@@ -151,7 +151,7 @@ def test_a_correction_of_less_than_a_second_is_none() -> None:
 
 def test_a_node_that_starts_later_finds_that_the_time_went_back() -> None:
     async def story() -> None:
-        store = MemoryStore()
+        store = InMemory()
         one = One(store)
         await one.join()
         await add(store, minutely := job("minutely"))
@@ -166,14 +166,14 @@ def test_a_node_that_starts_later_finds_that_the_time_went_back() -> None:
         with capture_logs() as logs:
             assert await later.step() == 1
         assert [entry["event"] for entry in logs] == ["clock.set_back", "clock.taken_back"]
-        assert store.state.timers[minutely.id].fire_at == NOW + 6 * MINUTE
+        assert store.table("timers")[minutely.id].fire_at == NOW + 6 * MINUTE
 
     play(story)
 
 
 def test_one_node_at_a_time_takes_back() -> None:
     async def story() -> None:
-        store = MemoryStore()
+        store = InMemory()
         one, other = One(store), One(store, "inc-b")
         for each in (one, other):
             await each.join()
@@ -183,22 +183,22 @@ def test_one_node_at_a_time_takes_back() -> None:
             each.clock.wall += HOUR
             await each.step()
         await claim(store, one.clock.now())
-        store.state.facts[TURN] = "inc-b"
+        store.put("facts", name=TURN, value="inc-b")
         for each in (one, other):
             each.clock.wall -= HOUR
         assert await one.step() == 0, "the other one is at it"
         await store.leave("inc-b")
         assert await one.step() == 1, "it has died"
-        assert store.state.facts[TURN] == ""
-        assert store.state.timers[minutely.id].fire_at == NOW + MINUTE
-        assert int(store.state.facts[MARK]) - one.clock.now() < SECOND
+        assert store.table("facts")[TURN].value == ""
+        assert store.table("timers")[minutely.id].fire_at == NOW + MINUTE
+        assert int(store.table("facts")[MARK].value) - one.clock.now() < SECOND
 
     play(story)
 
 
 def test_nothing_is_deleted_as_old_by_a_clock_that_has_jumped_ahead_by_days() -> None:
     async def story() -> None:
-        one = One(MemoryStore())
+        one = One(InMemory())
         assert not one.rewind.trusts(NOW), "it has not looked yet"
         await one.join()
         await one.step()
@@ -224,7 +224,7 @@ def test_what_waits_too_long_is_given_back_though_the_store_fails_once() -> None
                 if len(asked) == 1:
                     raise StoreUnavailable("gone")
 
-        one = One(MemoryStore(before=fail_once))
+        one = One(InMemory(before=fail_once))
         await one.join()
         await one.step()
         one.clock.wall += 5 * SECOND
@@ -253,7 +253,7 @@ def test_nobody_adopts_what_is_on_its_way_back() -> None:
             if method == "give_back":
                 await answer.wait()
 
-        one = One(MemoryStore(before=wait))
+        one = One(InMemory(before=wait))
         await one.join()
         going = asyncio.create_task(
             one.claiming.give_back(["019b0000-0000-7000-8000-000000000001"])

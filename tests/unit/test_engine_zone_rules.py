@@ -3,10 +3,11 @@
 from collections.abc import Iterator
 
 import pytest
+from msgspec.structs import asdict
 from tests.support.build import HOUR, MINUTE, cron, job, node
 from tests.support.drive import add
 from tests.support.engine_lab import play
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.domain.instant import Millis, parse_instant
 from tocsin.domain.job import Job
@@ -42,21 +43,21 @@ def casablanca(expression: str) -> Job:
     return job(expression.replace(" ", "_"), schedule=cron(expression, "Africa/Casablanca"))
 
 
-def keeper_of(store: MemoryStore, incarnation: str = "inc-b") -> ZoneKeeper:
+def keeper_of(store: InMemory, incarnation: str = "inc-b") -> ZoneKeeper:
     return ZoneKeeper(store=store, incarnation=lambda: incarnation, since=at("23:00:00"))
 
 
-async def planned(store: MemoryStore, rules: ZoneRules, now: Millis, *jobs: Job) -> None:
+async def planned(store: InMemory, rules: ZoneRules, now: Millis, *jobs: Job) -> None:
     """Jobs whose timers were planned at an instant, by rules that the store knows."""
     go_by(rules)
     for one in jobs:
         await add(store, one, after=now)
-    store.state.facts[RULES] = f"{rules.version} {rules.version}"
+    store.put("facts", name=RULES, value=f"{rules.version} {rules.version}")
     assert await keeper_of(store, "inc-a").step(now) == 0
 
 
-def fire_at(store: MemoryStore, of: Job) -> Millis:
-    return store.state.timers[of.id].fire_at
+def fire_at(store: InMemory, of: Job) -> Millis:
+    return store.table("timers")[of.id].fire_at
 
 
 @pytest.mark.parametrize(
@@ -76,21 +77,21 @@ def test_a_time_of_the_day_is_fired_once_a_day(
     before: ZoneRules, after: ZoneRules, now: str, expected: Millis
 ) -> None:
     async def story() -> None:
-        store = MemoryStore()
+        store = InMemory()
         daily = casablanca("0 9 * * *")
         await planned(store, before, at(now), daily)
         newer = ZoneRules("2031a", files={name: after.read(name) for name in after.names()})
         go_by(newer)
         assert await keeper_of(store).step(at(now)) == 1
         assert fire_at(store, daily) == expected
-        assert store.state.facts[RULES] == f"2031a {before.version}"
+        assert store.table("facts")[RULES].value == f"2031a {before.version}"
 
     play(story)
 
 
 def test_each_of_several_times_of_the_day_is_fired_once() -> None:
     async def story() -> None:
-        store = MemoryStore()
+        store = InMemory()
         hours = casablanca("0 8,9,10 * * *")
         await planned(store, AHEAD, at("08:30:00"), hours)
         go_by(LEVEL)
@@ -102,7 +103,7 @@ def test_each_of_several_times_of_the_day_is_fired_once() -> None:
 
 def test_what_goes_with_the_clock_goes_on_and_other_jobs_stay() -> None:
     async def story() -> None:
-        store = MemoryStore()
+        store = InMemory()
         jobs = [
             casablanca("*/15 * * * *"),
             casablanca("*/30 9 * * *"),
@@ -123,7 +124,7 @@ def test_what_goes_with_the_clock_goes_on_and_other_jobs_stay() -> None:
 
 def test_a_node_with_older_rules_goes_by_the_newer_ones_and_plans_nothing_back() -> None:
     async def story() -> None:
-        store = MemoryStore()
+        store = InMemory()
         daily = casablanca("0 9 * * *")
         await planned(store, LEVEL, at("07:00:00"), daily)
         go_by(AHEAD)
@@ -140,25 +141,25 @@ def test_a_node_with_older_rules_goes_by_the_newer_ones_and_plans_nothing_back()
 
 def test_what_a_late_node_planned_by_old_rules_is_planned_anew_once_all_know_them() -> None:
     async def story() -> None:
-        store = MemoryStore()
+        store = InMemory()
         now = at("07:00:00")
         daily = casablanca("0 9 * * *")
         await planned(store, AHEAD, now, daily)
         go_by(LEVEL)
         keeper = keeper_of(store, "inc-a")
         await keeper.step(now)
-        by_old_rules = store.state.timers[daily.id]
-        store.state.timers[daily.id] = first_by(AHEAD, daily, at("09:00:00"))
-        assert by_old_rules != store.state.timers[daily.id]
+        by_old_rules = store.table("timers")[daily.id]
+        store.put("timers", **asdict(first_by(AHEAD, daily, at("09:00:00"))))
+        assert by_old_rules != store.table("timers")[daily.id]
         await store.register(node("inc-a", now=now))
         await store.register(node("inc-b", now=now))
         await store.renew("inc-a", now=now, ttl=5_000, load={"zone_rules": "2030b"})
         assert await keeper.step(now) == 0, "one node has not said that it knows"
-        assert SETTLED not in store.state.facts
+        assert SETTLED not in store.table("facts")
         await store.renew("inc-b", now=now, ttl=5_000, load={"zone_rules": "2030b"})
         assert await keeper.step(now + MINUTE) == 1
         assert fire_at(store, daily) == at("09:00:00") + 24 * HOUR
-        assert store.state.facts[SETTLED] == "2030b"
+        assert store.table("facts")[SETTLED].value == "2030b"
         assert await keeper.step(now + MINUTE) == 0
 
     play(story)

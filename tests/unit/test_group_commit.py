@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 import pytest
 from tests.support.build import NO_LIMITS, job, new_job
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.domain.errors import InvalidInput, StoreUnavailable
 from tocsin.services.common.group_commit import GroupCommit
@@ -13,7 +13,7 @@ from tocsin.services.jobs.creation import MOST_JOBS, commit_together
 from tocsin.store.port import Created, Limits, NewJobs
 
 
-class Gate(MemoryStore):
+class Gate(InMemory):
     """A store whose commits wait to be let through."""
 
     def __init__(self) -> None:
@@ -98,7 +98,7 @@ async def test_a_caller_that_leaves_takes_nothing_from_the_others() -> None:
     outcome, stored = await settled(first, second)
     assert isinstance(outcome, asyncio.CancelledError)
     assert stored is None
-    assert sorted(found.name for found in store.state.jobs.values()) == ["a", "b"]
+    assert sorted(found.name for found in store.table("jobs").values()) == ["a", "b"]
 
 
 async def test_a_group_is_bounded() -> None:

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from standardwebhooks import Webhook, WebhookVerificationError
 from tests.support.build import NOW
-from tests.support.memory_store import MemoryStore
+from tests.support.stores import InMemory
 
 from tocsin.delivery.signing import CannotSign, Signer, Signers, begun_with, code
 from tocsin.domain.instant import HOUR
@@ -96,7 +96,7 @@ class Lab:
 
     def __init__(self) -> None:
         self.now = NOW
-        store, sealer = MemoryStore(), Sealer([b"k" * 32])
+        store, sealer = InMemory(), Sealer([b"k" * 32])
         self.vault = Vault(store=store, sealer=sealer, now=lambda: self.now)
         self.secrets = SecretService(
             store=store,
