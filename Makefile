@@ -76,12 +76,15 @@ nftables:
 go:
 	@command -v go >/dev/null || $(call debian,golang-go)
 
-# Renders the chart in deploy/helm. Debian has no package of it.
+# $(call conda,PROGRAM,PACKAGE) fetches it from conda-forge into .tools/$@, unless it is there.
 CONDA := $(shell command -v micromamba || command -v mamba || command -v conda)
+conda = [ -x .tools/$@/bin/$(1) ] || { [ -n "$(CONDA)" ] && rm -rf .tools/$@ \
+	&& "$(CONDA)" create --quiet --yes --prefix "$(CURDIR)/.tools/$@" --override-channels --channel conda-forge "$(2)"; }
+
+# Renders the chart in deploy/helm. Debian has no package of it.
+HELM := kubernetes-helm>=3.14,<5
 helm:
-	@command -v helm >/dev/null || [ -x .tools/helm/bin/helm ] || { [ -n "$(CONDA)" ] && rm -rf .tools/helm \
-		&& "$(CONDA)" create --quiet --yes --prefix "$(CURDIR)/.tools/helm" \
-			--override-channels --channel conda-forge "kubernetes-helm>=3.14,<5"; } \
+	@command -v helm >/dev/null || $(call conda,helm,$(HELM)) \
 		|| echo "The tests of the chart will fail: install helm (https://helm.sh), or micromamba to fetch it" >&2
 
 # Clients of other servers, which the tests run unchanged. What they need is older than what Tocsin needs, so they
@@ -93,10 +96,11 @@ peers: $(SYNCED)
 		&& $(UV) pip install --quiet --python .tools/peers/bin/python --requirement $(PEERS) \
 		&& cp $(PEERS) .tools/peers/; }
 
-# For its TLS, which the one from the wheel does not have; the tests start one of their own.
+# The tests start servers of their own: the newest version, and the system's as well for the schema.
 postgresql:
 	@{ ls /usr/lib/postgresql/*/bin/postgres || command -v postgres; } >/dev/null 2>&1 \
 		|| $(call debian,postgresql)
+	@$(call conda,postgres,postgresql=18) || echo "PostgreSQL 18 was not fetched: testing on the system's only" >&2
 
 check: $(SYNCED)  ## Check format, lint, types, layers, generated files, CVEs
 	$(BIN)/ruff format --check .
@@ -136,11 +140,11 @@ screenshots: $(SYNCED) ui chromium  ## Take the screenshots for the documentatio
 audit: $(SYNCED)  ## Check dependencies for vulnerabilities; fail if offline
 	$(BIN)/python tools/audit.py --uv $(UV) --strict
 
-bench: $(SYNCED) etcd  ## Measure throughput, lateness and footprint
+bench: $(SYNCED) postgresql etcd  ## Measure throughput, lateness and footprint
 	$(BIN)/python -m bench $(ARGS)
 
 # Profiling another process needs root, or the capability SYS_PTRACE.
-profile: $(SYNCED)  ## Profile fires and write flame graphs to data/profile
+profile: $(SYNCED) postgresql  ## Profile fires and write flame graphs to data/profile
 	$(BIN)/python -m bench profile profile-steady pg-profile pg-profile-steady --runs 1 --flamegraphs data/profile $(ARGS)
 
 # RUNLEVEL=1: install the packages without starting their services.

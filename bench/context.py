@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 
-from tests.support.postgres import PostgresServer
+from tests.support.postgres import PostgresServer, installed
 from tests.support.process import Receiver, Tocsin
 
 from bench import nginx
@@ -98,10 +98,8 @@ class Bench:
     def server(self) -> PostgresServer:
         """A PostgreSQL server as it is out of the box, durable, that ends with this process."""
         self.say("starting PostgreSQL")
-        # That of the distribution where there is one: the one from the wheel lacks LZ4.
-        installed = sorted(Path("/usr/lib/postgresql").glob("*/bin/postgres"))
-        binaries = installed[-1].parent if installed else None
-        return PostgresServer(durable=True, binaries=binaries).start()
+        # The oldest is that of the distribution.
+        return PostgresServer(durable=True, version=min(installed(), default=None)).start()
 
     def database(self) -> str:
         """The URL of a new database with empty tables."""

@@ -261,15 +261,14 @@ async def test_after_a_pause_nothing_of_the_job_is_claimed(
     await join(stores[0], *names)
     paused_at: dict[str, float] = {}
     late: list[str] = []
-    finished = asyncio.Event()
-    started = time.monotonic()
+    rounds = 0
 
     def now() -> int:
-        return NOW + int((time.monotonic() - started) * 5_000)
+        return NOW + rounds * 100
 
     async def work_on(one: PostgresStore, name: str) -> None:
-        while not finished.is_set():
-            at_once, began = now(), time.monotonic()
+        for step in range(2):
+            at_once, began = now() + step * 50, time.monotonic()
             found = (await claim(one, at_once, incarnation=name, ahead=0)).claims
             late.extend(
                 each.job.name for each in found if paused_at.get(each.job.id, began) < began
@@ -279,7 +278,6 @@ async def test_after_a_pause_nothing_of_the_job_is_claimed(
                 await record(one, *failed, now=at_once, incarnation=name)
 
     async def pause_one(of: Job) -> None:
-        await asyncio.sleep(0.2 + random.random())
         while True:
             view = await stores[5].get_job("default", of.id, now=now())
             assert view is not None
@@ -296,10 +294,12 @@ async def test_after_a_pause_nothing_of_the_job_is_claimed(
                 break
         paused_at[of.id] = time.monotonic()
 
-    workers = [asyncio.create_task(work_on(*pair)) for pair in zip(stores, names, strict=False)]
-    await asyncio.gather(*map(pause_one, of))
-    finished.set()
-    await asyncio.gather(*workers)
+    # In rounds, so that a slow machine has no more work than a fast one.
+    pauses = {one.id: random.randrange(10, 40) for one in of}
+    while rounds < 50:
+        due = [one for one in of if pauses[one.id] == rounds]
+        await asyncio.gather(*map(work_on, stores, names), *map(pause_one, due))
+        rounds += 1
     # A result that was recorded just when its job was paused waits; the next claim ends that.
     left = await claim(stores[0], now() + MINUTE, incarnation=names[0])
     assert list(left.claims) == []

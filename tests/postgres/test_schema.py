@@ -17,7 +17,7 @@ from alembic.runtime.migration import MigrationContext
 
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, job, new_job, node
 from tests.support.one_connection import Within
-from tests.support.postgres import VERSIONS, PostgresServer, shared_server
+from tests.support.postgres import PostgresServer, default_version, installed, shared_server
 from tests.support.refused import REFUSED
 from tocsin.cli.main import run
 from tocsin.domain.errors import InvalidInput, SchemaMismatch, StoreUnavailable
@@ -46,9 +46,9 @@ EVERYTHING = """
 WITHOUT_PARTITIONS = f"SELECT * FROM ({EVERYTHING}) AS x WHERE relname !~ '^executions_|^alembic'"
 
 
-@pytest.fixture(scope="module", params=VERSIONS)
+@pytest.fixture(scope="module", params=sorted(installed()))
 def server(request: pytest.FixtureRequest) -> Iterator[PostgresServer]:
-    made = shared_server() if request.param == VERSIONS[-1] else PostgresServer(
+    made = shared_server() if request.param == default_version() else PostgresServer(
         version=request.param
     ).start()  # fmt: skip
     yield made

@@ -45,9 +45,10 @@ def restored(kind: str, release: str, home: Path) -> str:
         return f"sqlite:///{home}/tocsin.db"
     server = shared_server()
     url = server.create()
+    dump = gzip.decompress((HERE / release / "postgres.sql.gz").read_bytes())
     subprocess.run(
         [server.binaries / "psql", "--quiet", "--set=ON_ERROR_STOP=1", url],
-        input=gzip.decompress((HERE / release / "postgres.sql.gz").read_bytes()),
+        input=dump.replace(b"SET transaction_timeout = 0;", b""),  # unknown before PostgreSQL 17
         stdout=subprocess.DEVNULL,
         check=True,
     )

@@ -1,24 +1,11 @@
-"""A PostgreSQL that speaks TLS: that of Debian, because the one from the wheel cannot."""
+"""A PostgreSQL that speaks TLS."""
 
 import os
-import shutil
 from pathlib import Path
 
 import trustme
 
 from tests.support.postgres import _NOBODY, PostgresServer
-
-_INSTALLED = Path("/usr/lib/postgresql")
-
-
-def system_binaries() -> Path:
-    """Where the newest PostgreSQL of this system is."""
-    found = [path.parent for path in _INSTALLED.glob("*/bin/postgres")]
-    on_path = shutil.which("postgres")
-    if not found and on_path is not None:
-        return Path(on_path).resolve().parent
-    assert found, "PostgreSQL is missing: `make test` installs it (Debian: postgresql)"
-    return max(found, key=lambda path: int(path.parent.name))
 
 
 class TlsPostgres(PostgresServer):
@@ -28,7 +15,7 @@ class TlsPostgres(PostgresServer):
         authority = trustme.CA()
         self.authority = folder / "authority.pem"
         authority.cert_pem.write_to_path(self.authority)
-        super().__init__(binaries=system_binaries())
+        super().__init__()
         certificate = authority.issue_cert(name)
         files = {"server.crt": certificate.cert_chain_pems[0], "server.key": None}
         for file, content in files.items():
