@@ -14,6 +14,7 @@ FLAGS = [
     "--disable-gpu",
     "--disable-software-rasterizer",
     "--js-flags=--no-opt --no-maglev",  # no page lives long enough to gain by optimising
+    "--in-process-gpu",
     "--disable-quic",
     "--no-first-run",
     "--disable-background-networking",

@@ -26,6 +26,12 @@ AXE = ROOT / "ui/node_modules/axe-core/axe.min.js"
 
 WCAG = ("wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice")
 
+DESKTOP = {
+    "viewport": {"width": 1280, "height": 800},
+    "timezone_id": "Europe/Berlin",
+    "reduced_motion": "reduce",  # the CPU paints each frame of an animation
+}
+
 PATIENCE_MS = 20_000
 """How long a page may take to show what is expected, on a machine that is busy otherwise."""
 
@@ -148,9 +154,7 @@ def visit(browser: Browser, node: Tocsin) -> Iterator[VisitFactory]:
 
     def make(*, at: Tocsin | None = None, key: str | None = KEY, **options: Any) -> Visit:
         base = f"http://127.0.0.1:{(at or node).port}"
-        context = browser.new_context(
-            **{"viewport": {"width": 1280, "height": 800}, "timezone_id": "Europe/Berlin"} | options
-        )
+        context = browser.new_context(**DESKTOP | options)
         context.set_default_timeout(PATIENCE_MS)
         if key is not None:
             answer = context.request.post(f"{base}/api/v1/session", data={"key": key})

@@ -1,8 +1,13 @@
 """What every page must satisfy, checked in one visit: loading a page costs more than a check."""
 
-from playwright.sync_api import expect
+from collections.abc import Iterable
+
+import pytest
+from playwright.sync_api import Page, expect
 
 from tests.e2e.conftest import Visit
+
+_BETWEEN = "/no-such-page"
 
 CUT_OFF = """() => {
   // What has text or can be used, and lies partly outside of its panel, or of a box that does not
@@ -36,18 +41,49 @@ def resize(look: Visit, width: int, height: int = 800) -> None:
     look.settle()
 
 
-def assert_usable(look: Visit) -> None:
-    """Axe finds nothing in light, in dark and on a phone; nothing is cut off at any width."""
-    page = look.page
-    look.settle()
-    assert look.violations() == [], "light"
-    page.emulate_media(color_scheme="dark")
-    expect(page.locator("html")).to_have_attribute("data-mantine-color-scheme", "dark")
-    # Colours on their way from one to the other are neither.
+def assert_all_usable(look: Visit, paths: Iterable[str], subtests: pytest.Subtests) -> None:
+    """Check pages one after the other in one tab, where the scripts and axe stay loaded."""
+    page = look.open(_BETWEEN)
+    for path in paths:
+        with subtests.test(path):
+            # By way of a known page, so that the last one is not taken for the next.
+            _follow(page, _BETWEEN)
+            between = page.get_by_role("link", name="To the overview")
+            expect(between).to_be_visible()
+            heading = page.locator("h1").inner_text()
+            page.emulate_media(color_scheme="light")
+            expect(page.locator("html")).to_have_attribute("data-mantine-color-scheme", "light")
+            resize(look, 1280)
+            _follow(page, path)
+            expect(page.locator("h1").first).not_to_have_text(heading)
+            assert_usable(look)
+
+
+def _follow(page: Page, path: str) -> None:
+    page.evaluate(
+        """path => { history.pushState({idx: history.state.idx + 1}, '', path);
+          dispatchEvent(new PopStateEvent('popstate', {state: history.state})); }""",
+        path,
+    )
+
+
+def _wait_for_colours(page: Page) -> None:
+    """Colours on their way from one to the other are neither."""
     page.evaluate(
         """Promise.all(document.getAnimations().filter(one => one instanceof CSSTransition)
           .map(one => one.finished.catch(() => null)))"""
     )
+
+
+def assert_usable(look: Visit) -> None:
+    """Axe finds nothing in light, in dark and on a phone; nothing is cut off at any width."""
+    page = look.page
+    look.settle()
+    _wait_for_colours(page)
+    assert look.violations() == [], "light"
+    page.emulate_media(color_scheme="dark")
+    expect(page.locator("html")).to_have_attribute("data-mantine-color-scheme", "dark")
+    _wait_for_colours(page)
     assert look.violations(rules=["color-contrast", "link-in-text-block"]) == [], "dark"
     for width in (1280, 1024, 768, 640, 360):
         resize(look, width)

@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
-from tests.e2e.layout import assert_usable
+from tests.e2e.layout import assert_all_usable
 from tests.support.process import Receiver, Tocsin, wait_until
 
 PAGES = {
@@ -55,13 +55,10 @@ def failed_in_a_row(node: Tocsin) -> int:
     return int(subjects[0][0]["count"]) if subjects else 0
 
 
-@pytest.mark.parametrize("name", PAGES)
 def test_pages_are_usable_in_light_in_dark_and_on_a_phone(
-    visit: VisitFactory, alarmed: None, name: str
+    visit: VisitFactory, alarmed: None, subtests: pytest.Subtests
 ) -> None:
-    look = visit(color_scheme="light")
-    look.open(PAGES[name])
-    assert_usable(look)
+    assert_all_usable(visit(), PAGES.values(), subtests)
 
 
 def test_an_incident_says_what_is_down_and_is_taken_care_of(

@@ -115,7 +115,7 @@ def go(page: Page, wanted: Locator, *, most: int = 120) -> None:
 def test_from_a_new_job_to_its_retry_by_keys_alone(
     visit: VisitFactory, node: Tocsin, receiver: Receiver
 ) -> None:
-    look = visit()
+    look = visit(reduced_motion="no-preference")
     page = look.open("/jobs")
     keys = page.keyboard
     keys.press("Tab")

@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.e2e.conftest import VisitFactory
-from tests.e2e.layout import assert_usable
+from tests.e2e.layout import assert_all_usable
 from tests.support.process import Receiver, Tocsin, clean_environment, wait_until
 
 PAGES = {
@@ -44,13 +44,10 @@ def watched(node: Tocsin, receiver: Receiver) -> None:
     wait_until(lambda: len(node.get("/incidents", open=True)["items"]) == 2, "both are incidents")
 
 
-@pytest.mark.parametrize("name", PAGES)
 def test_pages_are_usable_in_light_in_dark_and_on_a_phone(
-    visit: VisitFactory, watched: None, name: str
+    visit: VisitFactory, watched: None, subtests: pytest.Subtests
 ) -> None:
-    look = visit(color_scheme="light")
-    look.open(PAGES[name])
-    assert_usable(look)
+    assert_all_usable(visit(), PAGES.values(), subtests)
 
 
 def test_the_overview_says_what_is_down_and_what_to_do(

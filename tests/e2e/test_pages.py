@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory, press_at_once
-from tests.e2e.layout import assert_usable
+from tests.e2e.layout import assert_all_usable
 from tests.support.process import Receiver, Tocsin, free_port, wait_until
 
 PAGES = {
@@ -49,13 +49,10 @@ def alive(node: Tocsin, receiver: Receiver) -> dict[str, Any]:
     return {"failed": failed[0]["id"]}
 
 
-@pytest.mark.parametrize("name", PAGES)
 def test_pages_are_usable_in_light_in_dark_and_on_a_phone(
-    visit: VisitFactory, alive: dict[str, Any], name: str
+    visit: VisitFactory, alive: dict[str, Any], subtests: pytest.Subtests
 ) -> None:
-    look = visit(color_scheme="light")
-    look.open(PAGES[name].format(**alive))
-    assert_usable(look)
+    assert_all_usable(visit(), [path.format(**alive) for path in PAGES.values()], subtests)
 
 
 def test_names_on_the_timeline_of_a_phone_are_whole(
