@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+from tests.support.process import Tocsin
+
 # Out of the box an example that takes 0.2 s fails, and that is any one of thousands while the
 # machine does something else.
 settings.register_profile(
@@ -20,6 +22,8 @@ settings.load_profile("untimed")
 
 # With Python's thresholds the collector walks all collected tests again and again, for seconds.
 gc.set_threshold(50_000, 5, 20)
+
+Tocsin.forked = True
 
 HERE = Path(__file__).parent
 PLACES = {
@@ -52,6 +56,12 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
                 item.add_marker(marker)
             elif not there and item.get_closest_marker(marker):
                 raise pytest.UsageError(f"{item.nodeid} is marked {marker}: move it to {places[0]}")
+
+
+@pytest.fixture
+def cold_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Nodes start as programs of their own, for tests of the start or of what `ps` shows."""
+    monkeypatch.setattr(Tocsin, "forked", False)
 
 
 @pytest.fixture(autouse=True, scope="module")

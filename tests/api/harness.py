@@ -5,10 +5,12 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import httpx
 from starlette.requests import Request
 
+from tests.api.lazy_route import LazyRoute
 from tests.support import build
 from tests.support.build import HOUR, NOW
 from tocsin.api.app import create_api
@@ -222,7 +224,8 @@ def make_api(
         hear_ping=services.pings.hear,
         **options,
     )
-    transport = httpx.ASGITransport(app=create_api(context))
+    with patch("tocsin.api.app.Route", LazyRoute):
+        transport = httpx.ASGITransport(app=create_api(context))
     client = httpx.AsyncClient(
         transport=transport, base_url="http://tocsin.test", headers=dict(headers or {})
     )

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Self
 
 import orjson
+import pytest
 
 from tests.chaos.conftest import NodeFactory
 from tests.support.process import KEY, PATIENCE, Tocsin
@@ -85,6 +86,7 @@ def memory(node: Tocsin, what: str) -> float:
     return int(found[1]) / 1_024
 
 
+@pytest.mark.usefixtures("cold_start")
 def test_a_long_stream_takes_the_memory_of_a_short_one(node: NodeFactory) -> None:
     started = node().start()
     with Stream(started) as short:

@@ -92,6 +92,7 @@ def proxy() -> Iterator[Proxy]:
 
 
 @pytest.mark.parametrize("processes", [1, 2])
+@pytest.mark.usefixtures("cold_start")
 def test_calls_leave_through_the_proxy_and_wait_for_it_where_it_is_down(
     processes: int, node: NodeFactory, receiver: Receiver, proxy: Proxy
 ) -> None:

@@ -101,6 +101,7 @@ def test_log_file_out_of_reach(node: NodeFactory, tmp_path: Path) -> None:
     assert str(path) in ended.output, ended.output
 
 
+@pytest.mark.usefixtures("cold_start")
 def test_a_node_that_waits_for_its_database_ends_when_it_is_asked(node: NodeFactory) -> None:
     """By a handler of its own: the first process of a container does not die of a signal."""
     nowhere = f"postgresql://nobody@127.0.0.1:{REFUSED}/nothing"

@@ -247,6 +247,7 @@ def test_on_postgresql_with_redis_they_are_nowhere_either(
     redis.close()
 
 
+@pytest.mark.usefixtures("cold_start")
 def test_the_process_list_shows_no_key(node: NodeFactory) -> None:
     tocsin = node(env={**ENV, "TOCSIN_PROCESSES": "2"}).start()
     hunt("ps", Path(f"/proc/{tocsin.pid}/cmdline").read_bytes(), MASTER)

@@ -20,12 +20,14 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
 
 import httpx
 
 from tests.support import receiver as receiver_program
+from tests.support.forks import Fork, ForkServer
 from tests.support.receiver import Arrival, read_log
 
 T = TypeVar("T")
@@ -107,6 +109,11 @@ def die_together() -> list[str]:
     return ["setpriv", "--pdeathsig", "KILL"] if shutil.which("setpriv") else []
 
 
+@cache
+def _fork_server() -> ForkServer:
+    return ForkServer(clean_environment())
+
+
 # --- a node -------------------------------------------------------------------------------------
 
 
@@ -122,6 +129,9 @@ class Ended:
 
 class Tocsin:
     """A ``tocsin serve`` on one database file; can be started again after each end."""
+
+    forked = False
+    """Whether it starts from the fork server where it can; true in tests without `cold_start`."""
 
     def __init__(
         self,
@@ -140,7 +150,7 @@ class Tocsin:
         self.prefix = tuple(prefix)
         """What is written before the command, such as ``setpriv …``."""
         self.log_path = home / f"{name}.log"
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: subprocess.Popen[bytes] | Fork | None = None
         self.host = "127.0.0.1"
         self.port = 0
         self._log_start = 0
@@ -153,25 +163,30 @@ class Tocsin:
         assert self.process is None or self.process.poll() is not None, "it runs already"
         self._forget_client()
         self._log_start = self.log_path.stat().st_size if self.log_path.exists() else 0
+        env = clean_environment(
+            {"TOCSIN_BOOTSTRAP_KEY": KEY, "XDG_CONFIG_HOME": str(self.home / "config"), **self.env}
+        )
+        command = [*self.prefix, *self.command()]
         with self.log_path.open("ab") as log:
-            self.process = subprocess.Popen(
-                [*die_together(), *self.prefix, *self.command()],
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                env=clean_environment(
-                    {
-                        "TOCSIN_BOOTSTRAP_KEY": KEY,
-                        "XDG_CONFIG_HOME": str(self.home / "config"),
-                        **self.env,
-                    }
-                ),
-                cwd=self.home,
-            )
+            if self._may_fork(command):
+                self.process = _fork_server().start(command, env, self.home, self.log_path)
+            else:
+                self.process = subprocess.Popen(
+                    [*die_together(), *command],
+                    stdin=subprocess.DEVNULL,
+                    stdout=log,
+                    stderr=log,
+                    env=env,
+                    cwd=self.home,
+                )
         if ready:
             self.wait_listening(timeout)
             wait_until(self.is_ready, "the node is ready", timeout=timeout)
         return self
+
+    def _may_fork(self, command: list[str]) -> bool:
+        read_at_exec = any(name.startswith(("PYTHON", "LD_")) for name in self.env)
+        return self.forked and command[:1] == tocsin_command() and not read_at_exec
 
     def command(self) -> list[str]:
         """The command line."""
@@ -214,7 +229,7 @@ class Tocsin:
             raise AssertionError(f"tocsin serve ended with {code}:\n{self.log()[-4_000:]}")
 
     @property
-    def running(self) -> subprocess.Popen[bytes]:
+    def running(self) -> subprocess.Popen[bytes] | Fork:
         """The process."""
         assert self.process is not None, "it was never started"
         return self.process
@@ -292,6 +307,7 @@ class Tocsin:
                 base_url=f"http://{self.host}:{self.port}",
                 timeout=60,
                 trust_env=False,
+                verify=False,  # plain HTTP: spares loading the authorities
                 headers=AUTHORIZED,
             )
         return self._client

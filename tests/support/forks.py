@@ -1,0 +1,132 @@
+"""Starts ``tocsin`` by forking a process that has imported it: imports are most of a start.
+
+A fork is a process like any other, with its own arguments, environment, signals and exit code.
+It differs in what the interpreter and the kernel fix at ``exec``: the hash seed, ``PYTHON…``
+variables, and the command line that ``ps`` shows.
+"""
+
+import atexit
+import gc
+import importlib
+import os
+import random
+import signal
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Mapping, Sequence
+from multiprocessing.connection import Connection, Pipe
+from pathlib import Path
+from typing import Any
+
+PRELOADED = (
+    "alembic.command",
+    "alembic.config",
+    "pydantic.v1",
+    "tocsin.cli.main",
+    "tocsin.node.replication.start",
+    "tocsin.node.start",
+    "tocsin.store.postgres",
+    "uvloop",
+)
+
+
+class ForkServer:
+    """The parent of the forks. It kills them and ends when this process ends."""
+
+    def __init__(self, env: Mapping[str, str]) -> None:
+        self._lock = threading.Lock()
+        self._pipe, theirs = Pipe()
+        with theirs:
+            process = subprocess.Popen(
+                [sys.executable, "-P", __file__, str(theirs.fileno())],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                env=env,
+                pass_fds=[theirs.fileno()],
+            )
+        atexit.register(process.wait)
+        atexit.register(self._pipe.close)
+
+    def start(self, argv: Sequence[str], env: Mapping[str, str], cwd: Path, log: Path) -> "Fork":
+        """Run a command line of ``tocsin``; both of its streams are appended to ``log``."""
+        return Fork(self, self.ask("start", list(argv), dict(env), cwd, log))
+
+    def ask(self, *request: Any) -> Any:
+        with self._lock:
+            self._pipe.send(request)
+            return self._pipe.recv()
+
+
+class Fork:
+    """A forked process, with the methods of ``subprocess.Popen``."""
+
+    def __init__(self, server: ForkServer, pid: int) -> None:
+        self._server = server
+        self.pid = pid
+
+    def poll(self) -> int | None:
+        return self._server.ask("poll", self.pid)
+
+    def wait(self, timeout: float = float("inf")) -> int:
+        give_up = time.monotonic() + timeout
+        while (code := self.poll()) is None:
+            if time.monotonic() > give_up:
+                raise subprocess.TimeoutExpired("tocsin", timeout)
+            time.sleep(0.01)
+        return code
+
+    def send_signal(self, number: int) -> None:
+        if self.poll() is None:
+            os.kill(self.pid, number)
+
+    def kill(self) -> None:
+        self.send_signal(signal.SIGKILL)
+
+
+def _serve(pipe: Connection) -> list[Any]:
+    """Answer requests. Returns only in a fork, with what that is to run."""
+    codes: dict[int, int | None] = {}
+    try:
+        while True:
+            match pipe.recv():
+                case "start", *wanted:
+                    if not (pid := os.fork()):
+                        return wanted
+                    codes[pid] = None
+                    pipe.send(pid)
+                case "poll", pid:
+                    if codes[pid] is None and (ended := os.waitpid(pid, os.WNOHANG))[0]:
+                        codes[pid] = os.waitstatus_to_exitcode(ended[1])
+                    pipe.send(codes[pid])
+    except (EOFError, ConnectionError, KeyboardInterrupt):
+        for pid, code in codes.items():
+            if code is None:
+                os.kill(pid, signal.SIGKILL)
+        os._exit(0)
+
+
+def _main() -> None:
+    gc.disable()
+    for name in PRELOADED:
+        importlib.import_module(name)
+    generators = [one for one in gc.get_objects() if type(one) is random.Random]
+    gc.freeze()
+    gc.enable()
+    with Connection(int(sys.argv[1])) as pipe:
+        sys.argv, env, cwd, log = _serve(pipe)
+    with log.open("ab") as file:
+        os.dup2(file.fileno(), 1)
+        os.dup2(file.fileno(), 2)
+    os.chdir(cwd)
+    os.environ.clear()
+    os.environ.update(env)
+    time.tzset()
+    for one in generators:
+        one.seed()
+    importlib.import_module("tocsin.__main__").main()
+
+
+if __name__ == "__main__":
+    _main()
