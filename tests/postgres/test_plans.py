@@ -261,7 +261,11 @@ def test_a_claim_and_its_record_write_by_key(plans: Plans) -> None:
         Within(conn, STATEMENTS, cache).record("inc-a", results, now=NOW, void=void)
         Within(conn, STATEMENTS, cache).record("inc-a", results, now=NOW, void=void)
 
-    uses(without_full_reads(plans.of(work)), "jobs_pkey", "executions_p")
+    plan = plans.of(work)
+    if plans.analyzed and raw(plans.conn).info.server_version < 160_000:
+        # It knows that there are next to no incidents, and reads them all.
+        plan = [one for one in plan if one.get("Index Name") != "incident_subjects_pkey"]
+    uses(without_full_reads(plan), "jobs_pkey", "executions_p")
 
 
 def test_results_are_looked_for_in_the_days_of_their_ids(plans: Plans) -> None:

@@ -126,7 +126,8 @@ async def test_a_redis_that_was_never_there_stops_nothing() -> None:
     server.close()
 
 
-async def test_news_travels_by_tls(tmp_path: Path) -> None:
+async def test_news_travels_by_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("tocsin.cluster.redis_news.ANSWER_WITHIN", 30)  # handshakes take CPU
     server = redis_with_tls(tmp_path).start()
     one, two = Ear(server), Ear(server)
     await started(one, two)

@@ -120,7 +120,9 @@ async def test_a_file_of_an_older_program_is_told_to_be_migrated(
 
 def test_processes_that_start_at_once_migrate_once(tmp_path: Path) -> None:
     path = str(tmp_path / "tocsin.db")
-    program = f"from tocsin.store.sqlite import migrate; print(migrate({path!r}))"
+    # Alembic comes first: on a busy machine its import would hold the lock for too long.
+    program = "import alembic.config\n"
+    program += f"from tocsin.store.sqlite import migrate; print(migrate({path!r}))"
     racing = [
         subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE, text=True)
         for _ in range(4)
