@@ -35,8 +35,11 @@ run: $(SYNCED)  ## Start Tocsin with demonstration jobs, on data/tocsin.db
 # running where it works, which no other test bears. A file of e2e tests shares a server, and their order counts.
 # Tests that only compute run in the background, on the CPU that the chaos tests leave idle.
 # Exit code 5 is pytest's word for "no such tests here".
-test: $(SYNCED) redis-server postgresql etcd nftables go helm peers ui chromium  ## Run all tests
-	@$(BIN)/python tools/ui.py npm test --silent
+# Programs and libraries are installed side by side: each mostly waits for downloads.
+test:  ## Run all tests
+	@$(MAKE) --silent redis-server postgresql etcd nftables go helm chromium & programs=$$!; \
+	$(MAKE) --silent peers ui && $(BIN)/python tools/ui.py npm test --silent; code=$$?; \
+	wait $$programs && exit $$code
 	@failed=0; found=0; \
 	judge() { \
 		if [ $$code -ne 5 ]; then found=1; fi; \
@@ -48,7 +51,7 @@ test: $(SYNCED) redis-server postgresql etcd nftables go helm peers ui chromium 
 	trap 'kill $$computing; rm "$$log"; exit 130' INT TERM; \
 	run -m "chaos and not alone" --numprocesses 2 --dist worksteal; \
 	run -m e2e --numprocesses 2 --dist loadfile; \
-	run -m "not chaos and not e2e and not compute" --numprocesses 2 --dist worksteal; \
+	run -m "not chaos and not e2e and not compute" --numprocesses 3 --dist worksteal; \
 	wait $$computing; code=$$?; cat "$$log"; rm "$$log"; judge -m compute; \
 	if [ $$found -eq 0 ]; then exit 5; fi; \
 	exit $$failed
