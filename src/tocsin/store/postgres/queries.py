@@ -52,6 +52,16 @@ def _types(table: Table, names: Sequence[str] | None = None) -> list[str]:
 TIME = "SELECT floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint"
 HAS_LZ4 = """
     SELECT 1 FROM pg_settings WHERE name = 'default_toast_compression' AND 'lz4' = ANY (enumvals)"""
+END_STALLED = """
+    SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL)
+    WHERE EXISTS (SELECT FROM nodes WHERE lease_until < %s)
+    AND state = 'active' AND wait_event IN ('ClientRead', 'ClientWrite')
+    AND state_change < clock_timestamp() - make_interval(secs => %s)
+    AND pg_get_userbyid(usesysid) = current_user
+    AND datid = (SELECT oid FROM pg_database WHERE datname = current_database())
+    AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'nodes'::regclass
+        AND mode IN ('RowShareLock', 'RowExclusiveLock'))"""
+"""A session that has received half a statement is neither idle nor running: no timeout ends it."""
 NODE_EXISTS = "SELECT 1 FROM nodes WHERE incarnation = %s FOR KEY SHARE"
 
 

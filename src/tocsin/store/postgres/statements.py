@@ -20,6 +20,7 @@ from tocsin.store.postgres.queries import (
     COPY_TAGS,
     COPY_TIMERS,
     DUE_QUEUED,
+    END_STALLED,
     END_TIMERS,
     HAS_LZ4,
     INSERT_AUDIT,
@@ -87,6 +88,9 @@ _ATTEMPTS = -5
 
 _BAD_ROW = (ValueError, OverflowError, TypeError, AttributeError, RecursionError)
 
+STALLED_AFTER = 5
+"""Seconds that a session may wait for its node in the middle of a statement."""
+
 
 class PostgresStatements(PostgresReportStatements):
     """``Statements`` on PostgreSQL, where many nodes write at once."""
@@ -114,6 +118,10 @@ class PostgresStatements(PostgresReportStatements):
         return database_time(conn)
 
     # --- claim
+
+    def end_stalled(self, conn: Connection, now: Millis) -> None:
+        """Their transactions are rolled back."""
+        raw(conn).execute(END_STALLED, (now, STALLED_AFTER))
 
     def node_exists(self, conn: Connection, incarnation: str) -> bool:
         """Whether a node has its row; nobody can delete it until the end of the transaction."""

@@ -87,6 +87,7 @@ class SqlNodes(Part, NodeStore):
         lapsed = [node_of(row._asdict()) for row in rows]
         for node in lapsed:
             conn.execute(delete(nodes).where(nodes.c.incarnation == node.incarnation))
+        self._statements.end_stalled(conn, now)
         return lapsed
 
     @override

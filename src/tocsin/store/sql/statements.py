@@ -193,6 +193,9 @@ class Statements(ReportStatements, Protocol):
 
     # --- claim
 
+    def end_stalled(self, conn: Connection, now: Millis) -> None:
+        """Where a lease has lapsed, end sessions that lock nodes and hang within a statement."""
+
     def node_exists(self, conn: Connection, incarnation: str) -> bool:
         """Whether a node has its row; it stays until the end of the transaction."""
 

@@ -123,6 +123,9 @@ class SqliteStatements(SqliteReportStatements):
 
     # --- claim
 
+    def end_stalled(self, conn: Connection, now: Millis) -> None:
+        """Nothing: there are no sessions."""
+
     def node_exists(self, conn: Connection, incarnation: str) -> bool:
         """Whether a node has its row."""
         return raw(conn).execute(NODE_EXISTS, (incarnation,)).fetchone() is not None
