@@ -14,9 +14,9 @@ from tocsin.services.secrets.sealing import read_keys
 ROOT = Path(__file__).parents[2]
 
 
-def shell(heading: str) -> str:
+def shell(heading: str, page: str = "deployment") -> str:
     """The first commands to copy below a heading of the documentation."""
-    text = (ROOT / "docs/deployment.md").read_text(encoding="utf-8")
+    text = (ROOT / f"docs/{page}.md").read_text(encoding="utf-8")
     return text.split(f"\n## {heading}\n")[1].split("\n```sh\n")[1].split("```")[0]
 
 

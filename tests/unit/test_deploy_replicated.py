@@ -80,7 +80,7 @@ def test_pods_find_each_other_before_they_are_ready() -> None:
     mounted = {one["mountPath"]: one["name"] for one in NODE["volumeMounts"]}
     assert mounted["/data"] == SET["volumeClaimTemplates"][0]["metadata"]["name"]
     [tls] = [one for one in POD["volumes"] if one["name"] == mounted[settings.cluster_tls]]
-    assert f"generic {tls['secret']['secretName']} " in shell("Kubernetes without PostgreSQL")
+    assert f"generic {tls['secret']['secretName']} " in shell("Kubernetes", "replicated-deployment")
 
 
 def test_pods_are_selected_confined_probed_and_stopped_as_those_of_the_deployment() -> None:
