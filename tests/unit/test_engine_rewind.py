@@ -39,6 +39,9 @@ class _Dispatcher:
     def clock_moved(self) -> None:
         self.moved += 1
 
+    def recording(self) -> set[object]:
+        return set()
+
     def take_unstarted(self, *, after: Millis) -> list[str]:
         taken, self.unstarted = self.unstarted, []
         return taken
