@@ -41,6 +41,7 @@ PATIENCE = 10.0
 """Seconds that a ping waits for a store that does not answer: who sends it seldom tries again."""
 
 _UUID = re.compile(r"[0-9a-fA-F]{8}(?:-?[0-9a-fA-F]{4}){3}-?[0-9a-fA-F]{12}")
+_USUAL = re.compile(PREFIX + r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
 _WORDS = {"start": Said.STARTED, "fail": Said.FAILED, "log": Said.LOG}
 _METHODS = frozenset({"GET", "HEAD", "POST", "PUT", "OPTIONS"})
 _LARGEST = 10_000_000
@@ -176,6 +177,8 @@ class Pings:
 
 def _read_path(path: str) -> _Address | None:
     """``UUID``, ``UUID/word``, ``key/slug`` or ``key/slug/word``; ``None`` for anything else."""
+    if _USUAL.fullmatch(path):
+        return _Address(path[-36:])
     # Who puts an address together often has a slash too many.
     parts = list(filter(None, path.removeprefix(PREFIX).split("/")))
     if not parts:

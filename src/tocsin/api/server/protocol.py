@@ -104,13 +104,13 @@ class BoundedHttp(HttpToolsProtocol):
             if cycle is not None:
                 cycle.on_response = lambda: None
 
-    # --- what comes in
+    # --- what comes in; without super(), which takes longer than most of these methods
 
     def on_message_begin(self) -> None:
         """A request begins."""
         self._head = 0
         self._body = None
-        super().on_message_begin()
+        HttpToolsProtocol.on_message_begin(self)
 
     def on_header(self, name: bytes, value: bytes) -> None:
         """Take a header. The parser takes trailers for headers too, and they are none.
@@ -118,7 +118,6 @@ class BoundedHttp(HttpToolsProtocol):
         Who asks, and from where, is decided without what comes behind the body.
         """
         if self._head is not None:
-            # Not by super(), which takes longer than the method itself.
             HttpToolsProtocol.on_header(self, name, value)
 
     def on_headers_complete(self) -> None:
@@ -128,7 +127,7 @@ class BoundedHttp(HttpToolsProtocol):
             return
         self._head = None
         self._body = self._aside = 0
-        super().on_headers_complete()
+        HttpToolsProtocol.on_headers_complete(self)
 
     def on_body(self, body: bytes) -> None:
         """Take a piece of a body."""
@@ -140,7 +139,7 @@ class BoundedHttp(HttpToolsProtocol):
         if self._upgrades:
             return
         self._body = None
-        super().on_message_complete()
+        HttpToolsProtocol.on_message_complete(self)
 
     def data_received(self, data: bytes) -> None:
         """Take what came."""

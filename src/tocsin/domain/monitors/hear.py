@@ -6,9 +6,9 @@ from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.signal import Sign
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.change import resume
-from tocsin.domain.monitors.expect import due_after, due_after_run, run_limit, stale_at
+from tocsin.domain.monitors.expect import deadline_of, due_after, due_after_run, run_limit, stale_at
 from tocsin.domain.monitors.model import Health, Monitor
-from tocsin.domain.monitors.outcome import signal, turn
+from tocsin.domain.monitors.outcome import NOTED_LATE, signal, turn
 from tocsin.domain.monitors.watch import ENDED_KEPT, RUNS_KEPT, Report, Run, Said, Step, Watch
 
 LONGEST_ERROR = 500
@@ -19,6 +19,10 @@ SKEW: Millis = 5 * MINUTE
 RETRIED: Millis = 2 * MINUTE
 """A start that comes again within this was sent twice; a later one is a heartbeat."""
 
+# Members as names of the module: see domain/value.py.
+_SUCCEEDED = Said.SUCCEEDED
+_UP = Health.UP
+
 
 def hear(monitor: Monitor, watch: Watch, report: Report) -> Step:
     """The state of a monitor after a report.
@@ -27,6 +31,37 @@ def hear(monitor: Monitor, watch: Watch, report: Report) -> Step:
     nothing, except that a run that is known to have ended is not waited for any longer. While a
     monitor is paused nothing changes at all, unless its reports are to end the pause.
     """
+    return _routine(monitor, watch, report) or _any(monitor, watch, report)
+
+
+def _routine(monitor: Monitor, watch: Watch, report: Report) -> Step | None:
+    """What ``_any`` decides for most pings: a bare, timely success of a monitor that is well."""
+    at, due = report.at, watch.due_at
+    bare = report.told_at is report.duration is report.details is None and not report.run
+    calm = watch.failed_at is watch.pending_at is watch.wait_until is watch.trouble is None
+    if not (bare and calm and report.said is _SUCCEEDED and watch.health is _UP):
+        return None
+    if watch.runs or watch.told or due is None or watch.heard_at is None:
+        return None
+    if not max(watch.since, watch.heard_at, watch.began_at or 0) < at < due + NOTED_LATE:
+        return None
+    due = _later(watch, due_after(monitor.spec, at))
+    after = replace(
+        watch,
+        due_at=due,
+        look_at=None if due is None else deadline_of(monitor.spec, due),
+        heard_at=at,
+        by_its_clock=False,
+        began_at=at,
+        succeeded_at=at,
+        failures=0,
+        misses=0,
+        error=None,
+    )
+    return Step(watch=after)
+
+
+def _any(monitor: Monitor, watch: Watch, report: Report) -> Step:
     at = report.happened_at
     if watch.health is Health.PAUSED:
         if report.said is Said.LOG or not monitor.spec.resume_on_report:

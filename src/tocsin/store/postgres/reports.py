@@ -1,6 +1,7 @@
 """The statements of PostgreSQL that run for each report, with an array for each column."""
 
 from collections.abc import Sequence
+from itertools import starmap
 from typing import Any
 
 from sqlalchemy import Connection
@@ -31,12 +32,16 @@ class PostgresReportStatements:
 
     def lock_watched(self, conn: Connection, ids: Sequence[str]) -> Sequence[WatchedRow]:
         """Monitors by id, with their states locked."""
-        return list(map(WatchedRow._make, conn.exec_driver_sql(_LOCK, (array(ids),)).all()))
+        return list(starmap(WatchedRow, _driver(conn).execute(_LOCK, (array(ids),)).fetchall()))
 
     def insert_reports(self, conn: Connection, rows: Sequence[Sequence[Any]]) -> None:
         """Add reports."""
-        conn.exec_driver_sql(_INSERT, tuple(columns(rows, json_at=-1)))
+        _driver(conn).execute(_INSERT, tuple(columns(rows, json_at=-1)))
 
     def update_watches(self, conn: Connection, rows: Sequence[Sequence[Any]]) -> None:
         """Replace the states of monitors."""
-        conn.exec_driver_sql(_UPDATE, tuple(columns(rows, json_at=-1)))
+        _driver(conn).execute(_UPDATE, tuple(columns(rows, json_at=-1)))
+
+
+def _driver(conn: Connection) -> Any:
+    return conn.connection.driver_connection

@@ -10,7 +10,7 @@ from tocsin.domain.instant import Millis
 CHUNK: Final = 500
 """Values in one IN list."""
 
-_UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+_UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
 _LAST = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 
 

@@ -222,7 +222,8 @@ class SqlMonitors(Part, MonitorStore):
                 stored.append((monitor_id, report))
             if isinstance(watched, Watched):
                 step = hear(watched.monitor, watched.watch, report)
-                steps.append((watched.monitor, watched.watch, step))
+                if step.transitions or step.signals:
+                    steps.append((watched.monitor, watched.watch, step))
                 watched = Watched(
                     monitor=watched.monitor, watch=step.watch, reports=watched.reports + 1
                 )

@@ -1,12 +1,13 @@
 """The statements that run for each report, which each database has for its own driver."""
 
 from collections.abc import Sequence
-from typing import Any, NamedTuple, Protocol
+from typing import Any, Protocol
 
+from msgspec import Struct
 from sqlalchemy import Connection
 
 
-class WatchedRow(NamedTuple):
+class WatchedRow(Struct, frozen=True, gc=False):
     """A row of ``monitors`` with its state from ``watches``."""
 
     id: str

@@ -1,6 +1,7 @@
 """The statements of SQLite that run for each report; ``batches`` says why they take many rows."""
 
 from collections.abc import Sequence
+from itertools import starmap
 from typing import Any
 
 import orjson
@@ -11,7 +12,7 @@ from tocsin.store.sqlite.batches import Batch
 
 # One row for all: the driver lets go of the interpreter's lock for each row that it reads, too.
 _READ = f"""
-    SELECT json_group_array(json_array({", ".join(WatchedRow._fields)}))
+    SELECT json_group_array(json_array({", ".join(WatchedRow.__struct_fields__)}))
     FROM monitors CROSS JOIN watches ON monitor_id = id
     WHERE id IN (SELECT value FROM json_each(?))"""  # noqa: S608
 _SIZES = range(256, 0, -16)
@@ -34,7 +35,7 @@ class SqliteReportStatements:
     def lock_watched(self, conn: Connection, ids: Sequence[str]) -> Sequence[WatchedRow]:
         """Monitors by id; nobody else writes."""
         found = conn.exec_driver_sql(_READ, (orjson.dumps(ids).decode(),)).scalar_one()
-        return list(map(WatchedRow._make, orjson.loads(found)))
+        return list(starmap(WatchedRow, orjson.loads(found)))
 
     def insert_reports(self, conn: Connection, rows: Sequence[Sequence[Any]]) -> None:
         """Add reports."""
