@@ -37,8 +37,8 @@ def hear(monitor: Monitor, watch: Watch, report: Report) -> Step:
 def _routine(monitor: Monitor, watch: Watch, report: Report) -> Step | None:
     """What ``_any`` decides for most pings: a bare, timely success of a monitor that is well."""
     at, due = report.at, watch.due_at
-    bare = report.told_at is report.duration is report.details is None and not report.run
-    calm = watch.failed_at is watch.pending_at is watch.wait_until is watch.trouble is None
+    bare = report.told_at is report.duration is None and report.details is None and not report.run
+    calm = watch.failed_at is watch.pending_at is watch.wait_until is None and watch.trouble is None
     if not (bare and calm and report.said is _SUCCEEDED and watch.health is _UP):
         return None
     if watch.runs or watch.told or due is None or watch.heard_at is None:
