@@ -3,14 +3,11 @@
 import shutil
 import sqlite3
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from functools import cache
 from pathlib import Path
 from typing import Any
-from unittest.mock import patch
-
-from sqlalchemy import Engine, create_engine
 
 from tests.support.consensus import MemoryConsensus
 from tocsin.store.replicated.copy import Copy
@@ -23,29 +20,16 @@ Rows = dict[str, frozenset[tuple[Any, ...]]]
 IDENTITY = Identity(id="cluster", token="token")
 
 _IN_MEMORY = Path("/dev/shm")
-_engines: list[Engine] = []
-_creators: list[Callable[[], sqlite3.Connection]] = []
-
-
-def _one_engine(url: str, *, creator: Callable[[], sqlite3.Connection], **options: Any) -> Engine:
-    _creators[:] = [creator]
-    if not _engines:
-        _engines.append(create_engine(url, creator=lambda: _creators.pop()(), **options))  # noqa: PLW0108
-    return _engines[0]
 
 
 @contextmanager
 def quick_folder() -> Iterator[Path]:
-    """A folder without a disk to wait for, for stores that run in the calling thread.
-
-    Meanwhile all connections share what SQLAlchemy has compiled.
-    """
+    """A folder without a disk to wait for, for stores that run in the calling thread."""
     folder = Path(
         tempfile.mkdtemp(prefix="tocsin-", dir=_IN_MEMORY if _IN_MEMORY.is_dir() else None)
     )
     try:
-        with patch("tocsin.store.sqlite.engine.create_engine", _one_engine):
-            yield folder
+        yield folder
     finally:
         shutil.rmtree(folder)
 
