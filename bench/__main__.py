@@ -26,6 +26,7 @@ from bench import (
     runners,
     scaling,
     ui,
+    versions,
     watch,
 )
 from bench.context import Bench
@@ -52,9 +53,8 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "cluster-lateness": (cluster.steady, "500 jobs every second on them"),
     "cluster-create": (cluster.creations, "single POSTs to their leader, and through a follower"),
     "cluster-failover": (cluster.failovers, "their leader is stopped ten times, and killed ten"),
-    "commands": (commands.run, "start lateness of commands, and the memory of an idle runner"),
+    "commands": (commands.run, "start lateness of commands beside cron; an idle runner's memory"),
     "pg-commands": (commands.on_postgres, "the same on PostgreSQL"),
-    "cron": (commands.cron, "start lateness of Debian's cron; needs root and cron"),
     "fairness": (fairness.run, "lone jobs beside a burst of 100,000 to 200 hosts"),
     "pg-fairness": (fairness.on_postgres, "the same on PostgreSQL"),
     **{
@@ -78,13 +78,15 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "reliability": (reliability.run, "a report of 10,000 jobs, and the CPU of counting for it"),
     "pg-reliability": (reliability.on_postgres, "the same on PostgreSQL"),
     "ui": (ui.run, "the web UI in Chromium: its first view, and lists of 1,000 and 100,000"),
+    "versions": (versions.run, "CPU time beside the version given with --baseline"),
+    "pg-versions": (partial(versions.run, postgres=True), "the same on PostgreSQL"),
     "profile": (profiles.run, "CPU per fire by stage, on SQLite"),
     "pg-profile": (profiles.on_postgres, "CPU per fire by stage, on PostgreSQL"),
     "profile-steady": (profiles.steady, "the same at 1,000 fires a second, on SQLite"),
     "pg-profile-steady": (profiles.steady_on_postgres, "the same, on PostgreSQL"),
 }
-ASKED_FOR = frozenset({"cron", "profile", "pg-profile", "profile-steady", "pg-profile-steady"})
-"""These do not run by default: they need root, or the right to look into another process."""
+ASKED_FOR = frozenset(name for name in WORKLOADS if "profile" in name or "versions" in name)
+"""These do not run by default: they need the right to inspect a process, or another version."""
 
 
 def main() -> None:
@@ -93,7 +95,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         prog="python -m bench",
         description="Measures Tocsin from outside: real processes, a real receiver.",
-        epilog=f"workloads (all but cron and profiles by default):\n{listing}\n\n"
+        epilog=f"workloads (all but versions and profiles by default):\n{listing}\n\n"
         "How to read it: bench/README.md",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
@@ -132,6 +134,9 @@ def main() -> None:
         metavar="N",
         help="processes for pg-burst and pg-scaling (1, 2 and 4); can be repeated",
     )
+    parser.add_argument(
+        "--baseline", type=Path, metavar="PROGRAM", help="another version's tocsin, for versions"
+    )
     options = parser.parse_args()
     unknown = [name for name in options.workloads if name not in WORKLOADS]
     if unknown:
@@ -152,6 +157,7 @@ def main() -> None:
             runs=options.runs or (1 if options.quick else 3),
             env=env,
             jobs=options.jobs,
+            baseline=options.baseline and options.baseline.absolute(),
             flamegraphs=options.flamegraphs,
             sizes=tuple(sorted(options.size)),
             processes=tuple(options.processes),

@@ -1,5 +1,6 @@
 """How late commands start under a runner and under cron, by the clock that they read themselves."""
 
+import os
 import shutil
 import subprocess
 import time
@@ -30,8 +31,9 @@ exec "$1" -f
 
 
 def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
-    seconds = 5 if bench.quick else 20
+    rounds = 3 if bench.quick else 20
     figures = Figures("commands, PostgreSQL" if postgres else "commands")
+    cron = None if postgres or bench.quick else _cron_lateness(bench)
     for number in range(bench.runs):
         bench.say(f"commands {number + 1}/{bench.runs}")
         with (
@@ -45,10 +47,12 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
             # The second address loads TLS and the certificate authorities, as in production.
             servers = [f"http://127.0.0.1:{node.port}", f"https://127.0.0.1:{REFUSED}"]
             host.start(servers, key).wait_for_log("runner.connected")
-            steady = _lateness(node, host, "steady", range(0, 1_000, 200), 1, seconds)
+            steady = _lateness(node, host, "steady", range(0, 1_000, 200), 1, 3 * rounds)
             _add(figures, "5 a second", steady)
-            burst = _lateness(node, host, "burst", [0] * AT_ONCE, 2, seconds // 4)
-            _add(figures, f"{AT_ONCE} at once", burst)
+            burst = _lateness(node, host, "burst", [0] * AT_ONCE, 2, rounds)
+            _add(figures, f"{AT_ONCE} at once", burst, cron)
+            exclusive = _lateness(node, host, "skip", [0] * AT_ONCE, 2, rounds, overlap="skip")
+            _add(figures, f"{AT_ONCE} at once, overlap skip", exclusive)
             wait_until(lambda: not host.supervisor_pids(), "the runner is idle")
             figures.add("idle runner, resident", "MB", resident_bytes(host.process.pid) / 1e6)
     return figures.all()
@@ -58,9 +62,9 @@ on_postgres = partial(run, postgres=True)
 
 
 def _lateness(
-    node: Tocsin, host: Host, name: str, offsets: Sequence[int], every: int, rounds: int
+    node: Tocsin, host: Host, name: str, offsets: Sequence[int], every: int, rounds: int, **job: str
 ) -> list[float]:
-    start = (now_ms() // 1_000 + 2) * 1_000
+    start = (now_ms() // 1_000 + 3) * 1_000
     end = start + every * rounds * 1_000
     window = {"every": f"{every}s", "starts_at": rfc3339(start), "ends_at": rfc3339(end - 1)}
     node.create(
@@ -69,6 +73,7 @@ def _lateness(
                 "name": f"{name}-{number}",
                 "schedule": {**window, "anchor": rfc3339(start + offset)},
                 "target": {"command": "note", "runner": ["bench"]},
+                **job,
             }
             for number, offset in enumerate(offsets)
         ]
@@ -82,25 +87,25 @@ def _lateness(
     ]
 
 
-def cron(bench: Bench) -> list[Figure]:
+def _cron_lateness(bench: Bench) -> list[float] | None:
+    """Run the same commands under a cron daemon of its own, at the next full minute."""
     program = shutil.which("cron")
-    if program is None:
-        raise SystemExit("the workload cron needs Debian's cron on the PATH")
-    minutes = 1 if bench.quick else 3
-    bench.say(f"cron: {minutes} min")
+    if program is None or os.geteuid() != 0:
+        bench.say("cron: not measured; it needs root, and Debian's cron on the PATH")
+        return None
+    time.sleep(2 if time.time() % 60 > 58 else 0)  # so that it is ready at the minute
+    bench.say("cron: until the next full minute")
     with bench.directory() as directory:
         starts, table = directory / "starts", directory / "crontab"
         table.write_text(f"* * * * * exec date +\\%s.\\%N >>{starts}\n" * AT_ONCE)
         line = ["unshare", "--mount", "sh", "-ec", _ISOLATED_CRON, "sh", program, str(table)]
-        end = (now_ms() // 60_000 + minutes) * 60_000
+        end = (now_ms() // 60_000 + 1) * 60_000
         with subprocess.Popen([*die_together(), *line]) as daemon:
             try:
-                lines = _wait_for_lines(starts, AT_ONCE * minutes, end)
+                lines = _wait_for_lines(starts, AT_ONCE, end)
             finally:
                 daemon.terminate()
-    figures = Figures("cron")
-    _add(figures, f"{AT_ONCE} at once", [float(at) % 60 * 1_000 for at in lines])
-    return figures.all()
+    return [float(at) % 60 * 1_000 for at in lines]
 
 
 def _wait_for_lines(path: Path, count: int, not_before_ms: int) -> list[str]:
@@ -114,6 +119,11 @@ def _wait_for_lines(path: Path, count: int, not_before_ms: int) -> list[str]:
     return lines
 
 
-def _add(figures: Figures, load: str, lateness: Sequence[float]) -> None:
+def _add(
+    figures: Figures, load: str, lateness: Sequence[float], cron: Sequence[float] | None = None
+) -> None:
+    if min(lateness) < 0:
+        raise RuntimeError(f"a command started {-min(lateness):.1f} ms before its fire time")
     for name, part in (("p50", 0.5), ("p99", 0.99)):
-        figures.add(f"{load}, lateness {name}", "ms", percentile(lateness, part))
+        beside = {"baseline_name": "cron", "baseline": percentile(cron, part)} if cron else {}
+        figures.add(f"{load}, lateness {name}", "ms", percentile(lateness, part), **beside)

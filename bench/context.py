@@ -6,7 +6,7 @@ import os
 import sys
 import tempfile
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -41,6 +41,8 @@ class Bench:
     """Processes for bursts and the scaling law on PostgreSQL; empty: as it is."""
     jobs: int | None = None
     """Jobs of a burst; ``None``: as it is."""
+    baseline: Path | None = None
+    """The ``tocsin`` program of the version to compare with."""
     _began: float = field(default_factory=time.monotonic)
 
     @property
@@ -68,20 +70,23 @@ class Bench:
         nodes: int = 1,
         processes: int = 1,
         network: Network | None = None,
+        prefix: Sequence[str] = (),
+        program: Path | None = None,
     ) -> Iterator[Cluster]:
         """A node with an empty SQLite file, or nodes on an empty PostgreSQL database; all ready.
 
-        Each of the nodes may consist of several processes.
+        Each of the nodes may consist of several processes. ``prefix`` precedes their command, and
+        ``program`` is the ``tocsin`` of another version, which creates its own tables.
         """
         # Without a master key a node on PostgreSQL has no secrets, and signs no call.
         env = {"TOCSIN_SECRET_KEY": base64.b64encode(os.urandom(32)).decode(), **self.env}
         env |= network.env if network else {}
-        prefix = network.prefix if network else ()
+        prefix = (*prefix, *(network.prefix if network else ()))
         with self.directory() as directory:
             if not postgres:
                 cluster = Cluster([Tocsin(directory, env=env, prefix=prefix)])
             else:
-                url = self.database()
+                url = self.server.create() if program else self.database()
                 options = ("--processes", str(processes)) if processes > 1 else ()
                 made = [
                     PostgresNode(
@@ -94,6 +99,7 @@ class Bench:
                 cluster = Cluster(made, server=self.server, url=url)
             try:
                 for node in cluster.nodes:
+                    node.program = program
                     node.start()
                 if postgres:
                     cluster.wait_for_nodes(nodes * processes)

@@ -26,7 +26,7 @@ from tocsin.domain.reliability.counts import Counts
 from tocsin.domain.reliability.period import Period
 from tocsin.node import databases
 from tocsin.services.common.ids import Uuid7
-from tocsin.store.sql.reliability.days import merge_days
+from tocsin.store.sql.reliability.days import merge_daily_counts
 from tocsin.store.sql.reliability.journal import append_results
 from tocsin.store.sql.reliability.tables import reliability_days
 from tocsin.store.sql.upsert import upsert_rows
@@ -148,11 +148,13 @@ async def _fill(url: str, jobs: Sequence[Job], period: Period) -> None:
             for job, failures in zip(jobs, failed, strict=True)
             if random.random() >= 0.01
         }
-        upsert_rows(conn, reliability_days, merge_days(conn, {("default", day): counts}))
+        upsert_rows(conn, reliability_days, merge_daily_counts(conn, {("default", day): counts}))
 
     async with _store_with(url, jobs) as store:
         for day in period.days:
             await store._db.write(partial(write_day, day))
+        while await store.roll_up_weeks(before=period.end):  # As a node does each day.
+            pass
 
 
 async def _count(

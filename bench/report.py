@@ -1,5 +1,6 @@
 """Figures and how they are printed."""
 
+import math
 import os
 import platform
 import sqlite3
@@ -158,4 +159,4 @@ def number(value: float) -> str:
 def percentile(values: Sequence[float], part: float) -> float:
     """The smallest value that ``part`` (0 .. 1) of the values do not exceed."""
     ordered = sorted(values)
-    return ordered[min(len(ordered) - 1, max(0, round(part * len(ordered) + 0.5) - 1))]
+    return ordered[min(len(ordered) - 1, max(0, math.ceil(part * len(ordered)) - 1))]

@@ -75,7 +75,9 @@ async def _usage(cluster: Cluster, seconds: float) -> dict[str, float]:
 
 async def _poll(port: int, key: str, wait: float, *, delay: float) -> None:
     commands = [f"command-{n}" for n in range(10)]
-    body = json.dumps({"hostname": "h", "commands": commands, "capacity": 8, "wait": wait})
+    body = json.dumps(
+        {"hostname": "h", "commands": commands, "capacity": 8, "max_upcoming": 4, "wait": wait}
+    )
     request = (
         f"POST /api/v1/runner/poll HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Bearer {key}\r\n"
         f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}"

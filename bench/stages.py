@@ -35,10 +35,10 @@ STAGES = (PLAN, CLAIM, WAKE, BUILD, GUARD, WRITE, READ, CALL, JUDGE, RECORD, COM
 """In the order of a fire's life."""
 
 _CLAIM_STATEMENTS = (
-    "due_timers due_executions due_queued next_due lock_live live_counts insert_executions "
-    "move_timers delete_timers mark_claimed"
+    "due_timers due_executions due_queued_executions next_due lock_unfinished count_unfinished "
+    "insert_executions move_timers delete_timers mark_claimed"
 )
-_RECORD_STATEMENTS = "store_results read_counters write_counters set_health"
+_RECORD_STATEMENTS = "store_results read_minute_counts write_minute_counts set_health"
 
 PLACES: Sequence[tuple[str, str, str]] = (
     # stage, module or folder below src/tocsin, functions (none: all that are not named elsewhere)
@@ -69,7 +69,7 @@ PLACES: Sequence[tuple[str, str, str]] = (
     (READ, "delivery/http/response.py", ""),
     (READ, "delivery/http/excerpt.py", ""),
     (CALL, "delivery/", ""),
-    (JUDGE, "delivery/deliver.py", "classify_outcome retry_after"),
+    (JUDGE, "delivery/deliver.py", "classify_outcome parse_retry_after"),
     (JUDGE, "domain/settle.py", ""),
     (RECORD, "engine/recorder.py", ""),
     (RECORD, "store/sql/claims.py", "record"),

@@ -158,7 +158,7 @@ def _up(one: Monitor, now: Millis) -> MonitorWithState:
     """A monitor that has just succeeded."""
     said = Report(id=one.id, status=ReportStatus.SUCCEEDED, at=now)
     return MonitorWithState(
-        monitor=one, watch=apply_report(one, initial_state(one.spec, now), said).watch
+        monitor=one, state=apply_report(one, initial_state(one.spec, now), said).state
     )
 
 

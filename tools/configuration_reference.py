@@ -59,7 +59,7 @@ def _table(settings: Sequence[Setting]) -> Iterator[str]:
         default = f"`{setting.default}`" if setting.default else ""
         if setting.formatted_default != setting.default:
             default += setting.formatted_default.removeprefix(setting.default)
-        accepted = setting.accepted.replace(" | ", ", ")
+        accepted = setting.accepted_values.replace(" | ", ", ")
         yield (
             f"| `{setting.option}` | `{setting.variable}` | {default} | {accepted} "
             f"| {setting.description.replace('|', chr(92) + '|')} |"

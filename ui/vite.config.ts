@@ -77,8 +77,13 @@ export default defineConfig({
     target: "es2022",
     // These know light-dark(), which the colours are written with.
     cssTarget: ["chrome123", "edge123", "firefox120", "safari17.5"],
-    chunkSizeWarningLimit: 800,
-    rolldownOptions: { output: { codeSplitting: { groups: [{ name: ofFirstPage }] } } },
+    // The largest chunk is the first page (React, Mantine, the router and the overview), which is
+    // one file on purpose: see `ofFirstPage`. This limit, in kB before compression, corresponds to
+    // the budget of 300 kB after compression that tests/e2e/test_size.py enforces.
+    chunkSizeWarningLimit: 970,
+    rolldownOptions: {
+      output: { codeSplitting: { groups: [{ name: ofFirstPage, debugName: "first" }] } },
+    },
     assetsInlineLimit: 0,
   },
   server: {

@@ -40,7 +40,7 @@ class Guarded:
 
     async def begin(self) -> None:
         """Make the admin's key, where there is none."""
-        await self.api.context.services.keys.make_first(ADMIN)
+        await self.api.context.services.keys.create_first_admin(ADMIN)
 
     @property
     def anonymous(self) -> httpx.AsyncClient:
@@ -77,7 +77,7 @@ def make_guarded(store: Store, **options: Any) -> Guarded:
     api = make_api(
         store,
         clock=clock,
-        gate=KeyAuthenticator(sign_in, guesses),
+        authenticator=KeyAuthenticator(sign_in, guesses),
         sign_in=sign_in,
         headers={"Authorization": f"Bearer {ADMIN}"},
         **options,

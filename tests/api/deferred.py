@@ -1,18 +1,19 @@
 """Deferred executions behind the API: the engine's steps, a manual clock and a fake target."""
 
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Any
 
 from tests.api.harness import EXECUTIONS, JOBS, Api
 from tests.support import build
+from tests.support.no_metrics import NoMetrics
 from tocsin.domain.execution import ErrorKind
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.planning import plan_fires
 from tocsin.engine.caller import CallResult
-from tocsin.engine.hand_over import HandOver
+from tocsin.engine.hand_over import DeferredAttemptStarter
 from tocsin.engine.maintenance.deferred import DeferredTimeouts
-from tocsin.engine.meter import NoMeter
 from tocsin.engine.options import EngineOptions
 from tocsin.store.port import Claim
 
@@ -36,9 +37,13 @@ class Lab:
         self.during_call: Callable[[str], Awaitable[object]] | None = None
         parts: dict[str, Any] = {"store": api.store, "clock": self, "bus": api.bus}
         options = EngineOptions(node_name="node-a", public_url="http://tocsin.test/")
-        self._hand_over = HandOver(
-            caller=self, lease=self, meter=NoMeter(), options=options, **parts
+        starter = partial(
+            DeferredAttemptStarter, caller=self, lease=self, meter=NoMetrics(), options=options
         )
+        takes = api.context.services.command_runs.early_takes
+        self.hand_over = starter(defer_attempts=takes.defer_attempts, **parts).run
+        self.hand_over_elsewhere = starter(**parts).run
+        """As on another node than the one at which the runners wait."""
         self._timeouts = DeferredTimeouts(**parts)
 
     def now(self) -> Millis:
@@ -65,7 +70,7 @@ class Lab:
         request = build.claim_request(now, ahead=0, capabilities=frozenset({"deferred", "command"}))
         claims = (await store.claim(request, plan_fires)).claims
         for claim in claims:
-            await self._hand_over.run(claim)
+            await self.hand_over(claim)
         return len(claims)
 
     async def trigger(self, name: str = "export") -> str:
@@ -83,7 +88,7 @@ class Lab:
         if outage:
             await self._timeouts.step(self.now())
         await store.record_availability(self.now(), gap=SHORTEST_OUTAGE if outage else 10**12)
-        pending = await store.pending_work(self.now(), fact="")
+        pending = await store.pending_work(self.now(), key="")
         if self._timeouts.has_work(pending, self.now()):
             await self._timeouts.step(self.now())
 

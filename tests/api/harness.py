@@ -121,7 +121,9 @@ class Api:
 
     async def record(self, *results: Execution) -> None:
         """Record what came of claims."""
-        await self.store.record("inc-a", results, now=self.clock.now, void=cancellation_reason)
+        await self.store.record(
+            "inc-a", results, now=self.clock.now, cancel_check=cancellation_reason
+        )
 
     async def run(self, *, ok: bool = True) -> list[Execution]:
         """Claim what is due and let all of it succeed or fail."""
@@ -153,7 +155,7 @@ def make_api(
     demo: bool = False,
     degraded_ratio: float = 0.1,
     incarnation: str = "inc-a",
-    gate: Authenticator | None = None,
+    authenticator: Authenticator | None = None,
     sign_in: SignInService | None = None,
     clock: Clock | None = None,
     headers: Mapping[str, str] | None = None,
@@ -199,20 +201,20 @@ def make_api(
             schema_revision="0001",
         ),
         call=call,
-        show=preview_request,
+        render=preview_request,
         limits=limits or StorageLimits(max_jobs=10_000, max_bytes=100_000_000),
         defaults=defaults or JobDefaults(),
         max_batch=max_batch,
         degraded_ratio=degraded_ratio,
-        keep=30 * DAY,
+        retention=30 * DAY,
         forget_keys=sign_in.clear_cache,
         channels=ChannelDependencies(
             kinds=kinds, described=describe_kinds(kinds.values()), test=tell
         ),
-        by_ping_key=sign_in.by_ping_key,
+        by_ping_key=sign_in.authenticate_ping,
     )
     context = ApiContext(
-        gate=gate or Everybody(),
+        authenticator=authenticator or Everybody(),
         services=services,
         namespaces=store.namespaces,
         ui=ui,

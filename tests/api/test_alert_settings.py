@@ -71,6 +71,13 @@ async def test_a_silence_that_recurs_says_when_in_words(api: Api) -> None:
     assert (await api.get("/api/v1/silences/nights"))["active"] is False
 
 
+async def test_a_recurring_silence_is_not_next_before_it_starts(api):
+    nights = {"recurring": {"cron": "0 22 * * *"}, "duration": "8h"}
+    body = {**nights, "starts_at": "2098-01-01T12:00:00Z"}
+    found = (await api.ask("PUT", "/api/v1/silences/nights", status=201, json=body)).json()
+    assert (found["active"], found["next_at"]) == (False, "2098-01-01T22:00:00Z")
+
+
 async def test_a_dry_run_tells_what_would_be_and_stores_nothing(api: Api) -> None:
     where, dry = "/api/v1/rules/loud", {"dry_run": "true"}
     made = (await api.ask("PUT", where, status=201, json={"failures": 2}, params=dry)).json()

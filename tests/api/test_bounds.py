@@ -233,15 +233,15 @@ async def test_every_problem_is_told_at_once(shared: Api) -> None:
     [
         ({"nme": 1}, "did you mean name?"),
         ({"Schedule": {}}, "did you mean schedule?"),
-        ({"zzz": 1}, "known are name, description, schedule, target"),
-        ({"status": "paused"}, "is set by Tocsin; leave it out"),
+        ({"zzz": 1}, "valid fields are name, description, schedule, target"),
+        ({"status": "paused"}, "is read-only; remove it"),
         (target(boddy={}), "did you mean body?"),
-        ({"overlap": "skipp"}, "is not one of 'allow', 'skip', 'queue' or 'replace'"),
+        ({"overlap": "skipp"}, "must be one of 'allow', 'skip', 'queue' or 'replace'"),
         ({"name": "A"}, "start with a letter or digit"),
-        ({"retry": {"factor": 500}}, "is more than 100"),
+        ({"retry": {"factor": 500}}, "must be at most 100"),
         (headers(Host="x"), "is set by the HTTP client itself"),
         (headers(Tocsin_X="x"), "so that receivers can rely on it"),
-        (target(timeout="2d"), "2d is not in 1ms to 1d"),
+        (target(timeout="2d"), "2d is out of range; use 1ms to 1d"),
     ],
 )
 async def test_the_message_says_what_would_do(
@@ -302,4 +302,4 @@ async def test_a_code_that_is_no_text_is_shown_how_to_be_written(api: Api) -> No
     job = {"schedule": {"every": "1h"}, "target": {"log": "x"}, "success": [200]}
     (problem,) = (await api.ask("POST", JOBS, status=422, json=job)).json()["errors"]
     assert problem["field"] == "success.0"
-    assert problem["message"] == 'is not text such as "2xx", "404" or "500-504"'
+    assert problem["message"] == 'must be a string such as "2xx", "404" or "500-504"'

@@ -1,11 +1,14 @@
 """Channels: their settings, their credentials, and tests that people send."""
 
 from dataclasses import replace
+from uuid import UUID
 
 import pytest
 
 from tests.api.harness import Api, serving
 from tests.support.stores import InMemory
+from tocsin.channels.registry import all_kinds
+from tocsin.channels.settings import SettingType
 from tocsin.services.alerts.channels import decrypted_settings
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.store.port.documents import DocumentKind
@@ -73,9 +76,9 @@ async def test_credentials_move_to_a_new_master_key(api: Api) -> None:
     await api.ask("PUT", f"{CHANNELS}/ops", json={"kind": "webhook", "settings": HOOK}, status=201)
     channels = api.context.services.channels
     channels._cipher = Cipher([b"n" * 32, b"k" * 32])
-    assert await channels.rekey() == 1
+    assert await channels.reencrypt_all() == 1
     assert (await stored(api, b"n"))["headers"] == HOOK["headers"]
-    assert await channels.rekey() == 0
+    assert await channels.reencrypt_all() == 0
 
 
 MAIL = {"host": "mail.test", "from": "a@a.test", "to": "b@a.test", "user": "a"}
@@ -143,3 +146,53 @@ async def test_a_webhook_token_stored_in_plain_text_is_hidden_and_kept(api):
     await api.store.put_document(plain, if_version=1)
     shown = (await api.ask("PUT", f"{CHANNELS}/ops", json=channel)).json()
     assert (shown["settings"], shown["version"]) == ({"url": "***"}, 1)
+
+
+REQUIRED = {
+    "slack": {"token": "xoxb-1", "channel": "#ops"},
+    "email": {**OAUTH, "oauth_client_secret": "k"},
+    "pagerduty": {"routing_key": "k"},
+    "opsgenie": {"api_key": "k"},
+    "telegram": {"token": "1:k", "chat": 1},
+}
+URL_SETTINGS = [
+    (kind.name, setting.name)
+    for kind in all_kinds(apprise=False).values()
+    for setting in kind.settings
+    if setting.form is SettingType.URL and not setting.secret
+]
+
+
+@pytest.mark.parametrize(("kind", "name"), URL_SETTINGS)
+async def test_a_token_in_any_url_setting_is_hidden_and_kept(api, kind, name):
+    path, token = f"{CHANNELS}/ops", "x7Kq9ZpL2m"
+    settings = {**REQUIRED.get(kind, {}), name: f"https://proxy.test/{token}/api"}
+    channel = {"kind": kind, "settings": settings}
+    shown = (await api.ask("PUT", path, json=channel, status=201)).json()
+    assert shown["settings"][name] == "***"
+    written_back = await api.ask("PUT", path, json={**channel, "settings": shown["settings"]})
+    assert written_back.json() == shown
+    assert await stored(api) == settings
+    (document,) = await api.store.list_documents("default", DocumentKind.CHANNEL)
+    assert token not in str(document.data)
+    # Version 0.1.0 stored the URL in plain text.
+    plain = {**document.data, "settings": {**shown["settings"], name: settings[name]}}
+    await api.store.put_document(replace(document, data=plain), if_version=1)
+    for page in (CHANNELS, path, "/api/v1/audit"):
+        assert token not in (await api.ask("GET", page)).text
+
+
+@pytest.mark.parametrize(
+    ("kind", "url"),
+    [
+        ("slack", "https://slack.com/api"),
+        ("opsgenie", "https://api.atlassian.com/jsm/ops/integration"),
+        ("email", "https://oauth2.googleapis.com/token"),
+        ("email", f"https://login.microsoftonline.com/{UUID(int=2**127 // 7)}/oauth2/v2.0/token"),
+    ],
+)
+async def test_the_usual_urls_are_shown(api, kind, url):
+    name = dict(URL_SETTINGS)[kind]
+    channel = {"kind": kind, "settings": {**REQUIRED[kind], name: url}}
+    response = await api.ask("PUT", f"{CHANNELS}/ops", json=channel, status=201)
+    assert response.json()["settings"][name] == url

@@ -116,7 +116,7 @@ async def test_slugs_are_made_of_names_before_version_3(api: Api) -> None:
 
 
 async def test_an_update_changes_only_what_it_names(api: Api) -> None:
-    made = await make(api, schedule="15 5 * * *", **BACKUPS)
+    made = await make(api, schedule="15 5 * * *", **{**BACKUPS, "timeout": None})
     changed = await ask(api, "POST", where(made), json={"desc": "nightly", "tz": "Asia/Jakarta"})
     assert changed == {**made, "desc": "nightly", "tz": "Asia/Jakarta"}
     changed = await ask(api, "POST", where(made), json={"timeout": 600, "tags": ""})
@@ -485,7 +485,7 @@ async def test_the_response_names_unknown_fields(api):
     made = await make(api, timout=60, api_key="x")
     assert made["ignored_fields"] == ["timout"]
     changed = await ask(api, "POST", where(made), json={**made, "graze": 60})
-    assert changed["ignored_fields"] == ["graze"]
+    assert changed["ignored_fields"] == ["channels", "graze"]
 
 
 async def test_a_check_links_to_its_public_badge():

@@ -118,10 +118,10 @@ async def test_a_lease_lapses_at_the_instant_at_which_others_may_revoke_it() -> 
     async with serving(InMemory()) as api:
         await join(api, a_node("inc-a", lease_until=NOW))
         assert (await api.get(CLUSTER))["nodes"][0]["lease"]["state"] == "held"
-        assert not await api.store.revoke_lapsed(now=NOW, by="inc-b")
+        assert not await api.store.revoke_expired_leases(now=NOW, by="inc-b")
         api.clock.now += 1
         assert (await api.get(CLUSTER))["nodes"][0]["lease"]["state"] == "lapsed"
-        assert await api.store.revoke_lapsed(now=api.clock.now, by="inc-b")
+        assert await api.store.revoke_expired_leases(now=api.clock.now, by="inc-b")
         assert (await api.get(CLUSTER))["nodes"] == []
 
 
@@ -211,7 +211,9 @@ class TestFiguresOfManyNodes:
             + [build.fail(of_b[2], api.clock.now)],
         }
         for incarnation, some in results.items():
-            await api.store.record(incarnation, some, now=api.clock.now, void=cancellation_reason)
+            await api.store.record(
+                incarnation, some, now=api.clock.now, cancel_check=cancellation_reason
+            )
         stats = await api.get("/api/v1/stats")
         ended = {name: stats["executions"][name] for name in ("claimed", "succeeded", "failed")}
         assert ended == {"claimed": 0, "succeeded": 4, "failed": 1}
@@ -225,7 +227,9 @@ class TestFiguresOfManyNodes:
             api.clock.now += MINUTE
             (claim,) = await self.claim(api, incarnation, 10)
             done = [build.succeed(claim, api.clock.now)]
-            await api.store.record(incarnation, done, now=api.clock.now, void=cancellation_reason)
+            await api.store.record(
+                incarnation, done, now=api.clock.now, cancel_check=cancellation_reason
+            )
         await api.store.leave("inc-a")
         stats = await api.get("/api/v1/stats")
         assert stats["executions"]["succeeded"] == 2

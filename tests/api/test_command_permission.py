@@ -54,6 +54,25 @@ async def test_every_write_needs_the_permission(site, method, path, body):
     assert await site.api.get(JOBS) != before
 
 
+async def test_only_an_admin_key_gains_it_by_listing_all_older_actions(site):
+    older = [
+        "read",
+        "trigger",
+        "pause",
+        "resume",
+        "retry",
+        "cancel",
+        "ping",
+        "acknowledge",
+        "define",
+    ]
+    editor = await site.of(role="editor", actions=older)
+    assert (await editor.post(JOBS, json=NEW)).status_code == 403
+    admin = await site.of(role="admin", actions=[*older, "admin"])
+    assert (await admin.post(JOBS, json=NEW)).status_code == 201
+    assert (await admin.post(KEYS, json={"name": "next", "role": "admin"})).status_code == 201
+
+
 async def test_the_permission_cannot_be_passed_on_without_having_it(site):
     limited = await site.of(role="admin", actions=["read", "define", "admin"])
     wanted = {"name": "x", "role": "editor", "actions": ["command"]}

@@ -2,76 +2,17 @@
 
 import asyncio
 import json
-import secrets
 
 import pytest
 
-from tests.api.deferred import Lab
-from tests.api.harness import EXECUTIONS, JOB, JOBS, serving
+from tests.api.commands import RUNNERS, FakeRunner, lab, quick
+from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.support import build
-from tests.support.stores import make_store
 from tocsin.domain.instant import DAY, MINUTE, SECOND
 
-RUNNERS = "/api/v1/runners"
+__all__ = ["lab", "quick"]
+
 RUNNING = ("claimed", None, [])
-
-
-class FakeRunner:
-    def __init__(self, api, key, **host):
-        self.api, self.key = api, key
-        self.host = {"hostname": "h", "version": "1", "commands": ["backup"], **host}
-        self.claim = secrets.token_urlsafe(16)
-
-    async def post(self, path, status=200, **options):
-        headers = {"Authorization": f"Bearer {self.key}"}
-        path = f"/api/v1/runner/{path}"
-        return (await self.api.ask("POST", path, status=status, headers=headers, **options)).json()
-
-    async def poll(self, capacity=8, wait=0):
-        body = {**self.host, "capacity": capacity, "wait": wait}
-        return (await self.post("poll", json=body))["offers"]
-
-    async def send(self, run, what, status=200, **fields):
-        return await self.post(f"runs/{run}/{what}", status, json={"claim": self.claim, **fields})
-
-    async def output(self, run, offset, data, status=200):
-        query = {"claim": self.claim, "offset": offset}
-        return await self.post(f"runs/{run}/output", status, params=query, content=data)
-
-    async def start(self):
-        (run,) = await self.poll()
-        await self.send(run, "take")
-        return run
-
-
-class CommandLab(Lab):
-    async def runner(self, name, labels=("db",), namespace="default", **host):
-        body, where = {"name": name, "labels": list(labels)}, {"namespace": namespace}
-        made = await self.api.ask("POST", RUNNERS, status=201, json=body, params=where)
-        runner = FakeRunner(self.api, made.json()["key"], **host)
-        await runner.poll(capacity=0)
-        return runner
-
-    async def job(self, target=(), **fields):
-        target = {"command": "backup", "runner": ["db"], **dict(target)}
-        fields = {"name": "export", "schedule": {"cron": "0 0 1 1 *"}, **fields}
-        return await self.api.create(target=target, **fields)
-
-
-@pytest.fixture(params=["sqlite", "postgres", "replicated"])
-async def lab(request, tmp_path):
-    store = make_store(request.param, tmp_path)
-    await store.open()
-    try:
-        async with serving(store) as api:
-            yield CommandLab(api)
-    finally:
-        await store.close()
-
-
-@pytest.fixture
-async def quick(api):
-    return CommandLab(api)
 
 
 async def test_a_command_is_taken_reported_and_recorded(lab):
@@ -147,6 +88,26 @@ async def test_a_waiting_poll_is_woken_and_ends_with_the_node(quick):
     await runner.post("poll", 503, json={"capacity": 1, "wait": 50})
 
 
+@pytest.mark.parametrize("method", ["find_runners", "list_runs"])
+async def test_a_node_whose_store_is_silent_sends_its_runners_elsewhere(quick, monkeypatch, method):
+    runner = await quick.runner("db-1")
+    mended, read = asyncio.Event(), getattr(quick.api.store, method)
+
+    async def cut_off(*arguments, **options):
+        await mended.wait()
+        return await read(*arguments, **options)
+
+    with monkeypatch.context() as patch:
+        module = "api.runners.protocol" if method == "find_runners" else "services.runners.polls"
+        patch.setattr(f"tocsin.{module}.STORE_TIMEOUT", 0.01)
+        patch.setattr(quick.api.store, method, cut_off)
+        await runner.post("poll", 503, json={"capacity": 1, "wait": 50})
+    mended.set()
+    await quick.job()
+    execution = await quick.trigger()
+    assert await runner.poll(wait=50) == [f"{execution}.1"]
+
+
 async def test_a_runner_gets_only_what_its_labels_namespace_and_host_allow(quick):
     await quick.job({"runner": ["db", "eu"]})
     await quick.job({"runner": ["eu-1"], "command": "backup", "shell": "/bin/sh"}, name="free")
@@ -194,7 +155,8 @@ async def test_a_silent_runner_keeps_its_slot_and_its_late_result_counts(lab):
         await first.send(run, "heartbeat")
     assert await lab.troubles() == []
     await lab.advance(MINUTE)
-    assert "no heartbeat" in (await lab.troubles())[0][1]
+    assert "no heartbeat for 1m from db-1;" in (await lab.troubles())[0][1]
+    assert (await lab.get(execution))["open_attempt"]["details"] == {"worker": "db-1"}
     await lab.advance(10 * DAY)
     assert await lab.outcome(await lab.trigger()) == ("skipped", "overlap", [])
     assert (await lab.outcome(execution), await second.poll()) == (RUNNING, [])
@@ -288,12 +250,13 @@ async def test_all_runners_run_once_each_and_a_retry_repeats_only_the_failures(l
     await lab.advance(50 * SECOND)
     await a.send(run, "heartbeat")
     await lab.advance(10 * SECOND)
-    assert len(await lab.troubles()) == 1  # b is silent, although a is not.
+    ((_, error),) = await lab.troubles()
+    assert "no heartbeat for 1m from b;" in error
     await a.send(run, "result", exit_code=0)
     assert await lab.outcome(execution) == RUNNING
     await b.send(run, "result", exit_code=2)
     (attempt,) = (await lab.get(execution))["attempts"]
-    assert attempt["error"] == "failed on 1 of 2 runners (b: exit status 2; success is 0)"
+    assert attempt["error"] == "failed on 1 of 2 runners (b: exit status 2 (expected 0))"
     assert attempt["details"]["runners"]["a"] == {"status": "succeeded", "exit_code": 0}
     await lab.retry()
     assert await a.poll() == []

@@ -9,10 +9,10 @@ from tests.api.harness import JOB, JOBS, Api, serving
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
 from tocsin.cluster.bus import JobsChanged
-from tocsin.domain.codes import CodeRule
 from tocsin.domain.instant import format_instant
 from tocsin.domain.job import Misfire, MisfirePolicy
 from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.store.port import StorageLimits
 
@@ -136,7 +136,7 @@ async def test_a_service_has_defaults_of_its_own() -> None:
         timeout=5 * SECOND,
         retry=RetryPolicy(max_attempts=7),
         misfire=Misfire(policy=MisfirePolicy.SKIP),
-        success=CodeRule(["200"]),
+        success=StatusCodeSet(["200"]),
     )
     async with serving(InMemory(), defaults=defaults) as api:
         job = await api.create(retry={"factor": 3}, misfire={"grace": "2m"})
@@ -218,7 +218,7 @@ async def test_a_job_without_a_fire_to_come_is_refused(api: Api) -> None:
     over = {"every": "1m", "anchor": format_instant(NOW - HOUR), "ends_at": format_instant(NOW)}
     answer = await api.ask("POST", JOBS, status=422, json={**JOB, "schedule": over})
     assert answer.json()["errors"][0]["code"] == "never_fires"
-    assert "no fire to come" in answer.json()["detail"]
+    assert "no future run" in answer.json()["detail"]
 
 
 async def test_others_hear_of_it(api: Api) -> None:

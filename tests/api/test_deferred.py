@@ -11,7 +11,7 @@ from tests.api.harness import EXECUTIONS, JOB, JOBS, serving
 from tests.support import drive
 from tests.support.stores import InMemory, make_store
 from tocsin.domain.deferral import Deferral, OnSilence
-from tocsin.domain.deferred import Phase, Result, accept, finish, heartbeat
+from tocsin.domain.deferred import Phase, WorkerResult, assign_worker, finish, heartbeat
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.sql.deferred_tables import deferred_attempts, output_chunks
@@ -46,9 +46,9 @@ async def test_202_means_running_until_the_result_arrives(lab):
     await lab.create(BEATING, overlap="skip")
     first = await lab.trigger()
     assert await lab.outcome(first) == RUNNING
-    assert await lab.api.store.owned_versions("inc-a") == {}
+    assert await lab.api.store.owned_job_versions("inc-a") == {}
     await lab.api.store.leave("inc-a")
-    assert not (await lab.api.store.pending_work(lab.now(), fact="")).orphans
+    assert not (await lab.api.store.pending_work(lab.now(), key="")).orphans
     assert not await drive.rescue_all(lab.api.store)
 
     for _ in range(4):
@@ -62,7 +62,7 @@ async def test_202_means_running_until_the_result_arrives(lab):
     assert "open_attempt" not in found
     assert (found["state"], found["http_status"]) == ("succeeded", 202)
     assert (found["duration_ms"], found["attempts"][0]["details"]) == (200_001, {"rows": 12})
-    assert (await lab.api.store.pending_work(lab.now(), fact="")).deferred_at is None
+    assert (await lab.api.store.pending_work(lab.now(), key="")).deferred_at is None
     assert await lab.outcome(await lab.trigger()) == RUNNING
 
 
@@ -108,7 +108,7 @@ async def test_of_concurrent_and_repeated_results_one_counts(lab):
     await asyncio.gather(*(lab.finish("failed", error="no", retry=False) for _ in range(8)))
     assert await lab.outcome(execution) == ("failed", None, ["exception", "exception"])
     assert await lab.troubles() == [("failed", "no")]
-    assert (await lab.api.store.stats(since=0, now=lab.now())).tally.failed == 1
+    assert (await lab.api.store.stats(since=0, now=lab.now())).totals.failed == 1
 
 
 async def test_an_overdue_heartbeat_fails_the_attempt_and_a_late_success_replaces_the_retry(lab):
@@ -262,7 +262,7 @@ async def test_a_run_beyond_its_rule_opens_an_incident_while_it_runs(quick):
     await quick.advance(9 * MINUTE)
     assert await quick.troubles() == []
     await quick.advance(2 * MINUTE)
-    assert await quick.troubles() == [("overrun", "it runs for more than 10m")]
+    assert await quick.troubles() == [("overrun", "it has been running for more than 10m")]
 
 
 async def test_a_worker_pulls_its_work(lab, monkeypatch):
@@ -280,7 +280,9 @@ async def test_a_worker_pulls_its_work(lab, monkeypatch):
         return [run.execution.id for run in await store.list_runs(namespace, phase, **filters)]
 
     async def take(execution, name):
-        return (await update(execution, 1, lambda run, now: accept(run, name, now))).attempt.worker
+        return (
+            await update(execution, 1, lambda run, now: assign_worker(run, name, now))
+        ).attempt.worker
 
     await lab.create({})
     taken, cancelled, left = [await lab.trigger() for _ in range(3)]
@@ -301,7 +303,7 @@ async def test_a_worker_pulls_its_work(lab, monkeypatch):
     await lab.advance(2 * DAY)
     assert (await lab.get(left))["error"] == "not started: waited 5m for a printer"
     assert await lab.outcome(left) == ("failed", None, ["timeout"])
-    await update(taken, 1, lambda run, now: finish(run, Result(), now))
+    await update(taken, 1, lambda run, now: finish(run, WorkerResult(), now))
     assert (await lab.get(taken))["attempts"][0]["details"] == {"worker": worker}
 
 
@@ -408,10 +410,10 @@ async def test_a_silent_attempt_is_reported_once_no_rule_hides_it(lab):
     await lab.advance(MINUTE)
     assert await lab.troubles() == []
     await lab.api.ask("DELETE", "/api/v1/rules/quiet", status=204)
-    await lab.api.store.sweep(lab.now(), full=True)
+    await lab.api.store.reconcile_alerts(lab.now(), full=True)
     assert [trouble for trouble, _ in await lab.troubles()] == ["stale"]
     await lab.api.ask("POST", "/api/v1/incidents/1/close")
-    await lab.api.store.sweep(lab.now(), full=True)
+    await lab.api.store.reconcile_alerts(lab.now(), full=True)
     assert await lab.troubles() == []
 
 

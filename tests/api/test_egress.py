@@ -7,7 +7,7 @@ from tocsin.domain.egress import EgressRules
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.store.port import Store
 
-DEFAULTS = JobDefaults(check_host=EgressRules.read(allow="10.0.0.1:8080").why_host_forbidden)
+DEFAULTS = JobDefaults(check_host=EgressRules.parse(allow="10.0.0.1:8080").why_host_forbidden)
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import replace
 from typing import Any
+from unittest.mock import AsyncMock
 
 import httpx
 import pytest
@@ -380,7 +381,7 @@ class TestRoute:
         async def receive() -> Any:
             await asyncio.Event().wait()
 
-        stream = route.EventStream(log.read(None, EventSubscription()))
+        stream = route.EventStream(log.read(None, EventSubscription()), AsyncMock())
         serving_it = asyncio.create_task(stream({"type": "http"}, receive, send))
         await asyncio.sleep(0)
         while len(sent) < 2:
@@ -401,7 +402,7 @@ class TestRoute:
             await gone.wait()
             return {"type": "http.disconnect"}
 
-        stream = route.EventStream(log.read(None, EventSubscription()))
+        stream = route.EventStream(log.read(None, EventSubscription()), AsyncMock())
         serving_it = asyncio.create_task(stream({"type": "http"}, receive, send))
         await asyncio.sleep(0)
         gone.set()

@@ -105,14 +105,14 @@ async def test_pages_of_other_origins_read_nothing_unless_they_are_named() -> No
 async def test_with_keys_off_only_this_machine_is_answered_and_no_foreign_page(
     headers: dict[str, str], status: int
 ) -> None:
-    async with serving(InMemory(), gate=LoopbackAuthenticator()) as api:
+    async with serving(InMemory(), authenticator=LoopbackAuthenticator()) as api:
         answer = await api.client.post(JOBS, json=JOB, headers=headers)
         assert answer.status_code == status, answer.text
         assert api.store.rows["jobs"] == (status == 201)  # type: ignore[attr-defined]
 
 
 async def test_with_keys_off_no_other_name_of_this_machine_is_told_more_than_the_verdict() -> None:
-    async with serving(InMemory(), gate=LoopbackAuthenticator()) as api:
+    async with serving(InMemory(), authenticator=LoopbackAuthenticator()) as api:
         api.checks[0] = replace(api.checks[0], ok=False, detail="db.internal is not reached")
         for host, told in (("localhost:8080", True), ("rebound.example.com", False)):
             ready = (await api.client.get("/readyz", headers={"Host": host})).json()
@@ -122,7 +122,7 @@ async def test_with_keys_off_no_other_name_of_this_machine_is_told_more_than_the
 
 
 async def test_with_keys_off_the_session_says_so_loudly() -> None:
-    api = make_api(InMemory(), gate=LoopbackAuthenticator())
+    api = make_api(InMemory(), authenticator=LoopbackAuthenticator())
     async with httpx.AsyncClient(
         transport=api.client._transport,  # type: ignore[arg-type]
         base_url="http://localhost",

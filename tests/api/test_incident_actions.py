@@ -68,6 +68,52 @@ async def test_an_operator_cannot_silence_for_long_or_end_other_silences(server)
     assert (silence["name"], silence["until"], silence["quick"]) == ("maintenance", None, False)
 
 
+async def test_only_an_unchanged_quick_silence_can_be_ended(server):
+    api, operator = server.api, await server.of(role="operator")
+    await api.create(name="job")
+    await api.ask("PUT", "/api/v1/silences/quick-fix", status=201, json={})
+    assert (await operator.post("/api/v1/silences/quick-fix/end")).status_code == 409
+    for change, status in (({}, 200), ({"ends_at": None}, 409)):
+        (made,) = (await operator.post("/api/v1/jobs/job/silence", json=HOUR_LONG)).json()["items"]
+        path = f"/api/v1/silences/{made['name']}"
+        fields = {key: made[key] for key in ("when", "starts_at", "ends_at", "reason")}
+        await api.ask("PUT", path, json=fields | change)
+        assert (await operator.post(f"{path}/end")).status_code == status
+
+
+async def test_retries_that_do_not_fit_into_the_queue_are_counted_beforehand(server):
+    api = server.api
+    await api.create(name="job", overlap="skip", retry={"max_attempts": 1})
+    for _ in range(13):
+        await run(api, "job")
+        api.clock.now += MINUTE
+
+    async def retry(**body):
+        result = (await api.ask("POST", f"{INCIDENT}/retry", json=body)).json()
+        return result["found"], result["started"], result["left_out"]
+
+    assert await retry(dry_run=True) == (13, 0, 2)
+    assert await retry(interval=0) == (13, 11, 2)
+    assert await retry() == (2, 0, 2)
+    assert (await api.get("/api/v1/executions", state="skipped"))["items"] == []
+    api.clock.now += MINUTE
+    for _ in range(2):
+        await api.run(ok=True)
+    assert await retry() == (2, 1, 1)
+
+
+async def test_a_recovery_that_is_reported_late_counts_with_its_own_time(server):
+    api = server.api
+    await api.ask("PUT", "/api/v1/monitors/backup", status=201, json={})
+    began = api.clock.now
+    api.clock.now += 5 * HOUR
+    for status, at in (("failed", began + HOUR), ("succeeded", began + 3 * HOUR)):
+        report = {"status": status, "at": format_instant(at)}
+        await api.ask("POST", "/api/v1/monitors/backup/reports", status=202, json=report)
+        await api.store.process_alerts(now=api.clock.now)
+    assert (await api.get("/api/v1/reliability"))["current"]["time_to_recover_ms"] == 2 * HOUR
+
+
 async def test_ended_quick_silences_make_room(server, monkeypatch):
     monkeypatch.setattr(quick_silences, "KEPT_SILENCES", 3)
     api = server.api

@@ -90,3 +90,9 @@ async def test_who_was_told_of_an_incident(api: Api) -> None:
         ("ops", "opened", "no response"),
     ]
     await api.ask("GET", f"{INCIDENTS}/9/deliveries", status=404)
+
+
+async def test_an_incident_is_not_notified_until_there_is_a_channel(api):
+    await fail(api, "first")
+    found = await api.get(f"{INCIDENTS}/1")
+    assert (found["channels"], found["told_at"], found["undeliverable"]) == ([], None, True)

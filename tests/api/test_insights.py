@@ -13,7 +13,7 @@ from tests.support.build import DAY, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
 from tocsin.domain.execution import Attempt, ErrorKind
 from tocsin.domain.instant import format_instant
-from tocsin.services.stats import insights
+from tocsin.services.stats import job_history
 from tocsin.store.port import Claim
 
 RECENT = f"{JOBS}:recent"
@@ -87,7 +87,7 @@ class TestCalendar:
     async def test_a_day_with_too_many_still_tells_of_an_early_failure(
         self, api: Api, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(insights, "DAY_SAMPLE", 3)
+        monkeypatch.setattr(job_history, "DAY_SAMPLE", 3)
         job = await api.create(schedule={"every": "1m"}, retry={"max_attempts": 1})
         await fire(api, job, "fsss")
         (day,) = (await api.get(f"{JOBS}/{job['id']}/calendar", days=1))["items"]

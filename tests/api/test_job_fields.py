@@ -21,7 +21,7 @@ from tocsin.domain.codec import spec_from_json, spec_text, spec_to_json
 from tocsin.domain.job import JobSpec
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.domain.targets.registry import TARGETS
-from tocsin.services.jobs.batches import BulkReader
+from tocsin.services.jobs.batches import BulkJobParser
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.services.jobs.targets.registry import SCHEMAS
 from tocsin.store.sql.rows import load_json
@@ -147,7 +147,9 @@ RELEASED = Path(__file__).with_name("stored_definitions.jsonl").read_text().spli
 def test_stored_text_and_lane_are_those_of_the_released_version(case):
     definition = read_definition(case["request"], defaults=JobDefaults(), now=NOW)
     single = lifecycle.plan_create(definition, job_id="id", namespace="default", now=NOW)
-    reader = BulkReader(defaults=JobDefaults(), now=NOW, namespace="default", new_id=lambda: "id")
+    reader = BulkJobParser(
+        defaults=JobDefaults(), now=NOW, namespace="default", new_id=lambda: "id"
+    )
     for new in (single, reader.read(case["request"]), reader.read(case["request"])):
         assert (new.written, new.timer.lane) == (case["stored"], case["lane"])
         assert new.job.spec == spec_from_json(load_json(case["stored"]))

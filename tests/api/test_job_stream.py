@@ -15,7 +15,7 @@ from tocsin.api.context import BodyLimits
 from tocsin.api.jobs import stream as job_stream
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import MINUTE
-from tocsin.store.port import CreateOutcome, NewJobs, StorageLimits
+from tocsin.store.port import CreateOutcome, JobBatch, StorageLimits
 
 
 def summary(created: int, refused: int = 0, replayed: int = 0) -> dict[str, Any]:
@@ -175,7 +175,7 @@ class Slow(InMemory):
         self.sizes: list[int] = []
 
     async def create_job_batches(
-        self, sets: Sequence[NewJobs], *, limits: StorageLimits
+        self, sets: Sequence[JobBatch], *, limits: StorageLimits
     ) -> Sequence[CreateOutcome]:
         self.sizes.append(sum(len(one.jobs) for one in sets))
         await self.gate.wait()
@@ -343,7 +343,7 @@ class Failing(InMemory):
     written = 0
 
     async def create_job_batches(
-        self, sets: Sequence[NewJobs], *, limits: StorageLimits
+        self, sets: Sequence[JobBatch], *, limits: StorageLimits
     ) -> Sequence[CreateOutcome]:
         if self.written:
             raise StoreUnavailable("swordfish")

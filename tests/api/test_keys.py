@@ -171,7 +171,7 @@ def seconds_of(fields: dict[str, Any]) -> float:
 
 
 def rate_of(fields: dict[str, Any]) -> Rate | None:
-    return Rate.read(fields["rate_limit"]) if "rate_limit" in fields else SERVER
+    return Rate.parse(fields["rate_limit"]) if "rate_limit" in fields else SERVER
 
 
 def is_more(child: dict[str, Any], maker: dict[str, Any]) -> bool:

@@ -9,7 +9,7 @@ from tests.support import build
 from tests.support.build import NOW
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.execution import ErrorKind, Reason, State, TriggerKind
-from tocsin.engine.meter import Meter
+from tocsin.engine.metrics import EngineMetrics
 from tocsin.telemetry.metrics import Metrics
 
 JOB = build.job("report")
@@ -27,9 +27,9 @@ def values(metrics: Metrics) -> dict[str, float]:
 
 
 def test_the_engine_can_be_handed_it(metrics: Metrics) -> None:
-    meter: Meter = metrics
-    meter.claimed(claims=3, seconds=0.002)
-    meter.store_failed(StoreUnavailable("x"))
+    meter: EngineMetrics = metrics
+    meter.record_claims(claims=3, seconds=0.002)
+    meter.count_store_error(StoreUnavailable("x"))
     found = values(metrics)
     assert found["tocsin_claim_duration_seconds_count"] == 1
     assert found["tocsin_claim_batch_size_sum"] == 3
@@ -61,7 +61,7 @@ def test_results(metrics: Metrics) -> None:
             build.attempt(2, started_at=NOW + 9_000, error_kind=ErrorKind.TIMEOUT),
         ),
     )
-    metrics.recorded([ok, retrying, failed], seconds=0.004)
+    metrics.record_results([ok, retrying, failed], seconds=0.004)
     found = values(metrics)
     assert found['tocsin_attempts_total{outcome="success"}'] == 1
     assert found['tocsin_attempts_total{outcome="http_status"}'] == 1
@@ -94,7 +94,7 @@ def test_what_ends_without_a_call(metrics: Metrics) -> None:
         reason=Reason.LOST,
         attempts=(build.attempt(error_kind=ErrorKind.LOST),),
     )
-    metrics.closed([skipped, single, cancelled, lost])
+    metrics.count_ended_without_call([skipped, single, cancelled, lost])
     found = values(metrics)
     assert found['tocsin_fires_total{state="skipped"}'] == 8
     assert found['tocsin_executions_total{reason="misfire",state="skipped"}'] == 1
@@ -135,13 +135,13 @@ def test_the_offset_of_the_clock_is_shown_where_there_is_one(metrics: Metrics) -
 
 
 def test_two_do_not_share_anything(metrics: Metrics) -> None:
-    metrics.rejected("jobs")
+    metrics.count_rejection("jobs")
     other = Metrics(version="2", node="b")
     assert values(other)['tocsin_capacity_rejections_total{limit="jobs"}'] == 0
     assert values(metrics)['tocsin_capacity_rejections_total{limit="jobs"}'] == 1
 
 
 def test_only_one_process_of_a_host_reports_the_alert_counts(metrics):
-    metrics.set_alerts({}, open_incidents=1, undeliverable_incidents=1, failing_channels=1)
+    metrics.set_alert_gauges({}, open_incidents=1, undeliverable_incidents=1, failing_channels=1)
     assert b"tocsin_incidents_undeliverable 1.0" in metrics.render_for_host(with_store=True)
     assert b"tocsin_incidents" not in metrics.render_for_host(with_store=False)

@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.access import guarded
 from tests.api.harness import Api
-from tests.support.build import HOUR, MINUTE, NOW
+from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.instant import format_instant
 
 SYNC = "/api/v1/monitors/sync"
@@ -107,6 +107,26 @@ async def test_a_monitor_is_late_since_it_was_due(api: Api) -> None:
     assert (found["health"], found["since"]) == ("late", format_instant(NOW + HOUR))
 
 
+@pytest.mark.parametrize(
+    "schedule",
+    [{"every": "1h"}, {"cron": "0 * * * *", "timezone": "Asia/Tokyo"}, {"oncalendar": "hourly"}],
+)
+async def test_only_an_explicit_null_in_a_report_removes_the_schedule(api, schedule):
+    async def send(**monitor):
+        report = {"status": "succeeded", "monitor": monitor}
+        return await api.ask("POST", f"{SYNC}/reports", status=202, json=report)
+
+    await send(schedule=schedule)
+    before = await api.get(SYNC)
+    api.clock.now += MINUTE
+    await send(grace="7m")
+    after = await api.get(SYNC)
+    assert (after["schedule"], after["grace"]) == (before["schedule"], "7m")
+    assert after["due_at"] is not None
+    await send(schedule=None)
+    assert (await api.get(SYNC))["schedule"] is None
+
+
 async def test_a_late_report_counts_for_its_own_time_without_the_header(api):
     async def send(status, run, hour):
         report = {"status": status, "run": run, "at": format_instant(NOW + hour * HOUR)}
@@ -139,3 +159,33 @@ async def test_a_program_keeps_registering_while_its_key_is_replaced(store):
         assert (await keyed.api.client.delete(f"/api/v1/keys/{old['id']}")).is_success
         assert await register(new) == ("new", False)
         assert await register(other) == ("new", True)
+
+
+@pytest.mark.parametrize(
+    ("fields", "report", "health"),
+    [
+        ({"success_codes": [24]}, {"status": "failed", "exit_status": 24, "error": "24"}, "up"),
+        ({"failure_keywords": ["ERROR"]}, {"message": "ERROR: disk full"}, "down"),
+        ({"success_keywords": ["done"]}, {"message": "done"}, "up"),
+        ({"success_keywords": ["done"]}, {"message": "begun"}, "down"),
+        ({"shortest_run": "1m"}, {"duration": "59s"}, "down"),
+    ],
+)
+async def test_filters_apply_to_reports_too(api, fields, report, health):
+    await ping_url(api, **fields)
+    await api.ask("POST", f"{SYNC}/reports", status=202, json={"status": "succeeded", **report})
+    assert (await api.get(SYNC))["health"] == health
+
+
+async def test_a_job_fires_and_a_monitor_is_due_at_the_times_of_a_calendar(api):
+    schedule = {"oncalendar": "Fri 02:30 Europe/Berlin"}
+    await api.create(name="weekly", schedule=schedule)
+    url = await ping_url(api, schedule=schedule)
+    first = NOW + DAY + 90 * MINUTE
+    for due in (first, first + 7 * DAY):
+        assert (await api.get(SYNC))["due_at"] == format_instant(due)
+        api.clock.now = due - 1
+        assert await api.run() == []
+        api.clock.now = due
+        assert [one.fire_time for one in await api.run()] == [due]
+        await api.client.get(url)

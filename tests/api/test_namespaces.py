@@ -276,7 +276,7 @@ async def test_events_are_of_the_namespace_and_the_tags_of_the_reader(
 async def reading(api: Guarded, count: int) -> None:
     """Wait until so many streams have begun."""
     async with asyncio.timeout(30):
-        while api.api.context.events.readers < count:
+        while api.api.context.events.reader_count < count:
             await asyncio.sleep(0)
 
 

@@ -1,6 +1,7 @@
 """Pings: each row of what healthchecks.io documents, and what its clients rely on."""
 
 import asyncio
+import random
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
 from typing import Any
@@ -14,7 +15,7 @@ from tests.support.build import HOUR, MINUTE, SECOND
 from tests.support.stores import InMemory
 from tests.support.virtual_loop import VirtualLoop
 from tocsin.api.app import create_api
-from tocsin.api.auth.rates import RateCounters, read_rate
+from tocsin.api.auth.rates import RateCounters, parse_rate
 from tocsin.api.monitors.pings import STORE_TIMEOUT, PingMiddleware
 from tocsin.domain.errors import StoreCorrupt, StoreUnavailable
 from tocsin.domain.instant import format_instant
@@ -201,11 +202,73 @@ async def test_a_body_is_kept_as_it_is_and_never_read(api: Api, content: bytes) 
     assert (await look(api))["health"] == "up"
 
 
-async def test_the_first_100_kb_of_a_body_are_kept(api: Api) -> None:
-    path = await make(api)
-    content = bytes(range(256)) * 1_000
-    assert await ping(api, path, "POST", content=content) == (200, "OK")
-    assert await body_of(api) == (100_000, content[:100_000])
+@pytest.mark.parametrize("piece", [7_001, 300_000])
+@pytest.mark.parametrize("size", [100_000, 100_001, 120_000, 120_001, 256_000])
+async def test_the_first_100_kb_and_the_last_20_kb_of_a_body_are_kept(api, size, piece):
+    content = random.Random(size).randbytes(size)
+
+    async def pieces():
+        for start in range(0, size, piece):
+            yield content[start : start + piece]
+
+    assert await ping(api, await make(api), "POST", content=pieces()) == (200, "OK")
+    shortened = content[:100_000] + "\n[…]\n".encode() + content[-20_000:]
+    kept = content if size <= 120_000 else shortened
+    assert await body_of(api) == (len(kept), kept)
+
+
+@pytest.mark.parametrize(
+    ("suffix", "fields", "error"),
+    [
+        ("/fail", {}, "OSError: disk full"),
+        ("", {"failure_keywords": ["OSError"]}, 'the output contains "OSError"'),
+        ("", {"failure_keywords": ["begun"]}, 'the output contains "begun"'),
+        ("", {"success_keywords": ["disk full"]}, None),
+    ],
+)
+async def test_alerts_and_keywords_see_both_ends_of_a_long_body(api, suffix, fields, error):
+    output = "begun\n" + "copied one more file\n" * 50_000 + "OSError: disk full\n"
+    await ping(api, await make(api, **fields) + suffix, "POST", content=output)
+    monitor = await look(api)
+    assert (monitor["health"], monitor["error"]) == ("down" if error else "up", error)
+
+
+@pytest.mark.parametrize("offset", [99_998, 119_998, 139_999, 279_998, 10_200_000])
+async def test_a_keyword_counts_anywhere_in_a_long_body(api, offset):
+    """The keyword straddles the end of the kept head, two chunks, or the start of the tail."""
+    content = b"." * offset + b"ERROR" + b"." * max(299_995 - offset, 19_997)
+
+    async def pieces():
+        for start in range(0, len(content), 20_000):
+            yield content[start : start + 20_000]
+
+    path = await make(api, failure_keywords=["FATAL", "ERROR"])
+    assert await ping(api, path, "POST", content=pieces()) == (200, "OK")
+    assert (await look(api))["error"] == 'the output contains "ERROR"'
+    kept = content[:100_000] + "\n[…]\nERROR\n[…]\n".encode() + content[-20_000:]
+    assert await body_of(api) == (len(kept), kept)
+
+
+@pytest.mark.parametrize("as_report", [False, True])
+@pytest.mark.parametrize(
+    ("fields", "status"),
+    [
+        ({"success_keywords": ["prête"]}, "succeeded"),
+        ({"success_keywords": ["done"]}, "failed"),
+        ({"success_keywords": ["copy"], "failure_keywords": ["prête"]}, "failed"),
+        ({"failure_keywords": ["prête"], "ignore_keywords": True}, "succeeded"),
+        ({"start_keywords": ["prête"]}, "started"),
+    ],
+)
+async def test_each_kind_of_keyword_sees_the_omitted_part(api, as_report, fields, status):
+    output = "copy\n" * 30_000 + "prête\n" + "copy\n" * 30_000
+    path = await make(api, **fields)
+    if as_report:
+        report = {"status": "succeeded", "message": output}
+        await api.ask("POST", f"{MONITORS}/backup/reports", status=202, json=report)
+    else:
+        await ping(api, path, "POST", content=output)
+    assert await said(api) == [(status, None)]
 
 
 async def test_a_body_may_come_in_pieces(api: Api) -> None:
@@ -329,6 +392,19 @@ async def test_a_monitor_is_made_on_request(keyed: Guarded) -> None:
     assert await ping(api, f"/ping/{key}/srv02?create=0") == (404, "not found")
 
 
+async def test_a_query_parameter_without_an_effect_gets_a_warning(keyed):
+    by_uuid, by_slug = await make(keyed.api), f"/ping/{await ping_key(keyed)}/new"
+    for path, status, warns in (
+        (f"{by_uuid}?rid={RUN}", 200, False),
+        (f"{by_uuid}?status=down", 200, True),
+        (f"{by_uuid}?create=1", 200, True),
+        (f"{by_slug}?create=true", 404, True),
+        (f"{by_slug}?create=1&rid={RUN}", 201, False),
+    ):
+        response = await keyed.api.client.get(path)
+        assert (response.status_code, "tocsin-warning" in response.headers) == (status, warns)
+
+
 async def test_a_slug_may_be_the_name_of_another_monitor(keyed: Guarded) -> None:
     api, key = keyed.api, await ping_key(keyed)
     await make(api, name="backup", slug="elsewhere")
@@ -348,7 +424,7 @@ async def test_a_slug_that_cannot_be_a_name_is_explained(keyed: Guarded) -> None
     api, key = keyed.api, await ping_key(keyed)
     status, text = await ping(api, f"/ping/{key}/My%20Job%3F?create=1")
     assert status == 400
-    assert text.startswith("slug: must be up to 100")
+    assert text.startswith("slug: must start with a letter")
 
 
 async def test_a_key_for_some_tags_reaches_only_those(keyed: Guarded) -> None:
@@ -367,7 +443,7 @@ async def test_a_key_for_some_tags_reaches_only_those(keyed: Guarded) -> None:
 async def test_hundreds_of_pings_from_one_address_at_the_full_hour_are_heard() -> None:
     context = make_api(InMemory()).context
     rates = RateCounters()
-    app = create_api(replace(context, rates=rates, rate=read_rate("5/day")))
+    app = create_api(replace(context, rates=rates, rate=parse_rate("5/day")))
     transport = httpx.ASGITransport(app=app, client=("192.0.2.1", 1))
     async with httpx.AsyncClient(transport=transport, base_url="http://x") as client:
         for number in range(5):

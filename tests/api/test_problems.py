@@ -17,7 +17,7 @@ async def test_a_problem_has_the_fields_of_the_standard(api: Api) -> None:
         "type": "urn:tocsin:problem:not_found",
         "title": "Not found",
         "status": 404,
-        "detail": "there is no job 'nope', by id or by name",
+        "detail": "there is no job 'nope'",
         "code": "not_found",
         "errors": [],
     }
@@ -176,7 +176,7 @@ class TestPaths:
         answer = await api.ask(method, path, status=405)
         assert answer.headers["allow"] == allowed
         assert answer.json()["code"] == "method_not_allowed"
-        assert answer.json()["detail"].endswith(f"what is: {allowed}")
+        assert answer.json()["detail"].endswith(f"use {allowed}")
 
 
 class TestParameters:
@@ -216,8 +216,8 @@ class TestParameters:
     async def test_the_nearest_name_is_told(self, api: Api) -> None:
         answer = await api.ask("GET", f"{JOBS}?stauts=active&x=1", status=422)
         messages = [one["message"] for one in answer.json()["errors"]]
-        assert messages[0] == "is not a query parameter; did you mean status?"
-        assert "known are status, tag, text, kind" in messages[1]
+        assert messages[0] == "is an unknown query parameter; did you mean status?"
+        assert "valid parameters are status, tag, text, kind" in messages[1]
 
     async def test_where_none_is_known(self, api: Api) -> None:
         problems = await api.problems("POST", f"{JOBS}?dry_run=1", json=JOB)

@@ -16,12 +16,12 @@ from tests.support.redis import RedisServer, redis_with_tls
 from tests.support.stores import InMemory
 from tocsin.api.app import create_api
 from tocsin.api.auth.failure_limiter import FREE_FAILURES
-from tocsin.api.auth.rates import RateCounters, read_rate
+from tocsin.api.auth.rates import RateCounters, parse_rate
 from tocsin.api.auth.throttle import KeyRateLimit, key_limit_lookup
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.services.access.sign_in import CACHE_TTL
 
-RATE = read_rate("5/day")
+RATE = parse_rate("5/day")
 """By the day, because windows are those of the clock: a test that meets the end of one sees two."""
 
 
@@ -145,7 +145,7 @@ async def test_a_key_is_counted_as_itself_whatever_is_sent_beside_it(
 async def test_a_key_may_have_a_limit_of_its_own(door: Door) -> None:
     async def identify(scope: Scope) -> KeyRateLimit | None:
         key = dict(scope["headers"]).get(b"x-api-key")
-        known = {b"busy": read_rate("8/day"), b"free": read_rate("off")}
+        known = {b"busy": parse_rate("8/day"), b"free": parse_rate("off")}
         return KeyRateLimit(id=key.decode(), rate=known[key]) if key in known else None
 
     rates = RateCounters()
@@ -227,13 +227,13 @@ async def test_whoever_watches_the_node_is_never_refused(door: Door, path: str) 
 
 @pytest.mark.parametrize("text", ["100/minute", "5 per second", "1000/2 hours", "off", "OFF"])
 def test_rates_that_can_be_read(text: str) -> None:
-    assert (read_rate(text) is None) == (text.lower() == "off")
+    assert (parse_rate(text) is None) == (text.lower() == "off")
 
 
 @pytest.mark.parametrize("text", ["", "100", "0/minute", "-1/minute", "a/minute", "100/eon"])
 def test_rates_that_cannot(text: str) -> None:
     with pytest.raises(ValueError, match="is not a rate"):
-        read_rate(text)
+        parse_rate(text)
 
 
 # --- over several nodes
@@ -266,12 +266,12 @@ async def test_who_guesses_is_slowed_down_on_all_nodes(
 ) -> None:
     """Each node by itself would let as many pass again."""
     store = InMemory()
-    monkeypatch.setattr("tocsin.api.auth.rates.FAILURES", read_rate("10/day"))
+    monkeypatch.setattr("tocsin.api.auth.rates.FAILURES", parse_rate("10/day"))
     nodes = []
     for prefix in ("g", "g", "h"):
         rates = RateCounters(redis=server.url, prefix=prefix)
         gate = make_guarded(store)
-        gate.guesses._others = rates
+        gate.guesses._shared = rates
         nodes.append((gate, rates))
     (one, _), (two, _), (elsewhere, _) = nodes
     await one.begin()
@@ -301,7 +301,7 @@ async def test_guesses_are_counted_here_while_redis_is_away() -> None:
     server = RedisServer()
     rates = RateCounters(redis=server.url)
     gate = make_guarded(InMemory())
-    gate.guesses._others = rates
+    gate.guesses._shared = rates
     await gate.begin()
     for _ in range(FREE_FAILURES):
         assert (await gate.anonymous.get(JOBS, headers=UNKNOWN)).status_code == 401

@@ -30,8 +30,8 @@ async def test_a_change_is_told_by_its_fires_and_nothing_is_stored(api: Api) -> 
     assert told["until"] == format_instant(NOW + 365 * DAY)
     assert told["jobs"] == {"new": 1, "gone": 0, "changed": 1, "unchanged": 0}
     assert [(one["kind"], one["text"]) for one in told["findings"]] == [
-        ("moved", "report moves every Monday from 09:00 to 10:00: 52 fires (UTC)"),
-        ("new", "fresh is new, with 1 fire: at 00:00 on the 1st of January, UTC"),
+        ("moved", "report moves every Monday from 09:00 to 10:00: 52 runs (UTC)"),
+        ("new", "fresh is new, with 1 run: at 00:00 on the 1st of January, UTC"),
     ]
     assert api.changes() == ["created"]
     assert (await api.get(f"{JOBS}/report"))["version"] == 1
@@ -63,7 +63,7 @@ async def test_a_job_that_took_longer_than_its_new_interval_is_told(api: Api) ->
     await api.record(build.succeed(claim, api.clock.now - 600_000, duration_ms=600_000))
     told = await rehearse(api, {**JOB, "name": "import", "schedule": {"every": "5m"}})
     assert told["findings"][-1]["text"] == (
-        "import took 10 minutes, and the next fire may come after 5 minutes: both run at the same "
+        "import took 10 minutes, and the next run may start after 5 minutes: both run at the same "
         "time"
     )
 
@@ -105,7 +105,7 @@ async def test_a_job_that_fires_no_more_is_told_as_put_would_leave_it() -> None:
         await api.run()
         told = await rehearse(api, named("once", "0 9 * * *"))
         assert told["findings"][0]["text"] == (
-            "once fires again, with 365 fires: at 09:00 every day, UTC"
+            "once runs again, with 365 runs: at 09:00 every day, UTC"
         )
 
 

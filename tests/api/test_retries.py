@@ -51,12 +51,13 @@ async def test_what_fails_again_can_be_run_again(api: Api) -> None:
     assert (await retry(api, dry_run=True))["found"] == 2
 
 
-async def test_what_somebody_ran_again_is_left_out(api: Api) -> None:
+@pytest.mark.parametrize("headers", [{}, {"Idempotency-Key": "k"}])
+async def test_what_somebody_ran_again_is_left_out(api: Api, headers: dict[str, str]) -> None:
     await fail(api, "import", 2)
     newest = (await api.get(EXECUTIONS))["items"][0]["id"]
-    await api.ask(
-        "POST", f"{EXECUTIONS}/{newest}/retry", status=202, headers={"Idempotency-Key": "k"}
-    )
+    await api.ask("POST", f"{EXECUTIONS}/{newest}/retry", status=202, headers=headers)
+    assert (await retry(api, dry_run=True))["found"] == 1
+    await api.run(ok=True)
     assert (await retry(api))["started"] == 1
 
 
@@ -80,6 +81,18 @@ async def test_the_overlap_policy_of_a_job_holds(api: Api) -> None:
     await fail(api, "import", 3, overlap="skip")
     done = await retry(api)
     assert (done["started"], done["left_out"]) == (1, 2)
+    await api.run(ok=True)
+    assert (await retry(api, dry_run=True))["found"] == 2
+
+
+async def test_paced_retries_queue_if_the_job_forbids_overlap(api: Api) -> None:
+    await fail(api, "import", 3, overlap="skip")
+    done = await retry(api, interval="10s")
+    assert (done["started"], done["left_out"]) == (3, 0)
+    found = await api.get(EXECUTIONS, state="pending")
+    assert sorted(one["due"] for one in found["items"]) == [
+        format_instant(api.clock.now + wait) for wait in (0, 10_000, 20_000)
+    ]
 
 
 async def test_deleted_and_cancelled_jobs_do_not_run_again(api: Api) -> None:
@@ -107,6 +120,7 @@ async def test_one_request_is_bounded(api: Api, monkeypatch: pytest.MonkeyPatch)
         ({"since": None}, ("since", "required")),
         ({"since": "yesterday"}, ("since", "invalid")),
         ({**ALL, "error_kind": "gremlins"}, ("error_kind", "not_one_of")),
+        ({**ALL, "interval": "2m"}, ("interval", "out_of_range")),
         ({**ALL, "state": "succeeded"}, ("state", "unknown_field")),
     ],
 )

@@ -91,7 +91,7 @@ async def test_the_limit_of_another_rule_hides_no_lateness(api):
     api.clock.now += 300_000
     await run(api, late=6_000, took=2_000)
     (incident,) = await open_incidents(api)
-    assert incident["subjects"][0]["error"] == "it began 6s late"
+    assert incident["subjects"][0]["error"] == "it started 6s late"
 
 
 @pytest.mark.parametrize(("rule", "limit"), [({"longest_run": "10s"}, 10_000), ({}, 360_000)])

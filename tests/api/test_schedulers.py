@@ -7,17 +7,19 @@ from urllib.parse import quote
 
 import httpx
 import pytest
+from msgspec import structs
 
 from tests.api.access import Guarded, guarded
 from tests.api.harness import Api, make_api
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
 from tocsin.api.app import create_api
-from tocsin.api.auth.rates import RateCounters, read_rate
+from tocsin.api.auth.rates import RateCounters, parse_rate
 from tocsin.domain.instant import format_instant
 from tocsin.services.monitors import ingest
 from tocsin.services.monitors.lenient_parsing import read_timestamp
 from tocsin.store.port import Store
+from tocsin.store.port.monitors import MonitorWithState
 
 PREFIXES = ("/api/v1/schedulers", "/schedulers")
 WHO = {"scheduler_id": "billing-7f3a", "service_name": "billing", "job_name": "invoices"}
@@ -201,7 +203,7 @@ async def test_a_key_that_may_only_ping_is_enough_to_report(keyed: Guarded, pref
 async def test_sixty_services_with_one_key_start_together() -> None:
     context = make_api(InMemory()).context
     rates = RateCounters()
-    app = create_api(replace(context, rates=rates, rate=read_rate("5/day")))
+    app = create_api(replace(context, rates=rates, rate=parse_rate("5/day")))
     transport = httpx.ASGITransport(app=app, client=("192.0.2.1", 1))
     headers = {"x-api-key": "tcs_shared"}
     async with httpx.AsyncClient(transport=transport, base_url="http://x", headers=headers) as all_:
@@ -338,3 +340,141 @@ async def test_ids_that_look_alike_are_programs_of_their_own(api: Api) -> None:
         await register(api, scheduler_id=name)
     names = {one["name"] for one in (await api.get("/api/v1/monitors"))["items"]}
     assert names == {"billing", "billing-2", "billing-3"}
+
+
+@pytest.mark.parametrize(
+    ("schedule", "zone"),
+    [
+        ("0 2 * * *", "Europe/Riga"),
+        ({"cron": "0 2 * * *"}, "Europe/Riga"),
+        ({"cron": "0 2 * * *", "timezone": "Asia/Tokyo"}, "Asia/Tokyo"),
+    ],
+)
+async def test_the_time_zone_applies_to_a_schedule_without_its_own(api, schedule, zone):
+    program = {**WHO, "schedule": schedule, "timezone": "Europe/Riga"}
+    await api.ask("POST", "/schedulers/register", status=201, json=program)
+    assert (await api.get("/api/v1/monitors/billing-7f3a"))["schedule"]["timezone"] == zone
+
+
+async def test_a_ping_key_does_not_read_the_program_of_another_key(keyed):
+    own, other = [
+        await keyed.of(name=name, role="operator", actions=["ping"]) for name in ("own", "other")
+    ]
+    path = f"/schedulers/{WHO['scheduler_id']}/status"
+    contacts = {"owner_email": "private@example.com", "alert_user_id": "private"}
+    failure = {"status": "failed", "error_message": "private", "metadata": {"private": 1}}
+    await own.post("/schedulers/register", json=WHO | contacts)
+    assert (await own.put(path, json=failure)).json().items() >= (contacts | failure).items()
+    for response in (
+        await other.post("/schedulers/register", json=WHO),
+        await other.put(path, json={"status": "pending"}),
+    ):
+        assert response.json().keys() >= FIELDS
+        assert "private" not in response.text
+
+
+async def test_another_ping_key_gets_back_what_it_sent(keyed):
+    old, new = [
+        await keyed.of(name=name, role="operator", actions=["ping"]) for name in ("old", "new")
+    ]
+    await old.post("/schedulers/register", json=WHO)
+    failure = {"status": "failed", "error_message": "disk full", "metadata": {"rows": 1}}
+    response = await new.put(f"/schedulers/{WHO['scheduler_id']}/status", json=failure)
+    assert response.json().items() >= failure.items()
+
+
+async def test_a_ping_key_still_reads_a_program_that_version_0_1_registered(keyed, monkeypatch):
+    key = await keyed.of(name="own", role="operator", actions=["ping"])
+    add = keyed.api.store.add_monitor
+
+    async def add_without_creator(record, **options):
+        state = structs.replace(record.state, defined_by=None)
+        await add(MonitorWithState(monitor=record.monitor, state=state), **options)
+
+    monkeypatch.setattr(keyed.api.store, "add_monitor", add_without_creator)
+    await key.post("/schedulers/register", json={**WHO, "owner_email": "ops@example.com"})
+    assert (await keyed.api.context.services.monitors.get("billing-7f3a")).state.defined_by is None
+    response = await key.put("/schedulers/billing-7f3a/status", json={"status": "running"})
+    assert response.json()["owner_email"] == "ops@example.com"
+
+
+# --- fields without an effect -------------------------------------------------------------------
+
+NIGHTLY = "0 2 * * *"
+
+
+@pytest.mark.parametrize(
+    ("sent", "ignored"),
+    [
+        ({"owner_email": " a@a.test", "alert_user_id": 7, "team": None}, None),
+        ({"cron_expression": NIGHTLY, "timezone": "Europe/Riga"}, None),
+        ({"schedule": {"every": "60m"}}, None),
+        ({"team": "billing", "metadata": {"a": 1}}, ["metadata", "team"]),
+        ({"owner_email": "x" * 201}, ["owner_email"]),
+        ({"schedule": NIGHTLY, "cron": "0 3 * * *"}, ["cron"]),
+        ({"schedule": 3_600}, ["schedule"]),
+        ({"timezone": "Europe/Riga"}, ["timezone"]),
+        ({"schedule": {"cron": NIGHTLY, "timezone": "UTC"}, "timezone": "CET"}, ["timezone"]),
+        ({"schedule": {"cron": NIGHTLY}, "timezone": "Local"}, ["timezone"]),
+        ({"schedule": {"cron": NIGHTLY}, "timezone": 2}, ["timezone"]),
+    ],
+)
+async def test_a_registration_names_the_fields_without_an_effect(api, sent, ignored):
+    for _ in ("first", "repeated"):
+        assert (await register(api, **sent)).get("ignored_fields") == ignored
+        api.clock.now += MINUTE
+    assert set(await api.get("/schedulers/billing-7f3a")) == FIELDS
+
+
+async def test_a_registration_names_the_fields_that_an_edit_overrides(api):
+    sent = {"owner_email": "ops@example.com", "alert_user_id": "U1", "schedule": NIGHTLY}
+    await register(api, **sent)
+    edited = {"owner": "db team", "schedule": {"cron": "0 0 * * *"}}
+    await api.ask("PATCH", "/api/v1/monitors/billing-7f3a", json=edited)
+    assert (await register(api, **sent))["ignored_fields"] == ["owner_email", "schedule"]
+
+
+@pytest.mark.parametrize(
+    ("sent", "ignored"),
+    [
+        ({"execution_time_ms": 0, "error_message": "", "metadata": {}, "host": None}, None),
+        ({"metadata": "x" * 16_382}, None),
+        ({"metadata": "x" * 16_383}, ["metadata"]),
+        ({"timestamp": "now", "execution_time_ms": -1}, ["execution_time_ms", "timestamp"]),
+        ({"scheduler_id": "other", "job_name": "other"}, ["job_name", "scheduler_id"]),
+        ({"host": "web1", "schedule": "every day"}, ["host", "schedule"]),
+    ],
+)
+async def test_a_status_names_the_fields_without_an_effect(api, sent, ignored):
+    await register(api)
+    told = await tell(api, "/schedulers/billing-7f3a", "completed", **sent)
+    assert (told["status"], told.get("ignored_fields")) == ("completed", ignored)
+
+
+async def test_a_heartbeat_names_the_fields_without_an_effect(api, one):
+    await register(api)
+    beat = await api.ask("POST", f"{one}/heartbeat", json={**WHO, "status": "failed"})
+    assert beat.json()["ignored_fields"] == ["status"]
+    assert "ignored_fields" not in (await api.ask("POST", f"{one}/heartbeat", json=[1])).json()
+
+
+async def test_an_unknown_query_parameter_gets_a_warning(api, prefix, one):
+    await register(api)
+    assert "tocsin-warning" not in (await api.ask("GET", f"{one}/history?limit=1")).headers
+    for path, valid in ((prefix, "namespace"), (f"{one}/history", "limit, namespace")):
+        warning = (await api.ask("GET", f"{path}?page=2")).headers["tocsin-warning"]
+        assert warning.endswith(f"valid parameters are {valid}")
+
+
+async def test_a_report_names_the_parts_of_its_definition_that_an_edit_overrides(api):
+    async def report(**definition):
+        body = {"status": "succeeded", "monitor": {"schedule": {"every": "60m"}, **definition}}
+        response = await api.ask("POST", "/api/v1/monitors/m/reports", status=202, json=body)
+        api.clock.now += MINUTE
+        return response.json().get("ignored_fields")
+
+    assert await report(grace="5m") is None
+    await api.ask("PATCH", "/api/v1/monitors/m", json={"grace": "10m"})
+    assert await report(grace="600s") is None
+    assert await report(grace="5m", slug="other") == ["monitor.grace", "monitor.slug"]
+    assert await report(grace="soon") == ["monitor.grace"]

@@ -227,9 +227,9 @@ async def test_a_rotation_gives_a_new_key_and_keeps_the_old_one_for_a_while(api:
     assert rotated["secret"] != first
     vault = Vault(store=api.store, cipher=Cipher([b"k" * 32]), now=api.clock)
     await vault.refresh()
-    assert vault.valid_values("default", ".signing") == (rotated["secret"], first)
+    assert vault.unexpired_values("default", ".signing") == (rotated["secret"], first)
     api.clock.now += DAY
-    assert vault.valid_values("default", ".signing") == (rotated["secret"],)
+    assert vault.unexpired_values("default", ".signing") == (rotated["secret"],)
     assert (await api.get(SIGNING))["previous_until"] is None
     shorter = (await api.ask("POST", f"{SIGNING}:rotate", json={"overlap": "1h"})).json()
     assert shorter["previous_until"] is not None
@@ -256,15 +256,15 @@ async def test_a_change_of_the_master_key_encrypts_everything_anew(store: Store)
     before, _ = await service(old)
     for n in range(3):
         await before.set("default", f"S{n}", {"value": f"value {n}"})
-    await before.ensure_signing("default")
+    await before.ensure_signing_key("default")
     both, vault = await service(new, old)
-    assert vault.valid_values("default", "S1") == ("value 1",)
-    assert await both.rekey() == 4
-    assert await both.rekey() == 0
+    assert vault.unexpired_values("default", "S1") == ("value 1",)
+    assert await both.reencrypt_all() == 4
+    assert await both.reencrypt_all() == 0
     _, only_new = await service(new)
-    assert only_new.valid_values("default", "S2") == ("value 2",)
+    assert only_new.unexpired_values("default", "S2") == ("value 2",)
     _, only_old = await service(old)
-    assert only_old.valid_values("default", "S2") == ()
+    assert only_old.unexpired_values("default", "S2") == ()
     assert only_old.has("default", "S2")
 
 
@@ -288,7 +288,7 @@ async def test_rows_cannot_be_exchanged(store: Store) -> None:
     assert await store.put_secret(swapped, if_version=1)
     await vault.refresh()
     assert vault.get("default", "MINE") is None
-    assert vault.valid_values("default", "THEIRS") == ("not for me",)
+    assert vault.unexpired_values("default", "THEIRS") == ("not for me",)
 
 
 @pytest.mark.parametrize("way", ["POST", "PUT", "batch"])

@@ -42,13 +42,13 @@ REQUESTS = [
 
 @asynccontextmanager
 async def serving(config: Config, shortcut: FastPath | None) -> AsyncIterator[int]:
-    server = Server(config, most=100, shortcut=shortcut)
+    server = Server(config, max_connections=100, fast_path=shortcut)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         running = asyncio.create_task(server.serve([listener]))
         try:
             yield listener.getsockname()[1]
         finally:
-            server.end()
+            server.begin_shutdown()
             await running
 
 

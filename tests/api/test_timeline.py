@@ -10,7 +10,7 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, execution, j
 from tests.support.drive import add, change
 from tocsin.domain.execution import State
 from tocsin.domain.instant import format_instant
-from tocsin.services.stats import lanes, timeline
+from tocsin.services.stats import timeline, timeline_rows
 
 TIMELINE = "/api/v1/timeline"
 LANES = f"{TIMELINE}/lanes"
@@ -175,7 +175,7 @@ class TestLanes:
     async def test_more_than_may_be_counted_is_told_as_at_least(
         self, api: Api, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(lanes, "INITIAL_STEP_LIMIT", 2)
+        monkeypatch.setattr(timeline_rows, "INITIAL_STEP_LIMIT", 2)
         often = await api.create(schedule={"every": "10s"}, retry={"max_attempts": 1})
         for _ in range(11):
             api.clock.now += 10 * SECOND
@@ -183,7 +183,7 @@ class TestLanes:
         asked = window(NOW, NOW + 2 * MINUTE)
         (lane,) = (await api.get(LANES, **asked))["items"]
         assert [(one["count"], one["at_least"]) for one in lane["past"]] == [(11, False)]
-        monkeypatch.setattr(lanes, "COUNT_BUDGET", 0)
+        monkeypatch.setattr(timeline_rows, "COUNT_BUDGET", 0)
         (lane,) = (await api.get(LANES, **asked))["items"]
         assert lane["job_id"] == often["id"]
         assert [(one["count"], one["at_least"]) for one in lane["past"]] == [(4, True)]

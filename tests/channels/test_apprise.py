@@ -27,7 +27,7 @@ def settings(service: Service) -> dict[str, str]:
 
 async def test_a_notice_reaches_the_service(service: Service, transport: Transport) -> None:
     kind = Apprise(enabled=True)
-    assert kind.check(settings(service)) == []
+    assert kind.validate(settings(service)) == []
     assert await kind.make(settings(service), transport).notify(notice()) is None
     (asked,) = service.asked
     assert asked.body["title"] == "Failed: nightly-import"
@@ -84,7 +84,7 @@ async def test_it_does_nothing_unless_an_admin_switched_it_on(
     service: Service, transport: Transport
 ) -> None:
     kind = Apprise(enabled=False)
-    (problem,) = kind.check(settings(service))
+    (problem,) = kind.validate(settings(service))
     assert problem.message == "Apprise is disabled: set TOCSIN_APPRISE=true on the server"
     # The channel may be older than that.
     with pytest.raises(NotificationError, match="disabled") as failed:
@@ -97,10 +97,10 @@ def test_a_server_without_the_extra_says_how_to_install_it(
     service: Service, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(apprise, "find_spec", lambda name: None)
-    (problem,) = Apprise(enabled=True).check(settings(service))
+    (problem,) = Apprise(enabled=True).validate(settings(service))
     assert "pip install 'tocsin[apprise]'" in problem.message
 
 
 def test_what_is_no_url_is_refused() -> None:
-    (problem,) = Apprise(enabled=True).check({"url": "ntfy.example.com"})
+    (problem,) = Apprise(enabled=True).validate({"url": "ntfy.example.com"})
     assert problem.field == "url"

@@ -40,7 +40,7 @@ class Night:
         ids = (f"01a00000-0000-7000-8000-{number:012x}" for number in count(1))
         self.new_id: Callable[[], str] = lambda: next(ids)
         shared = {"store": self.store, "now": lambda: self.now, "new_id": self.new_id}
-        self.monitors = MonitorService(**shared, most=100)
+        self.monitors = MonitorService(**shared, max_monitors=100)
         self.service = BoardService(**shared)
         self.nodes = [
             BoardUpdater(
@@ -114,12 +114,12 @@ async def test_an_error_shows_on_the_board_and_its_channel_until_it_is_over(
     board = await night.service.get("night")
     slack.ops.archived = True
     assert await night.at(0) + await night.at(0.1) == 0
-    error = await night.service.error_of(board)
+    error = await night.service.last_error(board)
     assert "archived" in str(error)
     assert await night.store.failing_channels(None) == {("default", "ops"): f"board night: {error}"}
     slack.ops.archived = False
     assert await night.at(0.2) == 1
-    assert await night.service.error_of(board) is None
+    assert await night.service.last_error(board) is None
     history = await night.store.list_deliveries("default", "ops")
     assert [one.error is None for one in history] == [True, False]
 

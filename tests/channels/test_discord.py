@@ -84,7 +84,7 @@ def settings(service: Service) -> dict[str, str]:
 async def test_an_incident_is_one_message_with_what_is_needed_to_act(
     service: Service, room: Room, transport: Transport
 ) -> None:
-    assert Discord().check(settings(service)) == []
+    assert Discord().validate(settings(service)) == []
     channel = Discord().make(settings(service), transport)
     reference = await channel.notify(notice(NotificationType.OPENED, subject(count=2)))
     assert room.messages == {

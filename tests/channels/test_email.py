@@ -40,7 +40,7 @@ async def notify(
     transport: Transport, authority: Authority, notified: Notification, given: dict[str, Any]
 ) -> str | None:
     kind = Email(authority.client)
-    assert kind.check(given) == []
+    assert kind.validate(given) == []
     return await kind.make(given, transport).notify(notified)
 
 
@@ -279,11 +279,11 @@ async def test_a_server_that_is_away_is_tried_again(
 @pytest.mark.parametrize(
     ("change", "field", "words"),
     [
-        ({"to": ["ops"]}, "to", "'ops' is not an address such as"),
-        ({"to": ["a@a.example, b@a.example"]}, "to", "is not an address"),
-        ({"to": ["a b@a.example"]}, "to", "is not an address"),
+        ({"to": ["ops"]}, "to", "'ops' must be an address such as"),
+        ({"to": ["a@a.example, b@a.example"]}, "to", "must be an address"),
+        ({"to": ["a b@a.example"]}, "to", "must be an address"),
         ({"to": ["a@a..example"]}, "to", "its domain is invalid"),
-        ({"from": "Tocsin"}, "from", "is not an address"),
+        ({"from": "Tocsin"}, "from", "must be an address"),
         ({"host": "mail.example:587"}, "host", "the port is a separate setting"),
         ({"host": "https://mail.example"}, "host", "must be only a host name or IP address"),
         ({"security": "none", "password": "x"}, "security", "not sent in plain text"),
@@ -292,7 +292,7 @@ async def test_a_server_that_is_away_is_tried_again(
 def test_settings_that_cannot_work_are_refused(
     change: dict[str, Any], field: str, words: str
 ) -> None:
-    (problem,) = Email().check(settings(MailBox(port=25), **change))
+    (problem,) = Email().validate(settings(MailBox(port=25), **change))
     assert problem.field == field
     assert words in problem.message
 

@@ -34,7 +34,7 @@ def provider():
 
 def channel(box, transport, **settings):
     kind, settings = Email(AUTHORITY.client), {**MAIL, "port": box.port, **settings}
-    assert kind.check(settings) == []
+    assert kind.validate(settings) == []
     return kind.make(settings, transport)
 
 
@@ -98,7 +98,7 @@ async def test_provider_errors_are_reported_without_the_secret(
 )
 def test_incomplete_or_unsafe_oauth_settings_are_rejected(change):
     settings = {**MAIL, **CLIENT, "oauth_token_url": "https://login.example", **change}
-    assert [problem.field for problem in Email().check(settings)] == [*change]
+    assert [problem.field for problem in Email().validate(settings)] == [*change]
 
 
 @pytest.mark.parametrize(

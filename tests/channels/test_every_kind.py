@@ -10,8 +10,13 @@ from tests.support.mail import receiving
 from tests.support.service import Answer, answering
 from tocsin.channels.port import NotificationError
 from tocsin.channels.registry import all_kinds
+from tocsin.channels.settings import SettingType
 from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
-from tocsin.domain.alerts.notification import NotificationType, Summary, make_test_notification
+from tocsin.domain.alerts.notification import (
+    NotificationType,
+    ReportSummary,
+    make_test_notification,
+)
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated")  # Apprise imports it.
 
@@ -77,7 +82,7 @@ async def recipient(request, transport):
                 "apprise": {"url": url.replace("http", "json")},
             }.get(request.param, {"url": url})
             person.kind = KINDS[request.param]
-            assert person.kind.check(person.settings) == []
+            assert person.kind.validate(person.settings) == []
             person.channel = person.kind.make(person.settings, transport)
             yield person
 
@@ -98,7 +103,9 @@ async def test_a_monitor_failure_has_enough_detail_to_act_on(recipient):
 
 async def test_a_reliability_digest_arrives_and_pages_nobody(recipient):
     lines = ("Success rate: 99%", "• nightly: 2 incidents")
-    summary = Summary(title="Reliability report", lines=lines, path="/", data={"lines": lines})
+    summary = ReportSummary(
+        title="Reliability report", lines=lines, path="/", data={"lines": lines}
+    )
     empty = make_test_notification("billing", NOW, "key", timezone="UTC")
     digest = replace(
         empty, notification_type=NotificationType.DIGEST, summary=summary, url="https://t.example/r"
@@ -127,6 +134,25 @@ async def test_credentials_are_masked(recipient, count):
     texts = await recipient.receives(notice(NotificationType.OPENED, *down))
     assert_mentions(texts, "app:***@", "PGPASSWORD=***")
     assert "hunter2" not in str([texts, recipient.service.asked])
+
+
+@pytest.mark.parametrize("recipient", sorted(KINDS.keys() - {"apprise"}), indirect=True)
+@pytest.mark.parametrize("as_json", [True, False])
+async def test_an_error_does_not_quote_the_token_in_a_url(recipient, transport, as_json):
+    def quote_path(request):
+        text = f"cannot POST {request.path}"
+        return Answer(404, {"ok": False, "error": text} if as_json else text)
+
+    kind, settings = recipient.kind, recipient.settings
+    if kind.name == "email":
+        settings |= {"user": "a", "oauth_client_id": "app", "oauth_client_secret": "hunter2"}
+    (name,) = (one.name for one in kind.settings if one.form is SettingType.URL)
+    with answering(quote_path) as proxy:
+        channel = kind.make({**settings, name: f"{proxy.url}/x7Kq9ZpL2m/api"}, transport)
+        with pytest.raises(NotificationError) as raised:
+            await channel.notify(notice(NotificationType.OPENED, subject()))
+    assert proxy.asked
+    assert "x7Kq9ZpL2m" not in str(raised.value)
 
 
 async def test_a_subject_that_joins_notifies_by_name(recipient):
@@ -180,6 +206,14 @@ async def test_a_digest_notifies_and_ends_quietly(recipient):
     assert recipient.open_alerts == set()
 
 
+@pytest.mark.parametrize("recipient", sorted(KINDS.keys() - {"email", "apprise"}), indirect=True)
+async def test_retry_after_is_passed_to_the_outbox(recipient):
+    recipient.service.first.append(Answer(429, headers={"Retry-After": "300"}))
+    with pytest.raises(NotificationError) as error:
+        await recipient.receives(notice())
+    assert (error.value.retry_after, error.value.permanent) == (300_000, False)
+
+
 @pagers
 async def test_an_incident_of_any_size_pages_again_when_it_grows(recipient):
     paged = [
@@ -223,3 +257,14 @@ async def test_an_escalation_pages_a_second_team_of_the_account(recipient, trans
     second = recipient.kind.make(recipient.settings | difference, transport)
     await second.notify(notice(NotificationType.ESCALATED))
     assert len(recipient.notifications) == 2
+
+
+async def test_a_superseded_incident_is_resolved_without_an_all_clear(recipient):
+    await recipient.receives(notice())
+    closed = notice(NotificationType.CLOSED, closed_at=NOW)
+    texts = await recipient.receives(
+        replace(closed, incident=replace(closed.incident, subjects=()))
+    )
+    assert recipient.open_alerts == set()
+    assert texts == [] or recipient.kind.name == "webhook"
+    assert "Recovered" not in str([request.raw for request in recipient.service.asked])

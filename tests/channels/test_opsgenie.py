@@ -50,7 +50,7 @@ async def test_an_incident_creates_an_alert_for_the_teams(
     service: Service, transport: Transport
 ) -> None:
     given = {**settings(service), "teams": ["Operations"]}
-    assert Opsgenie().check(given) == []
+    assert Opsgenie().validate(given) == []
     notified = notice(NotificationType.OPENED, subject(count=2))
     await Opsgenie().make(given, transport).notify(notified)
     (asked,) = service.asked

@@ -57,7 +57,7 @@ async def test_an_incident_triggers_an_alert_with_what_is_needed_to_act(
     service: Service, transport: Transport
 ) -> None:
     notified = notice(NotificationType.OPENED, subject(count=2), severity=Severity.WARNING)
-    assert PagerDuty().check(settings(service)) == []
+    assert PagerDuty().validate(settings(service)) == []
     await PagerDuty().make(settings(service), transport).notify(notified)
     (asked,) = service.asked
     assert asked.body["dedup_key"] == notified.incident.id

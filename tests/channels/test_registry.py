@@ -30,7 +30,7 @@ def test_settings_are_told_as_people_need_them(kind: ChannelKind) -> None:
     (entry,) = json.loads(json.dumps(describe_kinds([kind])))
     assert entry["kind"] == kind.name
     secrets = {one["name"] for one in entry["settings"] if one["secret"]}
-    assert secrets == kind.secrets
+    assert secrets == kind.secret_names
     assert secrets, "a channel without any credential would be new"
     for one in entry["settings"]:
         assert one["about"][0].isupper()
@@ -42,7 +42,7 @@ def test_the_manual_has_an_example_that_works(kind: ChannelKind, transport: Tran
     examples = [one["settings"] for one in documented() if one.get("kind") == kind.name]
     assert examples
     for settings in examples:
-        assert kind.check(settings) == []
+        assert kind.validate(settings) == []
         kind.make(settings, transport)
 
 
@@ -71,4 +71,4 @@ def test_a_kind_that_is_switched_off_says_so() -> None:
     reasons = {entry["kind"]: entry["unavailable"] for entry in describe_kinds(KINDS.values())}
     assert set(reasons.values()) == {None}
     off = all_kinds(apprise=False)["apprise"]
-    assert off.unavailable == "Apprise is disabled: set TOCSIN_APPRISE=true on the server"
+    assert off.unavailable_reason == "Apprise is disabled: set TOCSIN_APPRISE=true on the server"

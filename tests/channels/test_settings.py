@@ -4,11 +4,12 @@ from collections.abc import Mapping
 
 import pytest
 
-from tocsin.channels.settings import BaseChannelKind, Setting, SettingType, SettingValues
+from tocsin.channels.port import ChannelKind
+from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.domain.job import Json
 
 
-class Example(BaseChannelKind):
+class Example(ChannelKind):
     name = "example"
     title = "Example"
     settings = (
@@ -37,7 +38,7 @@ class Example(BaseChannelKind):
 
 
 def test_secrets_are_the_settings_that_are_declared_so() -> None:
-    assert Example().secrets == {"token"}
+    assert Example().secret_names == {"token"}
 
 
 def test_settings_of_every_form_are_accepted_and_read() -> None:
@@ -49,15 +50,15 @@ def test_settings_of_every_form_are_accepted_and_read() -> None:
         "to": ["ana", "bo", "ana"],
         "headers": {"X-Team": "ops"},
     }
-    assert Example().check(written) == []
+    assert Example().validate(written) == []
     given = SettingValues(Example.settings, written)
     assert given.text("token") == "t"
     assert given.text("url") == "https://a.example"
     assert given.number("port") == 25
     assert given.text("chat") == "-100123"
-    assert given.switch("quiet")
+    assert given.boolean("quiet")
     assert given.text("mode") == "a"
-    assert given.texts("to") == ("ana", "bo")
+    assert given.text_list("to") == ("ana", "bo")
     assert given.headers("headers") == (("X-Team", "ops"),)
 
 
@@ -65,8 +66,8 @@ def test_what_is_not_given_is_empty() -> None:
     given = SettingValues(Example.settings, {"token": "t", "url": ""})
     assert given.text("url") == "https://a.example"
     assert given.number("port") is None
-    assert not given.switch("quiet")
-    assert given.texts("to") == ()
+    assert not given.boolean("quiet")
+    assert given.text_list("to") == ()
     assert given.headers("headers") == ()
 
 
@@ -91,15 +92,15 @@ def test_what_is_not_given_is_empty() -> None:
         ({"to": ["a", ""]}, "each entry must be a string"),
         ({"to": ["a"] * 51}, "has 51 entries; 50 are accepted"),
         ({"headers": ["X-Team"]}, "must be an object such as"),
-        ({"headers": {"a b": "c"}}, "'a b' is not a header name"),
+        ({"headers": {"a b": "c"}}, "'a b' is an invalid header name"),
         ({"headers": {"Content-Length": "5"}}, "Content-Length is set by Tocsin"),
         ({"headers": {"X-Team": "a\nb"}}, "X-Team must be on one line"),
-        ({"tokn": "t"}, "is not a setting; known settings are token, url, port"),
+        ({"tokn": "t"}, "is an unknown setting; valid settings are token, url, port"),
     ],
 )
 def test_what_is_wrong_names_the_field_and_what_is_accepted(
     wrong: Mapping[str, Json], words: str
 ) -> None:
-    found = Example().check({"token": "t", **wrong})
+    found = Example().validate({"token": "t", **wrong})
     assert [problem.field for problem in found] == list(wrong)
     assert words in found[0].message

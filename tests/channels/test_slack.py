@@ -293,19 +293,19 @@ async def test_a_test_is_told_as_one(slack: FakeSlack, slack_channel: Channel) -
         ({"channel": "<!channel>"}, "channel", "such as #ops"),
         ({"mention": "ana"}, "mention", "an id such as U0123456789"),
         ({"api_url": "slack.com"}, "api_url", "absolute"),
-        ({"chanel": "#ops"}, "chanel", "is not a setting"),
+        ({"chanel": "#ops"}, "chanel", "is an unknown setting"),
     ],
 )
 def test_settings_that_cannot_work_are_refused(
     changes: dict[str, Any], field: str, words: str
 ) -> None:
-    [problem] = Slack().check({"token": TOKEN, "channel": "#ops", **changes})
+    [problem] = Slack().validate({"token": TOKEN, "channel": "#ops", **changes})
     assert problem.field == field
     assert words in problem.message
 
 
 def test_the_token_is_a_secret() -> None:
-    assert Slack().secrets == {"token"}
+    assert Slack().secret_names == {"token"}
 
 
 async def test_the_thread_names_who_recovered_although_the_order_changes(

@@ -23,7 +23,7 @@ from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis, parse_instant
 
 BOARD = Board(
     title="Nightly jobs",
-    window=DailyWindow.read("00:00-06:00", timezone="Asia/Jakarta"),
+    window=DailyWindow.parse("00:00-06:00", timezone="Asia/Jakarta"),
     url="https://tocsin.example/monitors",
 )
 OPENS = parse_instant("2026-12-23T17:00:00Z")
@@ -60,17 +60,17 @@ class Looks:
 
     async def look(self, now: Millis, *rows: BoardRow) -> Post:
         """What is at the end of the channel afterwards."""
-        state = BoardState.read(self.kept)
+        state = BoardState.from_json(self.kept)
         sheet = plan_board_update(self.board, state, rows, now).send
         assert sheet is not None
         self.slack.now = max(self.slack.now, now / 1_000)
         for _ in range(5):
             try:
-                kept = await SlackBoard.of(self.settings, self.means).send(sheet, state)
+                kept = await SlackBoard(self.settings, self.means).send(sheet, state)
             except NotificationError as failure:
                 self.slack.now += (failure.retry_after or 10 * SECOND) / 1_000
             else:
-                self.kept = kept.write()
+                self.kept = kept.to_json()
                 return self.slack.ops.read[-1]
         raise AssertionError("it was not sent")
 

@@ -20,7 +20,7 @@ from tocsin.domain.alerts.board import (
 )
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, format_instant, parse_instant
 
-JAKARTA = DailyWindow.read("00:00-06:00", timezone="Asia/Jakarta")
+JAKARTA = DailyWindow.parse("00:00-06:00", timezone="Asia/Jakarta")
 BOARD = Board(title="Nightly jobs", window=JAKARTA)
 OPENS = parse_instant("2026-12-23T17:00:00Z")
 """Midnight in Jakarta."""
@@ -45,7 +45,7 @@ def sent(
 
 
 def window(zone: str, now: str, text: str = "00:00-06:00", *days: str) -> tuple[str, str] | None:
-    made = DailyWindow.read(text, timezone=zone, **({"days": days} if days else {}))
+    made = DailyWindow.parse(text, timezone=zone, **({"days": days} if days else {}))
     found = made.current_range(parse_instant(now))
     return None if found is None else (format_instant(found[0]), format_instant(found[1]))
 
@@ -133,7 +133,7 @@ def test_what_was_not_sent_is_planned_again() -> None:
 
 
 def test_a_board_for_the_whole_day_ends_and_begins_at_one_instant() -> None:
-    board = replace(BOARD, window=DailyWindow.read("00:00-24:00", timezone="Asia/Jakarta"))
+    board = replace(BOARD, window=DailyWindow.parse("00:00-24:00", timezone="Asia/Jakarta"))
     state = sent([row()], OPENS, board=board)
     last = plan_board_update(board, state, [row()], OPENS + DAY)
     assert last.send is not None
@@ -145,7 +145,7 @@ def test_a_board_for_the_whole_day_ends_and_begins_at_one_instant() -> None:
 
 def test_a_window_that_was_made_shorter_ends_at_once() -> None:
     state = sent([row()], OPENS)
-    shorter = replace(BOARD, window=DailyWindow.read("00:00-01:00", timezone="Asia/Jakarta"))
+    shorter = replace(BOARD, window=DailyWindow.parse("00:00-01:00", timezone="Asia/Jakarta"))
     found = plan_board_update(shorter, state, [row()], OPENS + 2 * HOUR)
     assert found.send is not None
     assert found.send.last
@@ -217,13 +217,13 @@ def test_a_window_is_on_the_clocks_of_its_zone(
 )
 def test_a_window_that_is_none_is_refused(text: str, more: dict[str, Any], words: str) -> None:
     with pytest.raises(ValueError, match=words):
-        DailyWindow.read(text, **more)
+        DailyWindow.parse(text, **more)
 
 
 def test_a_state_is_kept_as_text() -> None:
     state = replace(sent([row()], OPENS), reference="C1 1.2")
-    assert BoardState.read(state.write()) == state
-    assert [BoardState.read(text) for text in (None, "", "{}", "[1]", "C1 1.2")] == [None] * 5
+    assert BoardState.from_json(state.to_json()) == state
+    assert [BoardState.from_json(text) for text in (None, "", "{}", "[1]", "C1 1.2")] == [None] * 5
 
 
 @given(

@@ -178,4 +178,4 @@ async def test_what_is_no_slack_is_named_so(slack: FakeSlack, slack_transport: T
 
 def test_a_reference_that_is_none_of_this_version_is_as_good_as_none() -> None:
     references = (None, "", "C1/1.2", "{}", "[]", '{"ts": 1}')
-    assert [ThreadState.read(reference) for reference in references] == [None] * 6
+    assert [ThreadState.from_json(reference) for reference in references] == [None] * 6

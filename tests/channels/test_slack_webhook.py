@@ -15,7 +15,7 @@ from tocsin.domain.instant import SECOND
 
 
 def made(slack_transport: Transport, **settings: Any) -> Channel:
-    assert SlackWebhook().check(settings) == []
+    assert SlackWebhook().validate(settings) == []
     return SlackWebhook().make(settings, slack_transport)
 
 
@@ -119,6 +119,6 @@ async def test_a_server_that_the_rules_forbid_is_not_called(
 
 
 def test_the_url_is_a_secret_and_needed() -> None:
-    assert SlackWebhook().secrets == {"url"}
-    [problem] = SlackWebhook().check({"mention": "@here"})
+    assert SlackWebhook().secret_names == {"url"}
+    [problem] = SlackWebhook().validate({"mention": "@here"})
     assert (problem.field, problem.code) == ("url", "required")

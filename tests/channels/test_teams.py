@@ -56,7 +56,7 @@ def shown(element: Any) -> list[str]:
 async def test_an_incident_is_a_card_with_what_is_needed_to_act(
     service: Service, transport: Transport
 ) -> None:
-    assert Teams().check(settings(service)) == []
+    assert Teams().validate(settings(service)) == []
     notified = notice(NotificationType.OPENED, subject(count=2))
     assert await Teams().make(settings(service), transport).notify(notified) is None
     card = service.asked[0].body["attachments"][0]["content"]

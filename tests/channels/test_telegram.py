@@ -93,7 +93,7 @@ def settings(service: Service) -> dict[str, Any]:
 async def test_an_incident_is_one_message_with_what_is_needed_to_act(
     service: Service, chat: Chat, transport: Transport
 ) -> None:
-    assert Telegram().check(settings(service)) == []
+    assert Telegram().validate(settings(service)) == []
     channel = Telegram().make({**settings(service), "topic": 7}, transport)
     assert await channel.notify(notice(NotificationType.OPENED, subject(count=2))) == f"{CHAT}/1"
     assert chat.messages == {

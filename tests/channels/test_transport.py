@@ -35,7 +35,7 @@ async def never(request: HttpRequest) -> HttpOutcome:
 
 
 def transports(allow: str) -> TransportFactory:
-    guard = EgressGuard(EgressRules.read(allow=allow))
+    guard = EgressGuard(EgressRules.parse(allow=allow))
     return TransportFactory(call=never, guard=guard, resolver=Names(), signers=None)
 
 
@@ -86,7 +86,7 @@ async def test_notices_are_signed_with_the_key_of_their_namespace() -> None:
     secrets = SecretService(
         store=store, vault=vault, cipher=cipher, now=lambda: NOW, new_id=lambda: "id"
     )
-    await secrets.ensure_signing("default")
+    await secrets.ensure_signing_key("default")
     shared = TransportFactory(
         call=never, guard=AllowAll(), resolver=Names(), signers=SignerCache(vault)
     )

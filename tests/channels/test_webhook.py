@@ -22,7 +22,7 @@ def service() -> Iterator[Service]:
 
 async def test_a_notice_is_posted_as_documented(service: Service, transport: Transport) -> None:
     settings = {"url": f"{service.url}/hook?a=1", "headers": {"X-Team": "ops"}}
-    assert Webhook().check(settings) == []
+    assert Webhook().validate(settings) == []
     notified = notice(
         NotificationType.OPENED, subject(count=2), subject("backup", recovered_at=NOW)
     )
@@ -154,7 +154,7 @@ async def test_a_server_that_is_away_is_tried_again(transport: Transport) -> Non
 
 def test_headers_that_tocsin_writes_are_refused() -> None:
     settings = {"url": "https://a.example", "headers": {"Webhook-Id": "5"}}
-    (problem,) = Webhook().check(settings)
+    (problem,) = Webhook().validate(settings)
     assert (problem.field, problem.message) == (
         "headers",
         "Webhook-Id is set by Tocsin; leave it out",

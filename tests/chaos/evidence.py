@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any
 
-from tests.support.process import Row, Tocsin, now_ms, rfc3339, wait_until
+from tests.support.process import Row, Rows, Tocsin, now_ms, rfc3339, wait_until
 from tests.support.receiver import Arrival
 
 LOST = "lost"
@@ -44,20 +44,22 @@ class Interruption:
     began_ns: int
     in_hands: Mapping[str, Row]
     """What it had claimed and not finished, by id, as its database says."""
+    dead_ns: int
+    """When it was known to be dead; it may have started calls until then."""
     over_ns: int = 0
     """When its successor was ready (or it went on)."""
 
     @property
     def in_flight(self) -> int:
         """How many calls can have been under way, or made and not yet recorded."""
-        return sum(row.due <= self.began_ns // 1_000_000 for row in self.in_hands.values())
+        return sum(row.due <= self.dead_ns // 1_000_000 for row in self.in_hands.values())
 
 
 def kill(node: Tocsin) -> Interruption:
     """Kill a node and take note of what it had in hands."""
     began = time.time_ns()
     node.kill()
-    return Interruption(began_ns=began, in_hands=_claimed(node))
+    return Interruption(began_ns=began, dead_ns=time.time_ns(), in_hands=_claimed(node))
 
 
 def restart(node: Tocsin, interruption: Interruption) -> None:
@@ -223,6 +225,12 @@ def delete_ticking(tocsin: Tocsin, jobs: Sequence[Mapping[str, Any]]) -> int:
         assert tocsin.client.delete(f"/api/v1/jobs/{job['id']}").status_code in {200, 204}
     wait_until(lambda: rows.unfinished() == 0, "nothing is left to do")
     return until
+
+
+def wait_all_ended(rows: Rows) -> None:
+    """Wait until every fire is planned and every execution has ended."""
+    # In this order: a claim between the two queries turns a timer into an unfinished execution.
+    wait_until(lambda: rows.timers() == 0 and rows.unfinished() == 0, "every job has ended")
 
 
 def check_once(rows: Iterable[Row], arrivals: Iterable[Arrival]) -> None:

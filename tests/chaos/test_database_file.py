@@ -95,7 +95,7 @@ def _assert_refused(ended: Ended, path: Path, *words: str) -> None:
     """It ended with the code for a failure and said what is wrong with which file."""
     assert ended.code == 1, f"exit code {ended.code}: {ended.output}"
     assert str(path) in ended.output, ended.output
-    said = ended.output.lower()
+    said = ended.output.replace(str(path.parent), "").lower()  # Without the name of the test.
     assert any(word in said for word in words), f"none of {words} in: {ended.output}"
     assert len(ended.output) < 4_000, "that is not a sentence"
 
@@ -211,12 +211,12 @@ def test_locked_at_the_start(node: NodeFactory, filled: Path) -> None:
         "UPDATE jobs SET version = version",
     ):
         tocsin.start(ready=False)
-        wait_until(lambda: "locked" in tocsin.log(), "it says that it is locked")
-        assert str(tocsin.database) in tocsin.log(), tocsin.log()
-        refused = "start.failed" in tocsin.log()
-        if refused:
-            assert tocsin.wait() == 1
-    if refused:
+        path = str(tocsin.database)  # It has the name of this test in it.
+        wait_until(lambda: "locked" in tocsin.log().replace(path, ""), "it says that it is locked")
+        assert path in tocsin.log(), tocsin.log()
+    wait_until(lambda: not tocsin.alive or any(tocsin.events("started")), "it exits or starts")
+    if not tocsin.alive:
+        assert (tocsin.wait(), "start.failed" in tocsin.log()) == (1, True)
         tocsin.start()
     else:
         tocsin.wait_listening()

@@ -1,5 +1,6 @@
 """Deferred work with real nodes, the library and the CLI: it outlives every node, on each store."""
 
+import asyncio
 import json
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -172,3 +173,31 @@ def test_a_deadline_fails_the_execution_and_the_url_does_not_follow_a_redirect(t
         wait_until(lambda: second.seen, "the redirected call")
         assert "tocsin-report-url" in first.seen[0].headers
         assert "tocsin-report-url" not in second.seen[0].headers
+
+
+async def test_async_with_reports_output_a_result_and_the_cancellation_of_its_task(tmp_path):
+    with single_node(tmp_path) as node, listening() as target:
+        create(node, target.url("/accept"), retry={"max_attempts": 1})
+        execution, headers = start(node, target)
+        async with DeferredRun(headers["tocsin-report-url"]) as run:
+            print("exporting", file=run)
+            run.details["tables"] = 3
+        found = node.get(f"/executions/{execution}")
+        assert (found["state"], found["attempts"][0]["details"]) == ("succeeded", {"tables": 3})
+        assert node.get(f"/executions/{execution}/output")["items"][0]["text"] == "exporting\n"
+
+        execution, headers = start(node, target)
+        working = asyncio.Event()
+
+        async def work():
+            async with DeferredRun(headers["tocsin-report-url"]):
+                working.set()
+                await asyncio.Event().wait()
+
+        task = asyncio.create_task(work())
+        await working.wait()
+        task.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await task
+        found = node.get(f"/executions/{execution}")
+        assert (found["state"], "CancelledError" in found["error"]) == ("failed", True)

@@ -145,9 +145,7 @@ def test_full_disk_and_recovery(
     assert any(str(disk.path / "tocsin.db") in str(entry) for entry in told), told[:2]
     assert len(told) < 100, f"the log repeats it {len(told)} times"
     if isinstance(disk, Tmpfs):
-        assert any(word in reason for word in ("full", "space")), (
-            f"/readyz does not tell why: {reason}"
-        )
+        assert _says_full(reason, disk), f"/readyz does not tell why: {reason}"
 
     disk.free(tocsin)
     wait_until(tocsin.is_ready, "it is ready again without help")
@@ -194,19 +192,17 @@ def test_started_on_a_full_disk(disk: SmallDisk, node: NodeFactory, receiver: Re
     assert ended.code == 1, ended.output
     assert str(disk.path / "fresh.db") in ended.output
     if disk_is_full:
-        assert "full" in ended.output or "space" in ended.output, ended.output
+        assert _says_full(ended.output, disk), ended.output
         tocsin.start(ready=False)
-        wait_until(
-            lambda: not tocsin.alive or "store_full" in tocsin.log() or "full" in tocsin.log(),
-            "it says that the disk is full",
-        )
+        wait_until(lambda: _says_full(tocsin.log(), disk), "it says that the disk is full")
+        disk.free(tocsin)
+        # A process that has said so may be about to exit.
+        wait_until(lambda: not tocsin.alive or any(tocsin.events("started")), "it exits or starts")
         if tocsin.alive:
-            disk.free(tocsin)
             tocsin.wait_listening()
             wait_until(tocsin.is_ready, "it is ready without help")
         else:
             assert tocsin.wait() == 1
-            disk.free(tocsin)
             tocsin.start()
         # Those that it makes first may be the ones that it had claimed when it was killed.
         wait_until(
@@ -214,6 +210,11 @@ def test_started_on_a_full_disk(disk: SmallDisk, node: NodeFactory, receiver: Re
             "it fires again",
         )
         receiver.wait_for(receiver.count() + JOBS)
+
+
+def _says_full(text: str, disk: SmallDisk) -> bool:
+    # The path has the name of the test in it.
+    return any(word in text.replace(str(disk.path), "") for word in ("full", "space"))
 
 
 def _not_ready(tocsin: Tocsin) -> str:

@@ -38,6 +38,7 @@ ROW = Row(
 SECOND = {**ANSWERED, "number": 2}
 KILL = Interruption(
     began_ns=(FIRE + 100) * 1_000_000,
+    dead_ns=(FIRE + 101) * 1_000_000,
     over_ns=(FIRE + 2_000) * 1_000_000,
     in_hands={ID: replace(ROW, state="claimed", available_at=FIRE, attempts=[])},
 )

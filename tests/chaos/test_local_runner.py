@@ -70,8 +70,10 @@ def test_a_node_runs_named_commands_if_its_operator_turns_that_on(tmp_path):
 
         node.kill()
         wait_until(lambda: not runner_pids(tmp_path), "the runner ends with its node")
+        node.env["TOCSIN_NODE_NAME"] = "new-container"
         node.start()
         assert run()[0]["state"] == "succeeded"
+        assert [one["name"] for one in node.get("/runners")["items"]] == ["server-node-1"]
 
         assert cli("runners", "add", "db-1", "--label", "db,eu").startswith("tcs_runner_")
         cli("runners", "label", "db-1", "")

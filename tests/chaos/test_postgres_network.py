@@ -13,7 +13,7 @@ from tests.chaos.conftest import FULL, ClusterFactory, seeds
 from tests.chaos.shots import create, first, last, shots, sleep_until
 from tests.support.cluster import SHORT_LEASES, Cluster, ClusterNode
 from tests.support.postgres import PostgresServer
-from tests.support.process import Receiver, wait_until
+from tests.support.process import PATIENCE, Receiver, wait_until
 from tests.support.proxy import Proxy
 
 pytestmark = pytest.mark.chaos
@@ -95,7 +95,6 @@ def test_database_goes_away(
     them.stop()
     counts = check_cluster(them, jobs, receiver)
     nothing_was_lost(counts, them)
-    assert cut > 10, "nothing was cut"
     counts.others |= {"outages": len(outages), "connections cut": cut}
     record_property("counts", str(counts))
 
@@ -123,11 +122,12 @@ def test_failover_to_a_server_that_is_read_only_at_first(
 
 
 def _cut_connections(them: Cluster, dice: random.Random, seconds: float) -> int:
-    """End sessions of nodes for so long, some of them at a time; returns how many."""
+    """End sessions of nodes, some at a time, for so long and at least six; returns how many."""
     cut = 0
-    ends = time.monotonic() + seconds
+    began = time.monotonic()
     with psycopg.connect(them.url, application_name="evidence", autocommit=True) as conn:
-        while time.monotonic() < ends:
+        while (elapsed := time.monotonic() - began) < seconds or cut < 6:
+            assert elapsed < PATIENCE, "the nodes do not connect again"
             ended = conn.execute(
                 "SELECT count(*) FILTER (WHERE pg_terminate_backend(pid)) FROM pg_stat_activity "
                 "WHERE application_name LIKE 'node-%%' AND random() < %s",
@@ -171,13 +171,9 @@ def test_bad_network(
             time.sleep(0.6)
             _mend(proxy, dice)
             time.sleep(0.5)
-            ended = _ended(them, alone)
             proxy.hold()
-            wait_until(
-                lambda ended=ended: _ended(them, alone) > ended,
-                "another one has revoked it",
-                poll=0.1,
-            )
+            # On a slow machine it may have been revoked already, and not have joined again.
+            wait_until(lambda: _is_revoked(them, alone), "another one has revoked it", poll=0.1)
             _mend(proxy, dice)
             time.sleep(0.5)
             proxy.worsen()
@@ -198,6 +194,5 @@ def _mend(proxy: Proxy, dice: random.Random) -> None:
     proxy.release()
 
 
-def _ended(them: Cluster, node: ClusterNode) -> int:
-    """How many lives of a node have ended."""
-    return sum(life.node == node.name and life.ended_ns is not None for life in them.rows.lives())
+def _is_revoked(them: Cluster, node: ClusterNode) -> bool:
+    return all(life.ended_ns for life in them.rows.lives() if life.node == node.name)

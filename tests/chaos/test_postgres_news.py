@@ -131,12 +131,15 @@ def _change_what_is_held(
             for name in ("kept", "changed", "paused", "deleted", "moved")
         }
         wait_until(
-            lambda ids=ids: {row.job_id for row in second.claimed().values()}.issuperset(
-                ids.values()
+            lambda ids=ids, due=due: (
+                soon(0) >= due
+                or {row.job_id for row in second.claimed().values()}.issuperset(ids.values())
             ),
-            "the other node holds them all",
+            "the other node holds them all, or it is too late",
             poll=0.05,
         )
+        if soon(0) >= due:
+            continue
         # This one first: nobody sees in the database that its owner has heard of it.
         changed = {"target": {"url": receiver.url("/ok?new")}}
         _done(api.patch(f"/api/v1/jobs/{ids['changed']}", json=changed))

@@ -27,6 +27,7 @@ from tests.chaos.evidence import (
     check_one_shots,
     leads,
     soon,
+    wait_all_ended,
 )
 from tests.support.process import (
     AUTHORIZED,
@@ -43,6 +44,7 @@ pytestmark = pytest.mark.chaos
 FAR = "2100-01-01T00:00:00Z"
 ENV = {"TOCSIN_SHUTDOWN_GRACE": "60s", "TOCSIN_NODE_NAME": "host"}
 NUMBERS = (1, 2, 3)
+NAMES = {f"host-{number}" for number in NUMBERS}
 
 
 class Host:
@@ -152,6 +154,8 @@ def test_one_process_is_killed_under_load(
     victim = random.Random(1).choice(host.children())
     began = time.time_ns()
     os.kill(victim, signal.SIGKILL)
+    wait_until(lambda: not _alive(victim), "it is dead", poll=0.001)
+    dead = time.time_ns()
     wait_until(lambda: len(host.started()) == 4, "the killed one was replaced")
     wait_until(
         lambda: (
@@ -172,7 +176,7 @@ def test_one_process_is_killed_under_load(
     assert (line["signal"], line["pid"]) == ("SIGKILL", victim)
     # What it had in hands is known from what was lost with it: the others take over at once.
     lost = [row for row in once if row.lost]
-    # Who did not revoke it itself knows some of its incarnation, and no name.
+    # A process that never saw it registered knows some of its incarnation, and no name.
     lost_by = {
         attempt["node"]
         for row in lost
@@ -182,15 +186,37 @@ def test_one_process_is_killed_under_load(
     assert len(lost_by) <= 1, lost_by
     assert all(name.startswith("with incarnation ") for name in lost_by), lost_by
     killed = Interruption(
-        began_ns=began, in_hands={row.id: row for row in lost}, over_ns=time.time_ns()
+        began_ns=began, dead_ns=dead, in_hands={row.id: row for row in lost}, over_ns=time.time_ns()
     )
     calls = [arrival for arrival in receiver.arrivals() if arrival.job_name != "tick"]
     counts = check_one_shots(jobs, once, calls, [killed])
     check_gapless([row for row in ended if row.job_name == "tick"], step=1_000)
-    nodes = Counter(row.attempts[-1]["node"] for row in once)
-    assert len(nodes) == len(NUMBERS), nodes
+    nodes = _calls_by_process(once)
+    assert nodes.keys() <= NAMES, nodes
+    _wait_until_each_process_calls(host, receiver)
     assert host.tocsin.terminate() == 0
     record_property("counts", f"{counts}, calls by node {dict(nodes)}")
+
+
+def _calls_by_process(rows: Sequence[Row]) -> Counter[str]:
+    """A lost attempt is not counted: its rescuer wrote it, and no call may have been made."""
+    attempts = [attempt for row in rows for attempt in row.attempts]
+    return Counter(one["node"] for one in attempts if one.get("error_kind") != LOST)
+
+
+def _wait_until_each_process_calls(host: Host, receiver: Receiver) -> None:
+    """Processes compete for fires, so any one of them may get none of a fixed number."""
+
+    def each_has_called() -> bool:
+        job = {"schedule": {"at": rfc3339(soon(0))}, "target": {"url": receiver.url("/ok")}}
+        for name in NAMES:
+            with closing(host.client(name)) as client:
+                named = job | {"name": f"later-{uuid.uuid4()}"}
+                client.post("/api/v1/jobs", json=named).raise_for_status()
+        later = host.tocsin.rows().executions("job_name LIKE 'later-%'")
+        return _calls_by_process(later).keys() == NAMES
+
+    wait_until(each_has_called, "each process makes calls, the new one too", poll=0.1)
 
 
 def test_sigterm_under_load(host: Host, receiver: Receiver) -> None:
@@ -217,7 +243,7 @@ def test_sigterm_under_load(host: Host, receiver: Receiver) -> None:
     assert rows.executions("state = 'claimed'") == []
     assert rows.query("SELECT count(*) FROM nodes") == [(0,)]
     host.start()
-    wait_until(lambda: rows.unfinished() == 0 and rows.timers() == 0, "every job has ended")
+    wait_all_ended(rows)
     counts = check_one_shots(jobs, rows.executions(), receiver.arrivals())
     assert counts.repeats == counts.lost_attempts == 0
     assert host.tocsin.terminate() == 0
@@ -283,7 +309,6 @@ def test_port_in_use(shared: Host, node: NodeFactory) -> None:
 
 def test_metrics_of_all(shared: Host, receiver: Receiver) -> None:
     """Whoever is asked answers for all; each sample says whose it is, and none is there twice."""
-    names = {f"host-{number}" for number in NUMBERS}
     jobs = [
         {"schedule": {"at": rfc3339(soon(1))}, "target": {"url": receiver.url("/ok")}}
         for _ in range(60)
@@ -292,7 +317,7 @@ def test_metrics_of_all(shared: Host, receiver: Receiver) -> None:
     shared.tocsin.create(jobs)
     for _ in range(6):
         # A process counts what it has recorded, right after; and shows no sibling that is slow.
-        text = wait_until(lambda: _metrics_with(shared, names, fires), "all tell of all")
+        text = wait_until(lambda: _metrics_with(shared, fires), "all tell of all")
         lines = [line for line in text.splitlines() if not line.startswith("#")]
         assert len(lines) == len({line.rpartition(" ")[0] for line in lines})
         heads = re.findall(r"^# TYPE (\S+)", text, re.MULTILINE)
@@ -301,7 +326,7 @@ def test_metrics_of_all(shared: Host, receiver: Receiver) -> None:
         assert text.count("\ntocsin_nodes ") == 1
     # One that hangs is left out, and holds the others up for no more than a moment.
     frozen = shared.children()[0]
-    others = [shared.client(name) for name in sorted(names)]
+    others = [shared.client(name) for name in sorted(NAMES)]
     os.kill(frozen, signal.SIGSTOP)
     try:
         # Whoever hangs itself answers nobody.
@@ -314,10 +339,10 @@ def test_metrics_of_all(shared: Host, receiver: Receiver) -> None:
         for one in others:
             one.close()
     assert len(shown) == 1
-    assert shown < {frozenset(names - {name}) for name in names}
+    assert shown < {frozenset(NAMES - {name}) for name in NAMES}
 
 
-def _metrics_with(host: Host, names: set[str], fires: int) -> str:
+def _metrics_with(host: Host, fires: int) -> str:
     """What somebody says who knows of all, once they have counted so many fires together."""
     address = f"http://127.0.0.1:{host.tocsin.port}/metrics"
     text = httpx.get(address, trust_env=False, timeout=60, headers=AUTHORIZED).text
@@ -326,7 +351,7 @@ def _metrics_with(host: Host, names: set[str], fires: int) -> str:
     )
     total = sum(float(value) for _, value in counted)
     assert total <= fires
-    return text if {name for name, _ in counted} == names and total == fires else ""
+    return text if {name for name, _ in counted} == NAMES and total == fires else ""
 
 
 def _shown(client: httpx.Client) -> frozenset[str]:
@@ -382,13 +407,14 @@ def _ended(host: Host, jobs: Sequence[str]) -> bool:
     return states.isdisjoint({"pending", "claimed"})
 
 
-def test_events_of_all(shared: Host) -> None:
+def test_events_of_all(host: Host) -> None:
     """A reader at one process sees what happens through and in the others."""
+    host.start()
     heard: list[tuple[str, dict[str, Any]]] = []
     with (
-        closing(shared.client("host-1")) as one,
-        closing(shared.client("host-2")) as two,
-        closing(shared.client("host-3")) as three,
+        closing(host.client("host-1")) as one,
+        closing(host.client("host-2")) as two,
+        closing(host.client("host-3")) as three,
     ):
         ready = threading.Event()
 
@@ -444,7 +470,7 @@ def test_events_of_all(shared: Host) -> None:
         assert counts()["execution.started"] == 20
         assert counts()["execution.succeeded"] == 20
         assert counts()["reset"] == 0
-        assert shared.tocsin.terminate() == 0
+        assert host.tocsin.terminate() == 0
 
 
 def _tell_until_heard(client: httpx.Client, heard: Sequence[tuple[str, dict[str, Any]]]) -> None:
@@ -472,4 +498,4 @@ def test_log_lines_are_whole_and_say_whose_they_are(host: Host) -> None:
     )
     assert host.tocsin.terminate() == 0
     entries = [json.loads(line) for line in host.tocsin.log().splitlines()]
-    assert {entry["process"] for entry in entries} == {"host", *(f"host-{n}" for n in NUMBERS)}
+    assert {entry["process"] for entry in entries} == {"host", *NAMES}

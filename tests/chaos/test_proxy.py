@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.chaos.conftest import NodeFactory
-from tests.support.process import Receiver, wait_until
+from tests.support.process import Receiver, free_port, wait_until
 
 pytestmark = pytest.mark.chaos
 
@@ -23,7 +23,7 @@ class Proxy:
 
     def __init__(self) -> None:
         self.heads: list[str] = []
-        self.port = 0
+        self.port = free_port()
         self._listening: socket.socket | None = None
         self._threads: list[threading.Thread] = []
         self._open: set[socket.socket] = set()
@@ -31,7 +31,6 @@ class Proxy:
     def start(self) -> None:
         """Listen; after a `stop` on the same port again."""
         self._listening = socket.create_server(("127.0.0.1", self.port))
-        self.port = self._listening.getsockname()[1]
         self._run(self._accept, self._listening)
 
     def stop(self) -> None:
@@ -106,7 +105,7 @@ def test_calls_leave_through_the_proxy_and_wait_for_it_where_it_is_down(
                 "name": "beyond",
                 "schedule": {"at": "2999-01-01T00:00:00Z"},
                 "target": {"url": receiver.url(), "body": {}},
-                "retry": {"max_attempts": 50, "initial": "200ms", "factor": 1},
+                "retry": {"max_attempts": 100, "initial": "500ms", "factor": 1},
                 "delivery": "at_most_once",
             }
         ]

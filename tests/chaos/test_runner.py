@@ -1,6 +1,7 @@
 """Commands on two runners while runners, nodes, the database, the network and disks fail.
 
 The commands write their own ledger. It must hold each execution once, and no process may remain.
+Two jobs on different hosts share a pool, and must never run at the same time.
 """
 
 import os
@@ -9,25 +10,33 @@ import signal
 from collections import Counter
 from contextlib import ExitStack, closing, contextmanager, suppress
 from datetime import datetime
+from functools import partial
+from itertools import count
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import httpx
 import pytest
 
-from tests.support.process import Tocsin, free_port, now_ms, wait_until
+from tests.support.network import NETWORK, hosts
+from tests.support.postgres import PostgresServer
+from tests.support.process import PATIENCE, Tocsin, free_port, now_ms, wait_until
 from tests.support.proxy import Proxy
 from tests.support.replicas import STEADY, Replicas
-from tests.support.runner_host import AWAIT_GATE, STUBBORN, Host, fill, small_disk
+from tests.support.runner_host import AWAIT_GATE, STUBBORN, Host, fill, no_space, small_disk
 
 pytestmark = pytest.mark.chaos
 
 SECRET = "correct-horse-battery"
 GIGABYTE = 10**9
+DATABASE_MB = 1_024
+RAFT_PORT = 7381
 COMMANDS = {
     "tick": 'echo "tick $TOCSIN_EXECUTION_ID"',
     "long": f"echo before; {AWAIT_GATE}; echo after",
     "stubborn": {"script": STUBBORN, "kill_after": "200ms"},
     "short": 'until [ -e "$HOST_FOLDER/end-$TOCSIN_JOB_NAME" ]; do sleep 0.05; done; echo ended',
+    "pooled": 'mkdir "$HOST_FOLDER/../slot" && sleep 0.3 && rmdir "$HOST_FOLDER/../slot"',
     "flood": {
         "script": f'echo "first $TOKEN"; yes "a line of output" | head -c {GIGABYTE}\n'
         'echo; echo "last $TOKEN"; grep VmHWM /proc/$PPID/status',
@@ -39,35 +48,52 @@ COMMANDS = {
 class Installation:
     """Nodes on fixed ports, and two hosts. Host ``a`` reaches the nodes through proxies."""
 
-    def __init__(self, store, home, stack, postgres):
-        self.store, self.postgres = store, postgres
+    def __init__(self, store, home, stack):
+        self.store = store
         self.host_disk = stack.enter_context(small_disk(home / "host-disk"))
-        self.database_disk = None
+        # Outside of `home`, which PostgreSQL's user may not enter.
+        outside = Path(stack.enter_context(TemporaryDirectory(prefix="tocsin-disk-")))
+        outside.chmod(0o711)
+        self.database_disk = disk = stack.enter_context(small_disk(outside / "disk", DATABASE_MB))
         env = {"TOCSIN_SECRET_KEY": "ab" * 32, "TOCSIN_LEASE_TTL": "6s"}
         env["TOCSIN_HEARTBEAT_INTERVAL"] = "500ms"
         if store == "replicated":
-            self.replicas = stack.enter_context(Replicas(home, env=STEADY))
-            self.nodes = self.replicas.nodes
+            # Network namespaces need root.
+            self.network = stack.enter_context(hosts(3)) if os.geteuid() == 0 else {}
+            replicas = Replicas(home, env=STEADY, network=NETWORK if self.network else "")
+            self.nodes = stack.enter_context(replicas).nodes
+            for node in self.nodes if self.network else ():
+                node.host, node.network = node.address, self.network[node.address].file
+            for node in self.nodes if disk else ():
+                (disk / node.name).mkdir()
+                node.database = disk / node.name / "t.db"
         elif store == "postgres":
-            url = postgres.create()
-            stack.callback(postgres.drop, url)
-            options = ("--database", url)
-            self.nodes = [Tocsin(home, env=env, options=options, name=f"n{n}") for n in (1, 2)]
+            self.postgres = PostgresServer(durable=True).start()
+            stack.callback(self.postgres.remove)
+            database = self.postgres.create(disk=disk).rpartition("/")[2]
+            self.nodes = [Tocsin(home, env=env, name=f"n{n}") for n in (1, 2)]
+            self.links = {}
+            for node in self.nodes:
+                link = self.links[node] = stack.enter_context(closing(Proxy(self.postgres.port)))
+                node.options = ("--database", self.postgres.url(database, port=link.port))
         else:
-            self.database_disk = stack.enter_context(small_disk(home / "database-disk", 64))
-            self.nodes = [Tocsin(home, env=env, database=(self.database_disk or home) / "t.db")]
+            self.nodes = [Tocsin(home, env=env, database=(disk or home) / "t.db")]
         for node in self.nodes:
-            node.options += ("--port", str(free_port()))
+            node.options += ("--host", node.host, "--port", str(free_port()))
             stack.callback(node.close)
         self.start_nodes()
         self.api = self.nodes[0]
-        self.proxies = [stack.enter_context(closing(Proxy(node.port))) for node in self.nodes]
+        self.proxies = [
+            stack.enter_context(closing(Proxy(node.port, host=node.host))) for node in self.nodes
+        ]
         self.a = stack.enter_context(closing(Host(home / "a", state=self.host_disk)))
         self.b = stack.enter_context(closing(Host(home / "b")))
-        for name, host, routes in ("a", self.a, self.proxies), ("b", self.b, self.nodes):
+        proxied = [f"http://127.0.0.1:{proxy.port}" for proxy in self.proxies]
+        for name, host, urls in ("a", self.a, proxied), ("b", self.b, map(url_of, self.nodes)):
             host.define(**COMMANDS)
-            key = self.request("POST", "/runners", {"name": name, "labels": ["any"]})["key"]
-            host.start([f"http://127.0.0.1:{one.port}" for one in routes], key)
+            self.request("POST", "/runners", {"name": name, "labels": ["any"]})
+            key = self.request("POST", f"/runners/{name}/rotate")["key"]
+            host.start(urls, key, "--allow-http")
             host.wait_for_log("runner.connected")
 
     def start_nodes(self):
@@ -79,14 +105,21 @@ class Installation:
             wait_until(node.is_ready, "the node is ready", poll=0.1)
 
     def request(self, method, path, body=None):
-        """Repeat a request while the installation recovers."""
+        """Repeat a request while the installation recovers.
+
+        A try that failed may have had its effect, so a later one may get a conflict.
+        """
         url, headers = f"/api/v1{path}", {"Idempotency-Key": path} if "/trigger" in path else {}
+        tries = count()
 
         def attempt():
+            repeated = next(tries) > 0
             try:
                 response = self.api.client.request(method, url, json=body, headers=headers)
             except httpx.TransportError:
                 return None
+            if repeated and response.status_code == 409:
+                return [None]
             assert response.is_success or response.status_code in {503, 507}, response.text
             return response.is_success and [response.json()]
 
@@ -99,8 +132,23 @@ class Installation:
         body = {"name": name, "target": target, "retry": {"max_attempts": 10}, **job}
         self.request("PUT", f"/jobs/{name}", body)
 
-    def executions(self, job):
-        return self.request("GET", f"/executions?job={job}&limit=1000")["items"]
+    def refuses_large_write(self):
+        """Files have room within them, so a full disk is not noticed at once."""
+        target = {"command": "tick", "runner": ["none"], "stdin": os.urandom(32_000).hex()}
+        body = {"schedule": {"at": "2100-01-01T00:00:00Z"}, "target": target}
+        try:
+            response = self.api.client.post("/api/v1/jobs", json=body)
+        except httpx.TransportError:
+            return False
+        assert response.status_code in {201, 503, 507}, response.text
+        return not response.is_success
+
+    def executions(self, job=None):
+        path = "/executions?limit=1000" + (f"&job={job}" if job else "")
+        pages = [self.request("GET", path)]
+        while cursor := pages[-1]["next_cursor"]:
+            pages.append(self.request("GET", f"{path}&cursor={cursor}"))
+        return [one for page in pages for one in page["items"]]
 
     def start(self, name, command, runner, **target):
         """Create a job that runs once, and wait until its command has started."""
@@ -114,12 +162,12 @@ class Installation:
 
         return wait_until(started, f"{job} has started", poll=0.2).pop()
 
-    def wait_for_end(self, execution):
+    def wait_for_end(self, execution, timeout=PATIENCE):
         def ended():
             found = self.request("GET", f"/executions/{execution}")
             return found["finished_at"] and found
 
-        return wait_until(ended, "the execution has ended", poll=0.2)
+        return wait_until(ended, "the execution has ended", timeout=timeout, poll=0.2)
 
     def output(self, execution):
         text, page = "", {"next_offset": 0, "more": True}
@@ -138,9 +186,9 @@ class Installation:
         """Run a command on ``a`` that ends during the fault; its result must count afterwards."""
         execution = self.start(name, "short", "a")
         self.a.wait_for_log(f'run.started run="{execution}')
-        began = now_ms()
 
         def end():
+            began = now_ms()
             (self.a.folder / f"end-{name}").touch()
             self.a.wait_for_log(f'run.ended run="{execution}')
             wait_until(lambda: now_ms() > began + 2_000, "fire times have passed")
@@ -152,9 +200,8 @@ class Installation:
 
 @pytest.fixture(params=["sqlite", "postgres", "replicated"])
 def site(request, tmp_path):
-    postgres = request.getfixturevalue("postgres") if request.param == "postgres" else None
     with ExitStack() as stack:
-        site = Installation(request.param, tmp_path, stack, postgres)
+        site = Installation(request.param, tmp_path, stack)
         request.node.tocsin_nodes = site.nodes
         stack.callback(lambda: print(site.a.log()[-3_000:], site.b.log()[-3_000:], sep="\n"))
         yield site
@@ -205,6 +252,23 @@ def kill_nodes(site):
         site.start_nodes()
 
 
+def stop_database(site):
+    """SQLite is part of the node."""
+    if site.store == "postgres":
+        with (
+            site.command_ends_during("database-stopped") as end,
+            stopped([site.postgres.pid]),
+            stopped(site.postgres.children()),
+        ):
+            end()
+    elif site.store == "replicated":
+        with (
+            site.command_ends_during("database-stopped") as end,
+            stopped([node.etcd_pid for node in site.nodes]),
+        ):
+            end()
+
+
 def kill_database(site):
     """SQLite is part of the node."""
     if site.store == "postgres":
@@ -221,6 +285,33 @@ def kill_database(site):
             end()
 
 
+def cut_off_database(site):
+    """The node that serves host ``b`` loses PostgreSQL, or the leader loses its etcd peers.
+
+    Both hosts must get new commands from the other nodes before the network is mended.
+    """
+    if site.store == "postgres":
+        url = re.findall(r'runner.connected server="(.*?)"', site.b.log())[-1]
+        (node,) = [one for one in site.nodes if url_of(one) == url]
+        cut, mend = site.links[node].hold, site.links[node].release
+    elif site.store == "replicated" and site.network:
+        leader = wait_until(
+            lambda: site.request("GET", "/cluster")["replication"]["leader"], "a node leads"
+        )
+        (node,) = [one for one in site.nodes if one.name == leader]
+        mend = site.network[node.address].drop
+        cut = partial(mend, f"tcp sport {RAFT_PORT}", f"tcp dport {RAFT_PORT}")
+    else:
+        return
+    site.api = next(one for one in site.nodes if one is not node)
+    with site.command_ends_during("database-cut-off") as end:
+        cut()
+        end()
+        for host in "ab":
+            site.start(f"cut-off-{host}", "tick", host)
+        mend()
+
+
 def fill_disks(site):
     if site.host_disk:
         fill(site.host_disk)
@@ -228,24 +319,24 @@ def fill_disks(site):
             end()
         (site.host_disk / "filler").unlink()
     if site.database_disk:
-        with site.command_ends_during("database-disk-full") as end:
-            fill(site.database_disk)
+        with site.command_ends_during("database-disk-full") as end, no_space(site.database_disk):
+            wait_until(site.refuses_large_write, "the database has run out of space")
             end()
-            (site.database_disk / "filler").unlink()
 
 
 def cancel_stubborn_command(site):
     execution = site.start("stubborn", "stubborn", "b")
-    wait_until(lambda: len(sleepers(site.b)) == 3, "it has forked")
+    wait_until(lambda: len(site.b.sleepers()) == 3, "it has forked")
     site.request("POST", f"/executions/{execution}/cancel")
     assert site.wait_for_end(execution)["state"] == "cancelled"
-    assert sleepers(site.b) == []
+    assert site.b.sleepers() == []
 
 
 def flood(site):
     site.request("PUT", "/secrets/TOKEN", {"value": SECRET})
     execution = site.start("flood", "flood", "b", env={"TOKEN": "{{ secret.TOKEN }}"})
-    assert site.wait_for_end(execution)["state"] == "succeeded"
+    # The time for a gigabyte depends on the machine.
+    assert site.wait_for_end(execution, timeout=5 * PATIENCE)["state"] == "succeeded"
     output = site.output(execution)
     assert output.startswith("first ***\n")
     assert "\nlast ***\n" in output
@@ -259,7 +350,9 @@ FAULTS = (
     cut_network,
     stop_nodes,
     kill_nodes,
+    stop_database,
     kill_database,
+    cut_off_database,
     fill_disks,
     cancel_stubborn_command,
     flood,
@@ -272,6 +365,12 @@ def test_no_start_is_missing_or_doubled_and_no_process_remains(site, record_prop
     exclusive = {"schedule": {"every": "2s"}, "overlap": "skip"}
     site.create("long", "long", "a", job=exclusive, heartbeat_timeout="5s")
     long = site.wait_for_start("long")
+    site.request("PUT", "/pools/one", {"concurrency": 1})
+    pooled = {"schedule": {"cron": "*/4 * * * * *"}, "overlap": "skip", "pool": "one"}
+    for host in "ab":
+        site.create(f"pooled-{host}", "pooled", host, job=pooled)
+    for host in "ab":
+        site.wait_for_start(f"pooled-{host}")
 
     for fault in FAULTS:
         fault(site)
@@ -284,7 +383,7 @@ def test_no_start_is_missing_or_doubled_and_no_process_remains(site, record_prop
         return len(due) < len(found) and all(one["finished_at"] for one in due) and due
 
     ticks = wait_until(caught_up, "the ticks until now have ended", poll=0.3)
-    for job in "tick", "long":
+    for job in "tick", "long", "pooled-a", "pooled-b":
         site.request("POST", f"/jobs/{job}/pause")
     assert {one["id"] for one in site.executions("long")} & site.ledger().keys() == {long}
     site.a.open_gate()
@@ -292,7 +391,7 @@ def test_no_start_is_missing_or_doubled_and_no_process_remains(site, record_prop
     assert site.output(long) == "before\nafter\n"
 
     def settled():
-        found = site.request("GET", "/executions?limit=1000")["items"]
+        found = site.executions()
         return all(one["finished_at"] for one in found) and found
 
     executions = wait_until(settled, "all executions have ended", poll=0.3)
@@ -300,6 +399,8 @@ def test_no_start_is_missing_or_doubled_and_no_process_remains(site, record_prop
     assert times == list(range(times[0], recovered + 1, 1_000))
     assert [one for one in ticks if one["state"] != "succeeded"] == []
     assert [site.output(one["id"]) for one in ticks] == [f"tick {one['id']}\n" for one in ticks]
+    failed = {one["job_name"] for one in executions if one["state"] == "failed"}
+    assert not failed & {"pooled-a", "pooled-b"}, "the pool's two jobs ran at the same time"
     ran = [
         one for one in executions if one["state"] == "succeeded" or one["job_name"] == "stubborn"
     ]
@@ -311,17 +412,12 @@ def test_no_start_is_missing_or_doubled_and_no_process_remains(site, record_prop
     record_property("counts", f"fire times {len(times)}, starts {starts}, none missing or doubled")
 
 
+def url_of(node):
+    return f"http://{node.host}:{node.port}"
+
+
 def fire_times(executions):
     return [round(datetime.fromisoformat(one["fire_time"]).timestamp() * 1e3) for one in executions]
-
-
-def sleepers(host):
-    found = []
-    for pid in host.command_pids():
-        with suppress(OSError):
-            if Path(f"/proc/{pid}/cmdline").read_bytes() == b"sleep\x00600\x00":
-                found.append(pid)
-    return found
 
 
 @contextmanager

@@ -36,7 +36,7 @@ def falling(team: int, number: int, end: Millis) -> MonitorWithState:
     one = monitor(name, every(HOUR), grace=MINUTE, channels=(f"team-{team}",))
     said = Report(id=one.id, status=ReportStatus.SUCCEEDED, at=end - HOUR - MINUTE)
     return MonitorWithState(
-        monitor=one, watch=apply_report(one, initial_state(one.spec, said.at), said).watch
+        monitor=one, state=apply_report(one, initial_state(one.spec, said.at), said).state
     )
 
 

@@ -12,10 +12,13 @@ from tests.support.refused import REFUSED
 
 pytestmark = pytest.mark.chaos
 
+LONG_LEASE = {"TOCSIN_LEASE_TTL": "60s"}
+"""A busy machine cannot make such a node unready."""
+
 
 def test_port_in_use(node: NodeFactory, tmp_path: Path) -> None:
     """The second one on a port ends and says so; the first one is not disturbed."""
-    first = node().start()
+    first = node(env=LONG_LEASE).start()
     second = node(
         database=tmp_path / "second.db", options=("--port", str(first.port))
     )  # the last --port counts
@@ -29,7 +32,7 @@ def test_port_in_use(node: NodeFactory, tmp_path: Path) -> None:
 
 def test_second_node_on_the_same_port_and_database(node: NodeFactory) -> None:
     """The commonest mistake: the same command twice. The first one goes on as if nothing was."""
-    first = node().start()
+    first = node(env=LONG_LEASE).start()
     second = node(database=first.database, options=("--port", str(first.port)))
     assert second.run_to_end().code == 1
     assert "another program" in second.log(), second.log()

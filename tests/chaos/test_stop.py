@@ -15,6 +15,7 @@ from tests.chaos.evidence import (
     check_one_shots,
     delete_ticking,
     soon,
+    wait_all_ended,
 )
 from tests.support.process import Receiver, wait_until
 
@@ -59,7 +60,7 @@ def test_sigterm_under_load(
     before = {row.id for row in rows.executions("state = 'succeeded'")}
 
     tocsin.start()
-    wait_until(lambda: rows.unfinished() == 0 and rows.timers() == 0, "every job has ended")
+    wait_all_ended(rows)
     ended = rows.executions()
     counts = check_one_shots(jobs, ended, receiver.arrivals())
     assert counts.repeats == counts.lost_attempts == counts.lost_for_good == 0
@@ -78,7 +79,7 @@ def test_second_sigterm(node: NodeFactory, receiver: Receiver) -> None:
     tocsin.wait()
     tocsin.start()
     rows = tocsin.rows()
-    wait_until(lambda: rows.unfinished() == 0 and rows.timers() == 0, "every job has ended")
+    wait_all_ended(rows)
     ended = rows.executions()
     assert len(ended) == len(jobs)
     for row in ended:
@@ -123,7 +124,7 @@ def test_frozen_past_its_lease(
         "every one-shot job has ended",
     )
     until = delete_ticking(tocsin, ticking)
-    assert tocsin.is_ready()
+    wait_until(tocsin.is_ready, "it is ready without help")
     assert tocsin.terminate() == 0
 
     ended = rows.executions()

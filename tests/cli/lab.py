@@ -1,8 +1,11 @@
 """``tocsin exec`` as a process, in front of a server that answers as it is told."""
 
 import os
+import signal
 import subprocess
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -28,10 +31,13 @@ class Lab:
                 "XDG_STATE_HOME": str(folder / "state"),
             }
         )
+        self.switches = ["--no-background"]
+        """No process may outlive a test and call a port that another test has taken since."""
         api.on("POST", REPORTS, {"health": "up"}, status=202)
 
     def command(self, *command: str, options: tuple[str, ...] = ()) -> list[str]:
         """The command line that runs a command."""
+        options = (*self.switches, *options)
         return [*self.program, "exec", "--monitor", "nightly", *options, "--", *command]
 
     def run(
@@ -53,7 +59,7 @@ class Lab:
             f"wrapper.HEARTBEAT_INTERVAL = {seconds}; "
             "sys.exit(wrapper.run(wrapper.parse_args(sys.argv[1:])))"
         )
-        line = [sys.executable, "-c", program, "--monitor", "nightly", "--", *command]
+        line = [sys.executable, "-c", program, *self.command(*command)[len(self.program) + 1 :]]
         return subprocess.Popen(line, env=self.environment, stdin=subprocess.PIPE)
 
     @property
@@ -76,3 +82,26 @@ def make_fifo(path: Path) -> Path:
     """A pipe with a name."""
     os.mkfifo(path)
     return path
+
+
+def background_senders(state: Path) -> list[int]:
+    """The background processes of ``tocsin exec`` that use this ``XDG_STATE_HOME``."""
+    found = []
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            if (process / "cmdline").read_bytes().endswith(b"exec.background\0"):
+                variables = (process / "environ").read_bytes().split(b"\0")
+                if f"XDG_STATE_HOME={state}".encode() in variables:
+                    found.append(int(process.name))
+    return found
+
+
+@contextmanager
+def ending_senders(state: Path) -> Iterator[None]:
+    """End the background processes that a failed test leaves."""
+    try:
+        yield
+    finally:
+        for pid in background_senders(state):
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tocsin.cli.jobs.details import print_execution
+from tocsin.cli.jobs.details import print_execution, print_job
 
 
 @pytest.mark.parametrize(
@@ -18,3 +18,33 @@ from tocsin.cli.jobs.details import print_execution
 def test_only_a_runners_details_are_shown_as_a_command_result(capsys, details, shown):
     print_execution({"state": "failed", "attempts": [{"number": 1, "details": details}]})
     assert shown in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("details", "shown"),
+    [
+        ({"worker": "db-1"}, "Attempt 1 running on db-1"),
+        ({"worker": "all runners", "runners": {"db-2": {"status": "waiting"}}}, "db-2 waiting"),
+    ],
+)
+def test_a_running_command_shows_its_runners(capsys, details, shown):
+    attempt = {"number": 1, "phase": "running", "started_at": None, "details": details}
+    print_execution({"state": "claimed", "open_attempt": attempt})
+    assert shown in " ".join(capsys.readouterr().out.split())
+
+
+@pytest.mark.parametrize(
+    ("conditions", "on_silence", "shown"),
+    [
+        (["timeout", "5xx"], "wait", "not if the command fails"),
+        (["exit"], "wait", "on exit, timeout Overlap"),
+        (["5xx"], "retry", "on silence Overlap"),
+    ],
+)
+def test_a_command_job_shows_only_the_retries_that_apply(capsys, conditions, on_silence, shown):
+    target = {"command": "backup", "runner": ["db", "eu"], "all_runners": False}
+    retry = {"max_attempts": 3, "factor": 2, "on": conditions}
+    print_job({"target": target | {"on_silence": on_silence}, "retry": retry})
+    text = " ".join(capsys.readouterr().out.split())
+    assert "Runner db, eu Runs on one matching runner" in text
+    assert shown in text

@@ -12,7 +12,7 @@ from tests.support.postgres import new_database, shared_server
 from tocsin.cli.main import run
 from tocsin.domain.errors import Conflict
 from tocsin.domain.instant import DAY
-from tocsin.node.replication.home import NodeDirectory
+from tocsin.node.replication.directory import NodeDirectory
 from tocsin.store import sqlite
 from tocsin.store.replicated.replica_file import ReplicaFile
 from tocsin.store.sql.all_tables import metadata
@@ -54,7 +54,7 @@ def _source(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(endpoints, "BATCH", 2)
     sqlite.migrate("old.db")
-    with endpoints.SqliteEndpoint("old.db").writing() as conn:
+    with endpoints.SqliteEndpoint("old.db").write_transaction() as conn:
         for table in metadata.sorted_tables:
             rows = [{one.name: value(one, number) for one in table.c} for number in range(5)]
             conn.execute(table.insert(), rows)

@@ -101,7 +101,7 @@ def test_the_whole_table_can_be_printed(crontab: Path, capsys: Captured) -> None
     [
         ("0 2 * * /opt/x", "it is neither a scheduled command nor a variable"),
         ("0 2 * * /opt/x --all", "its schedule has fewer than five fields"),
-        ("0 2 30 2 * x", "its schedule would never fire: no date matches its day-of-month"),
+        ("0 2 30 2 * x", "its schedule would never run: no date matches its day-of-month"),
         ("@every_minute x", "its schedule is written for FreeBSD: write * * * * *"),
         ("0\u00a02 * * * x", "it contains a no-break space, which cron does not accept"),
         ("0 2 * * * x \x1b[31m", "it contains a control character (U+001B)"),

@@ -166,7 +166,7 @@ def test_names_tell_what_a_command_does(command: str, name_hint: str) -> None:
 def test_each_name_is_new_and_one_that_the_server_takes() -> None:
     names = NameAllocator("Web1")
     names.reserve("web1-backup")
-    assert names.for_command("/opt/Backup.sh") == "web1-backup-2"
-    assert names.for_command("/opt/Übersicht") == "web1-ubersicht"
-    assert names.for_command("夜間") == "web1-job"
-    assert len(names.for_command("x" * 200)) <= 100
+    assert names.allocate_for_command("/opt/Backup.sh") == "web1-backup-2"
+    assert names.allocate_for_command("/opt/Übersicht") == "web1-ubersicht"
+    assert names.allocate_for_command("夜間") == "web1-job"
+    assert len(names.allocate_for_command("x" * 200)) <= 100

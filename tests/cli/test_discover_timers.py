@@ -228,7 +228,9 @@ def test_the_crontabs_of_the_machine(tmp_path: Path, monkeypatch: pytest.MonkeyP
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("@daily root x\n")
     (tmp_path / "etc/cron.d/.placeholder").touch()
-    assert [(table.title, table.edit, table.users) for table in local_crontabs(tmp_path)] == [
+    assert [
+        (table.title, table.edit, table.has_user_column) for table in local_crontabs(tmp_path)
+    ] == [
         ("crontab of ann", "crontab -u ann -e", False),
         *((str(tmp_path / name),) * 2 + (True,) for name in ("etc/crontab", "etc/cron.d/php")),
     ]
@@ -241,7 +243,7 @@ def test_the_crontab_of_a_user(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     program.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
     (table,) = local_crontabs(tmp_path)
-    assert (table.edit, table.text, table.users) == ("crontab -e", "@daily x\n", False)
+    assert (table.edit, table.text, table.has_user_column) == ("crontab -e", "@daily x\n", False)
 
 
 def test_a_column_with_users_is_recognised(tmp_path: Path, capsys: Captured) -> None:

@@ -168,6 +168,14 @@ def test_kept_reports_can_be_sent_without_a_run(lab: Lab, nowhere: str) -> None:
     assert sent() == (0, b"0 sent\n")
 
 
+def test_a_start_is_kept_before_an_end_of_the_same_millisecond(lab):
+    lab.api.on("POST", REPORTS, problem(401, "The key has expired"))
+    lab.run("no-such-program")
+    start, end = sorted(lab.kept.iterdir())
+    assert start.name[:13] < end.name[:13]
+    assert json.loads(start.read_text())[1]["status"] == "started"
+
+
 def test_the_command_runs_without_a_server(lab: Lab, nowhere: str) -> None:
     done = lab.run("sh", "-c", "echo hi; exit 7", options=("--server", nowhere))
     assert (done.returncode, done.stdout) == (7, b"hi\n")

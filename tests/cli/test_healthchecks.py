@@ -9,7 +9,7 @@ import pytest
 from tests.support.build import NOW
 from tests.unit.fake_api import Answer, Asked, FakeApi, api_fixture
 from tocsin.cli.monitors.healthchecks import KEY_VARIABLE
-from tocsin.importers.formats.healthchecks_checks import parse_listed_check
+from tocsin.importers.formats.healthchecks_checks import convert_check
 
 api = api_fixture
 Captured = pytest.CaptureFixture[str]
@@ -57,13 +57,13 @@ def in_cron(expression: str, **more: Any) -> dict[str, Any]:
 
 def definition(check: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
     """The monitor that is made of a check, and what is lost."""
-    read = parse_listed_check(check, NOW)
-    return read.definition, read.lost
+    read = convert_check(check, NOW)
+    return read.definition, read.dropped
 
 
 def test_everything_that_a_monitor_can_have_is_taken_over() -> None:
-    read = parse_listed_check(listed(methods="POST"), NOW)
-    assert (read.ping_id, read.label, read.paused, read.lost) == (
+    read = convert_check(listed(methods="POST"), NOW)
+    assert (read.ping_id, read.label, read.paused, read.dropped) == (
         FIRST,
         "Filesystem Backup",
         False,

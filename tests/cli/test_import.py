@@ -273,7 +273,7 @@ def test_jobs_of_dkron(imported: Imported) -> None:
         "cron": "30 2 * * *",
         "timezone": "Europe/Berlin",
     }
-    assert found["left"] == ["odd: executor_config.url is not an absolute http:// or https:// URL"]
+    assert found["left"] == ["odd: executor_config.url must be an absolute http:// or https:// URL"]
 
 
 def test_jobs_of_cloud_scheduler(imported: Imported) -> None:

@@ -67,7 +67,7 @@ def test_each_line_has_the_shell_and_variables_above_it(move, runner_file):
     )
     host = socket.gethostname().partition(".")[0].lower()
     assert result.jobs[0] == {
-        "name": "backup",
+        "name": f"{host}-backup",
         "schedule": {"cron": "0 1 * * *", "timezone": "UTC"},
         "retry": {"max_attempts": 1},
         "target": {"command": "backup", "runner": [host]},
@@ -119,6 +119,22 @@ def test_the_user_column_wins_over_the_option(move):
     assert result.jobs[0]["target"]["runner"] == ["db", "eu"]
 
 
+@pytest.mark.parametrize("entry", ["0 1 * * * /opt/sync\n", units("ExecStart=/opt/sync")])
+def test_the_same_entry_on_two_hosts_becomes_two_jobs(move, runner_file, entry):
+    jobs = []
+    for options in (["--runner", "db-1"], ["--runner", "db", "--runner", "eu"]):
+        runner_file.unlink(missing_ok=True)
+        jobs += move(entry, *options).jobs
+    names = [(job["name"], job["target"]["command"]) for job in jobs]
+    assert names == [("db-1-sync", "sync"), ("db-eu-sync", "sync")]
+
+
+def test_long_names_of_a_host_and_its_commands_stay_valid_and_distinct(move):
+    lines = "".join(f"0 1 * * * /opt/{'x' * 80}{end}\n" for end in "ab")
+    names = {job["name"] for job in move(lines, "--runner", "h" * 100).jobs}
+    assert (len(names), max(map(len, names)) <= 100) == (2, True)
+
+
 def test_an_existing_file_is_extended_and_never_overwritten(move, runner_file):
     runner_file.parent.mkdir()
     original = '# Ours.\nservers = ["https://tocsin.example.com"]\n[commands.ls]\nargv = ["ls"]\n'
@@ -161,7 +177,7 @@ def test_a_timer_becomes_a_job_with_its_service_settings(move):
     )
     assert result.jobs == [
         {
-            "name": "sync",
+            "name": "db-sync",
             "schedule": {"oncalendar": "Mon *-*-* 02:00", "timezone": "UTC", "jitter": "5m"},
             "retry": {"max_attempts": 1},
             "overlap": "skip",
@@ -255,6 +271,7 @@ def test_dkron_shell_jobs_keep_their_settings_and_never_fan_out_by_themselves(mo
         )
     )
     bill, everywhere, three, call = result.jobs
+    assert bill["name"] == "bill"
     assert bill["target"] == {"command": "bill", "runner": ["role-web"]}
     assert (bill["retry"], bill["overlap"]) == (
         {"max_attempts": 3, "on": ["exit", "timeout"]},

@@ -24,7 +24,7 @@ from tests.cli.test_import_terraform import EXPRESSIONS, MODULE, job
 from tests.support.scale import SCALE
 from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.files.definitions import parse_documents
-from tocsin.cli.imports.printing import render_file
+from tocsin.cli.imports.render import render_file
 from tocsin.importers.discovery.results import Machine
 from tocsin.importers.discovery.timers import Timer, scan_timer
 from tocsin.importers.errors import InvalidFile

@@ -267,7 +267,10 @@ def test_a_dry_run_names_what_would_be_refused(
     path = tmp_path / "monitors.yaml"
     path.write_text("- {name: x, grace: 5x}\n- {name: y, slug: z}")
     assert api.tocsin("monitors", "apply", "-f", str(path), "--dry-run") == 2
-    assert "failed     x\n           grace: '5x' is not a duration" in capsys.readouterr().out
+    assert (
+        "failed     x\n           grace: '5x' is invalid: expected a duration"
+        in capsys.readouterr().out
+    )
 
 
 def test_what_is_shown_can_be_applied_again(api: FakeApi, tmp_path: Path) -> None:

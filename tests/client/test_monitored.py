@@ -1,17 +1,20 @@
 """Functions that report what they do to a real server, with a key that may do nothing else."""
 
 import json
+import os
 import subprocess
 import sys
 import threading
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from typing import Any
 
 import httpx
 import pytest
 
-from tests.support.process import Tocsin
+from tests.support.process import KEY, PATIENCE, Tocsin, wait_until
 from tocsin import Client, monitored
+from tocsin.client import backlog
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -110,3 +113,142 @@ def test_reports_are_retried_after_a_bad_gateway():
     with httpx.Client(transport=httpx.MockTransport(respond)) as http:
         monitored("a", client=Client("http://tocsin.test", key="k", http=http))(lambda: None)()
     assert sent == ["started", "succeeded", "succeeded"]
+
+
+def test_a_schedule_that_the_server_ignores_is_logged_once(node, caplog):
+    node.post("/monitors", {"name": "edited", "schedule": {"cron": "0 3 * * *"}})
+    for _ in range(2):
+        monitored("edited", cron="0 2 * * *")(abs)(-2)
+    assert [one.getMessage() for one in caplog.records if one.name == "tocsin.client"] == [
+        "the server ignored monitor.schedule in POST /monitors/edited/reports"
+    ]
+
+
+def test_a_script_without_logging_prints_an_ignored_schedule_on_its_first_run_only(node, tmp_path):
+    node.post("/monitors", {"name": "script", "schedule": {"cron": "0 3 * * *"}})
+    program = """
+import tocsin.client.reporting
+tocsin.client.reporting.REPORT_TIMEOUT = 60
+tocsin.monitored("script", cron="0 2 * * *")(print)("done")
+"""
+    line, env = [sys.executable, "-c", program], os.environ | {"XDG_STATE_HOME": str(tmp_path)}
+    runs = [subprocess.run(line, env=env, capture_output=True, check=True) for _ in range(2)]
+    assert [(run.stdout, run.stderr) for run in runs] == [
+        (b"done\n", b"the server ignored monitor.schedule in POST /monitors/script/reports\n"),
+        (b"done\n", b""),
+    ]
+
+
+@pytest.mark.parametrize(("name", "cron"), [("invalid", "0 2 *"), ("foreign", "0 2 * * *")])
+def test_rejected_settings_do_not_cost_the_report(node, admin, caplog, name, cron):
+    admin.monitors.report(name, "log", monitor={})
+    with pytest.raises(ZeroDivisionError):
+        monitored(name, cron=cron)(divmod)(1, 0)
+    assert [one["status"] for one in reports(node, name)] == ["log", "started", "failed"]
+    (warning,) = [one.getMessage() for one in caplog.records if one.name == "tocsin.client"]
+    assert warning.startswith(f"the server ignored the settings of the monitor {name}: ")
+
+
+class Network(httpx.HTTPTransport):
+    """A route to the node that is down until the test says otherwise."""
+
+    up = False
+
+    def handle_request(self, request):
+        if not self.up:
+            raise httpx.ConnectError("no route")
+        return super().handle_request(request)
+
+
+@pytest.fixture
+def outage(node, monkeypatch):
+    monkeypatch.setattr("tocsin.client._sync.transport.Transport.max_attempts", 1)
+    monkeypatch.setattr(backlog, "MAX_BACKOFF", backlog.FIRST_BACKOFF)
+    network = Network()
+    with httpx.Client(transport=network) as http:
+        yield network, Client(f"127.0.0.1:{node.port}", key=KEY, http=http)
+
+
+def results(node, name):
+    found = node.client.get(f"/api/v1/monitors/{name}/reports").json().get("items", [])
+    return [one for one in reversed(found) if one["status"] != "started"]
+
+
+async def test_results_of_an_outage_arrive_in_order_with_their_times(node, outage, caplog):
+    network, client = outage
+
+    @monitored("outage", client=client)
+    async def divide(by):
+        return 1 / by
+
+    assert await divide(1) == 1
+    with pytest.raises(ZeroDivisionError):
+        await divide(0)
+    queued = "failed is not reported to the monitor outage yet, and will be retried: earlier"
+    assert queued in caplog.text, "the second call does not wait for the server"
+    ended = datetime.now(UTC)
+    network.up = True
+    wait_until(lambda: len(results(node, "outage")) == 2, "both results")
+    success, failure = results(node, "outage")
+    assert (success["status"], failure["status"]) == ("succeeded", "failed")
+    assert datetime.fromisoformat(failure["told_at"]) <= ended
+    assert node.get("/monitors/outage")["health"] == "down"
+
+
+def test_a_full_backlog_drops_failures_last(node, outage, monkeypatch, caplog):
+    network, client = outage
+    monkeypatch.setattr(backlog, "MAX_REPORTS", 1)
+    divide = monitored("full", client=client)(divmod)
+    with pytest.raises(ZeroDivisionError):
+        divide(1, 0)
+    divide(1, 1)
+    assert "succeeded was not reported to the monitor full: more than 1 reports" in caplog.text
+    network.up = True
+    wait_until(lambda: results(node, "full"), "the failure")
+    assert [one["status"] for one in results(node, "full")] == ["failed"]
+
+
+def test_an_old_report_is_dropped_with_a_warning(outage, monkeypatch, caplog):
+    monkeypatch.setattr(backlog, "MAX_AGE", -1)
+    monitored("old", client=outage[1])(abs)(1)
+    wait_until(lambda: "succeeded was not reported to the monitor old" in caplog.text, "a warning")
+
+
+@pytest.mark.parametrize("recovers", [True, False])
+def test_at_exit_only_the_parent_delivers_or_logs_its_backlog(node, recovers):
+    name = f"at-exit-{int(recovers)}"
+    program = f"""
+import os, sys, httpx, tocsin.client.reporting
+from tocsin.client import backlog
+tocsin.client.reporting.REPORT_TIMEOUT = 60
+backlog.EXIT_TIMEOUT = {60 if recovers else 0}
+up = False
+
+class Network(httpx.HTTPTransport):
+    def handle_request(self, request):
+        if up:
+            return super().handle_request(request)
+        return httpx.Response(502, headers={{"Retry-After": "0"}})
+
+client = tocsin.Client(http=httpx.Client(transport=Network()))
+try:
+    tocsin.monitored("{name}", client=client)(divmod)(1, 0)
+except ZeroDivisionError:
+    if os.fork() == 0:
+        sys.exit()
+os.wait()
+up = {recovers}
+"""
+    line = [sys.executable, "-c", program]
+    done = subprocess.run(line, capture_output=True, text=True, check=True, timeout=PATIENCE)
+    lost = done.stderr.count(f"failed was not reported to the monitor {name}: the program exits")
+    assert (len(results(node, name)), lost) == ((1, 0) if recovers else (0, 1))
+
+
+def test_the_function_runs_if_no_thread_can_start(monkeypatch, caplog):
+    def refuse(_):
+        raise RuntimeError("can't start new thread")
+
+    monkeypatch.setattr(threading.Thread, "start", refuse)
+    assert monitored("crowded")(abs)(-2) == 2
+    assert "nothing is reported to the monitor crowded" in caplog.text

@@ -50,7 +50,7 @@ async def served(
     """The API with every dialect, and a key with this grant that stands for their clients."""
 
     async def find(secret: str) -> ApiKey | None:
-        return await made.sign_in.by_secret(secret)
+        return await made.sign_in.authenticate_key(secret)
 
     settings = CompatConfig(**{"dialects": NAMES, "find": find, "key": SECRET, **(compat or {})})
     made = make_guarded(store, compat=settings, **options)

@@ -109,4 +109,5 @@ def test_task_scheduler(node: Tocsin) -> None:
     ask(node, "POST", "task-scheduler/tasks", task)
     lines = wait_until(lambda: ask(node, "GET", "task-scheduler/tasks/logs"), "the task ran")
     assert lines == [f"{moment} Feed {{{{ the }}}} cat"]
-    assert [one["text"] for one in node.events("reminder")] == ["Feed {{ the }} cat"]
+    reminders = wait_until(lambda: list(node.events("reminder")), "the log has it")
+    assert [one["text"] for one in reminders] == ["Feed {{ the }} cat"]

@@ -11,7 +11,7 @@ from tests.api.harness import JOB, make_api
 from tests.compat.client import NAMESPACE, SECRET, Client, served
 from tests.support.stores import InMemory
 from tocsin.api.auth.loopback import LoopbackAuthenticator
-from tocsin.api.auth.rates import RateCounters, read_rate
+from tocsin.api.auth.rates import RateCounters, parse_rate
 from tocsin.api.context import CompatConfig
 from tocsin.api.http.openapi import openapi_document
 from tocsin.domain.access import Grant, Role
@@ -96,7 +96,7 @@ async def test_a_key_of_ones_own_comes_first(gate: Guarded, client: Client) -> N
 async def test_without_a_key_that_stands_for_them_each_request_needs_one() -> None:
     async with serving(compat={"key": None}) as (_, client):
         answer = await client.ask("GET", "/jobs", status=401)
-        assert "needs a key" in answer["error"]
+        assert "authentication is required" in answer["error"]
         await client.ask("GET", "/jobs", headers={"X-API-Key": SECRET})
         assert (await client.ask("GET", "/health"))["status"] == "healthy"
 
@@ -106,7 +106,9 @@ async def test_where_authentication_is_off_nobody_needs_a_key() -> None:
         return None
 
     api = make_api(
-        InMemory(), gate=LoopbackAuthenticator(), compat=CompatConfig(dialects=NAMES, find=find)
+        InMemory(),
+        authenticator=LoopbackAuthenticator(),
+        compat=CompatConfig(dialects=NAMES, find=find),
     )
     async with api.client:
         client = Client(api, api.client, f"http://127.0.0.1{BASE}")
@@ -156,7 +158,7 @@ async def test_pages_of_known_sites_may() -> None:
 
 
 async def test_its_limit_holds_and_is_told_in_their_shape() -> None:
-    gate = await served(InMemory(), rates=RateCounters(), rate=read_rate("2/day"))
+    gate = await served(InMemory(), rates=RateCounters(), rate=parse_rate("2/day"))
     async with gate.api.client, gate.anonymous as anonymous:
         client = Client(gate.api, anonymous, BASE)
         for _ in range(2):

@@ -15,7 +15,7 @@ from tocsin.delivery.request import CompiledTarget, placeholder_values
 from tocsin.domain.access import UNLIMITED
 from tocsin.domain.execution import ErrorKind
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.services.stats.cluster import Cluster
+from tocsin.services.stats.cluster import ClusterStatus
 from tocsin.store.port import Claim, StorageLimits
 from tocsin.store.port.replication import ReplicaInfo, ReplicationOverview
 
@@ -153,7 +153,7 @@ async def test_the_name_of_a_job_of_others_is_not_taken_over(gate: Guarded, clie
     theirs = {"name": "backup", "schedule": {"every": "1h"}, "target": {"log": "x"}}
     await gate.api.ask("POST", "/api/v1/jobs", status=201, json=theirs, headers=key)
     answer = await client.ask("POST", "/jobs", {**ONCE, "id": "backup"}, status=400)
-    assert answer == {"error": "id: is taken by another job"}
+    assert answer == {"error": "id: is already used by another job"}
     await client.ask("DELETE", "/jobs/backup", status=404)
 
 
@@ -365,7 +365,7 @@ async def test_where_another_node_leads_it_is_named(
     )
     led = replace(await cluster.snapshot(), leader="inc-b", replication=seen)
 
-    async def look() -> Cluster:
+    async def look() -> ClusterStatus:
         return led
 
     monkeypatch.setattr(cluster, "snapshot", look)

@@ -38,7 +38,7 @@ from tocsin.domain.execution import Reason, State
 from tocsin.domain.job import JobStatus
 from tocsin.domain.key import KeyOrigin
 from tocsin.services.common.ids import Uuid7
-from tocsin.store.port import AuditQuery, ExecutionQuery, JobQuery, KeyCount, NewJobs, Store
+from tocsin.store.port import AuditQuery, ExecutionQuery, JobBatch, JobQuery, KeyCount, Store
 
 
 async def audited(store: Store, **query: Any) -> list[AuditEntry]:
@@ -127,7 +127,9 @@ async def test_of_the_last_two_admins_one_is_left_whoever_revokes_whom_at_once(
             await store.add_key(key)
         done = await asyncio.gather(
             *(
-                store.replace_key(replace(key, revoked_at=NOW), if_hash=key.hash, if_another=True)
+                store.replace_key(
+                    replace(key, revoked_at=NOW), if_hash=key.hash, if_other_admin=True
+                )
                 for key in keys
             )
         )
@@ -155,10 +157,10 @@ async def test_only_who_may_do_everything_for_ever_is_another_admin(
     await store.add_key(build_key("other", **other))
     gone = replace(last, revoked_at=NOW)
     entry = build_audit("key.revoke")
-    assert not await store.replace_key(gone, if_hash=last.hash, if_another=True, audit=[entry])
+    assert not await store.replace_key(gone, if_hash=last.hash, if_other_admin=True, audit=[entry])
     assert await actions(store) == []
     await store.add_key(build_key("heir", grant=ADMIN))
-    assert await store.replace_key(gone, if_hash=last.hash, if_another=True, audit=[entry])
+    assert await store.replace_key(gone, if_hash=last.hash, if_other_admin=True, audit=[entry])
 
 
 async def test_keys_that_work_are_counted_apart_from_those_that_have_ended(store: Store) -> None:
@@ -166,7 +168,7 @@ async def test_keys_that_work_are_counted_apart_from_those_that_have_ended(store
     await store.add_key(build_key("works on", expires_at=NOW + 1))
     await store.add_key(build_key("expired", expires_at=NOW))
     await store.add_key(build_key("revoked", revoked_at=NOW - 1, expires_at=NOW - 1))
-    assert await store.count_keys(NOW) == KeyCount(working=2, ended=2)
+    assert await store.count_keys(NOW) == KeyCount(valid=2, invalid=2)
 
 
 async def test_of_the_keys_that_have_ended_the_last_ones_stay(store: Store) -> None:
@@ -174,8 +176,8 @@ async def test_of_the_keys_that_have_ended_the_last_ones_stay(store: Store) -> N
         ended = {"revoked_at": NOW} if n % 2 else {"expires_at": NOW}
         await store.add_key(build_key(str(n), created_at=NOW - 10 + n, **ended))
     await store.add_key(build_key("works", created_at=NOW - 20))
-    assert await store.delete_ended_keys(NOW, keep=6) == 0
-    assert await store.delete_ended_keys(NOW, keep=2) == 4
+    assert await store.delete_invalid_keys(NOW, keep=6) == 0
+    assert await store.delete_invalid_keys(NOW, keep=2) == 4
     assert [key.name for key in await store.list_keys()] == ["works", "4", "5"]
 
 
@@ -216,7 +218,7 @@ async def test_the_use_of_a_key_only_moves_forward(store: Store) -> None:
     key = build_key()
     await store.add_key(key)
     for at, after in ((NOW, NOW), (NOW - 1, NOW), (NOW + 5, NOW + 5)):
-        await store.note_key_use({key.id: at, str(UUID(int=9)): at, "none": at})
+        await store.record_key_use({key.id: at, str(UUID(int=9)): at, "none": at})
         found = await store.get_key(key.id)
         assert found is not None
         assert found.last_used_at == after
@@ -225,7 +227,7 @@ async def test_the_use_of_a_key_only_moves_forward(store: Store) -> None:
 async def test_a_change_of_a_key_does_not_take_back_its_use(store: Store) -> None:
     key = build_key()
     await store.add_key(key)
-    await store.note_key_use({key.id: NOW})
+    await store.record_key_use({key.id: NOW})
     await store.replace_key(replace(key, name="other"), if_hash=key.hash)
     found = await store.get_key(key.id)
     assert found is not None
@@ -370,7 +372,7 @@ async def test_what_changes_nothing_is_not_told_of(store: Store) -> None:
 async def test_of_several_sets_of_jobs_those_that_were_stored_are_told_of(store: Store) -> None:
     await add(store, job("taken"))
     sets = [
-        NewJobs(jobs=[new_job(job(name))], request=keyed, audit=[build_audit(f"set.{name}")])
+        JobBatch(jobs=[new_job(job(name))], request=keyed, audit=[build_audit(f"set.{name}")])
         for name, keyed in (("a", None), ("taken", None), ("b", request("k")), ("c", request("k")))
     ]
     await store.create_job_batches(sets, limits=NO_LIMITS)
@@ -439,7 +441,7 @@ async def test_the_figures_of_a_namespace_are_its_own(store: Store) -> None:
         "there": {JobStatus.ACTIVE: 1},
         "nowhere": {},
     }
-    assert {name: (one.claimed, one.tally.succeeded) for name, one in stats.items()} == {
+    assert {name: (one.claimed, one.totals.succeeded) for name, one in stats.items()} == {
         None: (1, 1),
         "default": (1, 0),
         "there": (0, 1),
@@ -454,7 +456,7 @@ async def test_usage_is_of_all_namespaces_and_follows_changes(store: Store) -> N
     here, there = job("here"), job("there", namespace="there")
     await add(store, here, there)
     await change(store, there, status=JobStatus.PAUSED, timer=None)
-    usage = await store.usage()
+    usage = await store.storage_usage()
     assert usage.jobs == 2
     assert usage.by_status == {JobStatus.ACTIVE: 1, JobStatus.PAUSED: 1}
     stats = await store.stats(since=NOW, now=NOW, namespace="there")
@@ -477,7 +479,7 @@ async def test_a_job_that_is_over_counts_as_completed_in_its_namespace(store: St
         "here": {JobStatus.COMPLETED: 1},
         "there": {JobStatus.ACTIVE: 1, JobStatus.COMPLETED: 2},
     }
-    assert (await store.usage()).by_status == stats[None].jobs
+    assert (await store.storage_usage()).by_status == stats[None].jobs
     assert await store.namespaces() == ["here", "there"]
 
 

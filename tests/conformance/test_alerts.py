@@ -69,7 +69,7 @@ async def test_a_life_of_an_incident(desk: AlertDesk) -> None:
     told = await desk.store.list_deliveries("default", "ops")
     assert [str(one.notification_type) for one in told] == ["closed", "opened"]
     assert await desk.store.purge_incidents(before=desk.clock.now() + HOUR) == 1
-    assert (await desk.incidents(), await desk.store.next_due()) == ([], None)
+    assert (await desk.incidents(), await desk.store.next_message_due()) == ([], None)
 
 
 async def test_signals_of_one_subject_are_heard_in_the_order_in_which_they_came(
@@ -154,7 +154,7 @@ async def test_what_is_due_is_taken_once(desk: AlertDesk) -> None:
     now = desk.clock.now()
     (first,) = await desk.claim_messages(MINUTE)
     assert await desk.claim_messages() == []
-    assert await desk.store.next_due() == now + MINUTE
+    assert await desk.store.next_message_due() == now + MINUTE
     desk.outbox_sleeps = False
     await desk.wait(MINUTE)
     repeated = [one.notice.incident.id for one in desk.channels.news if one.notice.repeated]
@@ -191,9 +191,9 @@ async def test_an_overrun_counts_only_of_an_execution_that_is_live(desk: AlertDe
 
 async def test_one_look_shows_all_that_is_due(desk: AlertDesk) -> None:
     store, desk.outbox_sleeps = desk.store, True
-    empty = await store.pending_work(NOW, fact="some")
+    empty = await store.pending_work(NOW, key="some")
     assert empty == PendingWork(documents=empty.documents)
-    await store.set_fact("some", "value", if_value=None)
+    await store.set_metadata("some", "value", if_value=None)
     await desk.rule(remind=DAY)
     await desk._put(DocumentKind.BOARD, "night", {})
     await desk.monitor("waits", schedule=every(HOUR))
@@ -201,19 +201,19 @@ async def test_one_look_shows_all_that_is_due(desk: AlertDesk) -> None:
     await desk.job("held")
     await drive.join(store)
     await drive.claim_one(store)
-    seen = await store.pending_work(NOW, fact="some")
+    seen = await store.pending_work(NOW, key="some")
     assert seen.documents != empty.documents
     assert seen == PendingWork(
-        look_at=await store.next_monitor_check(),
-        alarm_at=NOW + 2 * MINUTE,
-        notice_at=NOW,
-        lapse_at=NOW + 5 * SECOND,
+        monitors_at=await store.next_monitor_check(),
+        alerts_at=NOW + 2 * MINUTE,
+        outbox_at=NOW,
+        lease_end_at=NOW + 5 * SECOND,
         documents=seen.documents,
         boards=True,
-        fact="value",
+        metadata="value",
     )
     await store.leave("inc-a")
-    assert (await store.pending_work(NOW, fact="some")).orphans
+    assert (await store.pending_work(NOW, key="some")).orphans
 
 
 async def test_open_incidents_follow_changes_of_their_rule(desk: AlertDesk) -> None:

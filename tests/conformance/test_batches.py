@@ -150,7 +150,7 @@ def results() -> list[ExecutionUpdate]:
 
 def test_each_kind_of_result_is_read_as_it_was_written(batches: Batches) -> None:
     batches.insert([claimed(number) for number in range(1, 5)])
-    assert batches.store(results()) == [WriteOutcome.YES] * 4
+    assert batches.store(results()) == [WriteOutcome.STORED] * 4
     assert batches.stored() == {result.after.id: result.after for result in results()}
 
 
@@ -173,12 +173,12 @@ def test_results_among_which_some_are_not_good_are_told_apart(batches: Batches) 
         ExecutionUpdate("inc-a", 0, 1, odd),
     ]
     assert batches.store(batch) == [
-        WriteOutcome.NOT_OURS,
-        *[WriteOutcome.YES] * 4,
-        WriteOutcome.NOT_OURS,
-        WriteOutcome.NOT_OURS,
-        WriteOutcome.BAD,
-        WriteOutcome.YES,
+        WriteOutcome.NOT_OWNED,
+        *[WriteOutcome.STORED] * 4,
+        WriteOutcome.NOT_OWNED,
+        WriteOutcome.NOT_OWNED,
+        WriteOutcome.INVALID,
+        WriteOutcome.STORED,
     ]
     after = {result.after.id: result.after for result in good}
     untouched = {claimed(number).id: claimed(number) for number in (5, 6, 7)}
@@ -197,10 +197,10 @@ def test_successes_of_which_some_are_not_good_are_told_apart(batches: Batches) -
         for owner, one in zip(owners, won, strict=True)
     ]
     assert batches.store(rows) == [
-        WriteOutcome.YES,
-        WriteOutcome.BAD,
-        WriteOutcome.NOT_OURS,
-        WriteOutcome.YES,
+        WriteOutcome.STORED,
+        WriteOutcome.INVALID,
+        WriteOutcome.NOT_OWNED,
+        WriteOutcome.STORED,
     ]
     assert batches.stored() == {one.id: one for one in (won[0], claimed(2), claimed(3), won[3])}
 
@@ -214,7 +214,7 @@ def test_batches_of_any_size_are_written_whole(batches: Batches, count: int) -> 
         close_execution(one, State.SUCCEEDED, None, NOW, attempts=(attempt(),)) for one in rows
     ]
     batch = [ExecutionUpdate("inc-a", 0, 1, one) for one in ended]
-    assert batches.store(batch) == [WriteOutcome.YES] * count
+    assert batches.store(batch) == [WriteOutcome.STORED] * count
     assert batches.stored() == {one.id: one for one in ended}
     rows_of_timers = [(new_id(number), NOW, NOW, 1, False) for number in range(count)]
     batches.insert_timers(rows_of_timers)

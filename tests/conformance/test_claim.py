@@ -42,7 +42,7 @@ from tests.support.drive import (
     trigger,
     view,
 )
-from tocsin.domain.errors import Revoked
+from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import Execution, Reason, State, close_execution, execution_id
 from tocsin.domain.job import DeliveryMode, Job, JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.planning import (
@@ -65,7 +65,7 @@ async def test_a_node_without_a_row_cannot_claim(store: Store) -> None:
     of = job()
     await add(store, of)
     await join(store, "inc-b")
-    with pytest.raises(Revoked):
+    with pytest.raises(LeaseRevoked):
         await claim(store, incarnation="inc-a")
     assert await executions(store) == []
     assert (await view(store, of)).next_fire_at == NOW
@@ -230,7 +230,7 @@ async def test_the_last_fire_completes_the_job(store: Store) -> None:
     assert (found.job.status, found.next_fire_at) == (JobStatus.COMPLETED, None)
     assert found.job.spec == once.spec
     assert (await view(store, again)).job == again
-    usage = await store.usage()
+    usage = await store.storage_usage()
     assert usage.by_status.get(JobStatus.COMPLETED) == 1
 
 
@@ -279,7 +279,7 @@ async def test_a_completed_job_is_counted_as_what_it_becomes(
     done = await store.change_job(later, if_version=1, timer=first, limits=NO_LIMITS, now=NOW)
     assert done is not None
     expected = {} if status is JobStatus.DELETED else {status: 1}
-    assert (await store.usage()).by_status == expected
+    assert (await store.storage_usage()).by_status == expected
     assert (await store.get_jobs([once.id]))[once.id].status is status
 
 
@@ -332,8 +332,8 @@ async def test_the_planner_is_asked_with_what_there_is(store: Store) -> None:
     await store.claim(claim_request(NOW, ahead=700, limit=11, exact_limit=7), spy)
     windows = {of.name: window for of, _, _, window in spy.asked}
     assert windows == {
-        "ahead": ClaimWindow(now=NOW, until=NOW + 700, owner="inc-a", room=11),
-        "exact": ClaimWindow(now=NOW, until=NOW, owner="inc-a", room=7),
+        "ahead": ClaimWindow(now=NOW, until=NOW + 700, owner="inc-a", capacity=11),
+        "exact": ClaimWindow(now=NOW, until=NOW, owner="inc-a", capacity=7),
     }
     assert {of.name: found for of, found, _, _ in spy.asked} == {
         "ahead": timer(ahead),
@@ -729,7 +729,7 @@ async def test_what_waits_for_a_deleted_job_ends(store: Store) -> None:
     await join(store)
     first = await claim_one(store)
     await delete(store, of)
-    await store.give_back("inc-a", [first.execution.id], now=NOW + 5)
+    await store.release_claims("inc-a", [first.execution.id], now=NOW + 5)
     claimed = await claim(store, NOW + 6)
     assert list(claimed.claims) == []
     (gone,) = claimed.closed
@@ -749,7 +749,7 @@ async def test_what_waits_for_a_paused_job_ends(store: Store) -> None:
     await join(store)
     claimed = await claim_one(store)
     await pause(store, of)
-    await store.give_back("inc-a", [claimed.execution.id], now=NOW)
+    await store.release_claims("inc-a", [claimed.execution.id], now=NOW)
     after = await claim(store, NOW + MINUTE)
     assert list(after.claims) == []
     assert [(one.state, one.reason) for one in after.closed] == [(State.CANCELLED, Reason.PAUSED)]
@@ -820,7 +820,7 @@ async def test_a_long_outage_is_worked_off_in_several_claims(store: Store) -> No
     rows = await executions(store)
     skipped = sum(row.skipped_count or 1 for row in rows if row.state is State.SKIPPED)
     assert skipped + len(claims) == 2 * MAX_FIRES_PER_PLAN + 1
-    assert await store.last_planned(of.id) == now
+    assert await store.last_planned_fire(of.id) == now
 
 
 async def test_ids_of_claims_can_be_computed(store: Store) -> None:

@@ -152,7 +152,7 @@ async def test_the_room_of_a_plan_is_what_is_left(store: Store) -> None:
     await join(store)
     spy = Spy()
     await store.claim(claim_request(NOW + 5, limit=10), spy)
-    assert [window.room for _, _, _, window in spy.asked] == [10, 9, 8]
+    assert [window.capacity for _, _, _, window in spy.asked] == [10, 9, 8]
 
 
 async def test_skipped_fires_take_no_room(store: Store) -> None:

@@ -75,6 +75,6 @@ async def test_a_pending_execution_follows_edits_of_the_target(store):
     for printer, capabilities in (("lobby", LOBBY), ("cellar", CELLAR)):
         of = await change(store, of, timer=timer(of), target=PrinterTarget(printer))
         taken = await claimed_only_with(store, capabilities, NOW)
-        await store.give_back("inc-a", [taken.execution.id], now=NOW)
+        await store.release_claims("inc-a", [taken.execution.id], now=NOW)
     await change(store, of, timer=timer(of), target=LogTarget(text="x"))
     assert (await claim_one(store)).execution.id == taken.execution.id

@@ -21,7 +21,7 @@ async def test_a_tag_filter_pages_past_incidents_that_only_mention_the_tag(desk)
 
 async def test_a_recovery_uses_the_current_name(desk):
     now = desk.clock.now
-    monitors = MonitorService(store=desk.store, now=now, new_id=Uuid7(now), most=10)
+    monitors = MonitorService(store=desk.store, now=now, new_id=Uuid7(now), max_monitors=10)
     await desk.fail("backup")
     await monitors.patch("backup", {"name": "db-backup"})
     await desk.succeed("backup")

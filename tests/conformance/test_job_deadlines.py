@@ -102,7 +102,7 @@ async def test_a_run_that_no_node_starts_is_missed(desk, given_back, grace, limi
     await desk.job("sync", schedule=every(DAY), misfire=Misfire(grace=grace))
     if given_back:
         claim = await drive.claim_one(desk.store)
-        await desk.store.give_back("inc-a", [claim.execution.id], now=NOW)
+        await desk.store.release_claims("inc-a", [claim.execution.id], now=NOW)
     await desk.wait(limit - 1)
     assert desk.news() == []
     await desk.wait(30 * SECOND)
@@ -165,7 +165,7 @@ async def test_a_changed_rule_applies_to_what_is_already_down(desk):
     await desk.wait(10 * MINUTE)
     assert desk.news() == []
     await desk.rule()
-    desk.timers.has_work(await desk.store.pending_work(NOW, fact=""), NOW)
+    desk.timers.has_work(await desk.store.pending_work(NOW, key=""), NOW)
     await desk.wait(30 * SECOND)
     names = "failed", "monitor", "new", "unclaimed"
     assert sorted(desk.news()) == [f"ops opened {one}" for one in names]

@@ -154,7 +154,7 @@ async def test_thousands_of_jobs_are_created_and_read_at_once(store: Store) -> N
     await add(store, *many)
     found = await store.get_jobs([one.id for one in many])
     assert found == {one.id: one for one in many}
-    assert (await store.usage()).jobs == 3_000
+    assert (await store.storage_usage()).jobs == 3_000
 
 
 async def test_no_jobs_at_all_are_no_error(store: Store) -> None:
@@ -176,7 +176,7 @@ async def test_a_taken_name_is_refused_with_its_index_and_nothing_is_stored(
     (problem,) = refused.value.problems
     assert (problem.field, problem.code) == ("jobs.1.name", "name_taken")
     assert await store.get_job("default", "fresh", now=NOW) is None
-    assert (await store.usage()).jobs == 1
+    assert (await store.storage_usage()).jobs == 1
 
 
 async def test_a_name_that_is_repeated_within_a_batch_is_taken(store: Store) -> None:
@@ -184,7 +184,7 @@ async def test_a_name_that_is_repeated_within_a_batch_is_taken(store: Store) -> 
     with pytest.raises(InvalidInput) as refused:
         await add(store, first, second, third)
     assert [problem.field for problem in refused.value.problems] == ["jobs.2.name"]
-    assert (await store.usage()).jobs == 0
+    assert (await store.storage_usage()).jobs == 0
 
 
 async def test_every_taken_name_of_a_batch_is_told(store: Store) -> None:
@@ -244,26 +244,26 @@ async def test_no_more_jobs_than_the_limit(store: Store) -> None:
     with pytest.raises(CapacityExceeded) as refused:
         await store.create_jobs([new_job(job()), new_job(job())], limits=limits)
     assert refused.value.limit == "jobs"
-    assert (await store.usage()).jobs == 1
+    assert (await store.storage_usage()).jobs == 1
     await store.create_jobs([new_job(job())], limits=limits)
 
 
 async def test_no_more_bytes_than_the_limit(store: Store) -> None:
     await add(store, job("a"))
-    size = (await store.usage()).bytes
+    size = (await store.storage_usage()).bytes
     limits = StorageLimits(max_jobs=100, max_bytes=2 * size)
     with pytest.raises(CapacityExceeded) as refused:
         await store.create_jobs([new_job(job("b", description="x"))], limits=limits)
     assert refused.value.limit == "bytes"
-    assert (await store.usage()).jobs == 1
+    assert (await store.storage_usage()).jobs == 1
     await store.create_jobs([new_job(job("b"))], limits=limits)
-    assert (await store.usage()).bytes == 2 * size
+    assert (await store.storage_usage()).bytes == 2 * size
 
 
 async def test_deleted_jobs_make_room(store: Store) -> None:
     old = job()
     await add(store, old)
-    full = StorageLimits(max_jobs=1, max_bytes=(await store.usage()).bytes)
+    full = StorageLimits(max_jobs=1, max_bytes=(await store.storage_usage()).bytes)
     await delete(store, old)
     await store.create_jobs([new_job(job())], limits=full)
 
@@ -278,7 +278,7 @@ async def test_jobs_of_all_namespaces_count(store: Store) -> None:
 
 
 async def test_an_empty_store_holds_nothing(store: Store) -> None:
-    usage = await store.usage()
+    usage = await store.storage_usage()
     assert (usage.jobs, usage.bytes) == (0, 0)
     assert not any(usage.by_status.values())
 
@@ -288,7 +288,7 @@ async def test_usage_counts_jobs_by_status_without_the_deleted(store: Store) -> 
     gone = job()
     await add(store, *kept, job(), gone)
     await delete(store, gone)
-    usage = await store.usage()
+    usage = await store.storage_usage()
     assert usage.jobs == 5
     assert {s: count for s, count in usage.by_status.items() if count} == {
         JobStatus.ACTIVE: 2,
@@ -300,21 +300,21 @@ async def test_usage_counts_jobs_by_status_without_the_deleted(store: Store) -> 
 
 async def test_the_size_of_a_definition_grows_with_what_is_written(store: Store) -> None:
     await add(store, job("a"))
-    small = (await store.usage()).bytes
+    small = (await store.storage_usage()).bytes
     await add(store, job("b", description="x" * 1_000))
-    assert (await store.usage()).bytes == 2 * small + 1_000
+    assert (await store.storage_usage()).bytes == 2 * small + 1_000
 
 
 async def test_usage_follows_changes_and_deletions(store: Store) -> None:
     one = job()
     await add(store, one)
-    before = await store.usage()
+    before = await store.storage_usage()
     longer = await change(store, one, description="x" * 100, status=JobStatus.PAUSED)
-    usage = await store.usage()
+    usage = await store.storage_usage()
     assert (usage.jobs, usage.bytes) == (1, before.bytes + 100)
     assert {s: count for s, count in usage.by_status.items() if count} == {JobStatus.PAUSED: 1}
     await delete(store, longer)
-    usage = await store.usage()
+    usage = await store.storage_usage()
     assert (usage.jobs, usage.bytes) == (0, 0)
     assert not any(usage.by_status.values())
 
@@ -407,7 +407,7 @@ async def test_a_change_of_a_job_that_does_not_exist_does_nothing(store: Store) 
     )
     assert done is None
     assert await store.get_job("default", unknown.id, now=NOW) is None
-    assert (await store.usage()).jobs == 0
+    assert (await store.storage_usage()).jobs == 0
 
 
 async def test_of_two_changes_of_one_version_only_one_is_made(store: Store) -> None:
@@ -486,7 +486,7 @@ async def test_a_job_may_take_the_name_of_a_deleted_one(store: Store) -> None:
 async def test_a_change_that_grows_beyond_the_limit_is_refused(store: Store) -> None:
     one = job()
     await add(store, one, job())
-    used = (await store.usage()).bytes
+    used = (await store.storage_usage()).bytes
     bigger = changed(one, now=NOW, description="x" * 11)
     with pytest.raises(CapacityExceeded) as refused:
         await store.change_job(
@@ -498,7 +498,7 @@ async def test_a_change_that_grows_beyond_the_limit_is_refused(store: Store) -> 
         )
     assert refused.value.limit == "bytes"
     assert (await view(store, one)).job == one
-    assert (await store.usage()).bytes == used
+    assert (await store.storage_usage()).bytes == used
 
 
 @pytest.mark.parametrize("status", [JobStatus.PAUSED, JobStatus.DELETED])
@@ -507,7 +507,7 @@ async def test_a_job_can_be_paused_and_deleted_while_the_store_is_full(
 ) -> None:
     one = job()
     await add(store, one)
-    full = StorageLimits(max_jobs=1, max_bytes=(await store.usage()).bytes)
+    full = StorageLimits(max_jobs=1, max_bytes=(await store.storage_usage()).bytes)
     after = changed(one, now=NOW, status=status)
     done = await store.change_job(after, if_version=1, timer=None, limits=full, now=NOW)
     assert done is not None
@@ -620,7 +620,7 @@ async def test_ended_executions_that_exist_already_are_left_as_they_are(store: S
 async def test_nothing_was_planned_at_first(store: Store) -> None:
     one = job()
     await add(store, one)
-    assert await store.last_planned(one.id) is None
+    assert await store.last_planned_fire(one.id) is None
 
 
 async def test_the_last_planned_fire_time_is_the_latest_by_schedule(store: Store) -> None:
@@ -628,15 +628,15 @@ async def test_the_last_planned_fire_time_is_the_latest_by_schedule(store: Store
     await add(store, one, other)
     await join(store)
     await claim(store, NOW, ahead=2_000)
-    assert await store.last_planned(one.id) == NOW + 2_000
-    assert await store.last_planned(other.id) == NOW + 1_500
+    assert await store.last_planned_fire(one.id) == NOW + 2_000
+    assert await store.last_planned_fire(other.id) == NOW + 1_500
 
 
 async def test_what_was_asked_for_by_hand_was_not_planned(store: Store) -> None:
     one = job(schedule=every(HOUR))
     await add(store, one)
     await trigger(store, triggered(one, NOW + 5), now=NOW + 5)
-    assert await store.last_planned(one.id) is None
+    assert await store.last_planned_fire(one.id) is None
 
 
 async def test_the_end_of_a_skipped_range_was_planned(store: Store) -> None:
@@ -652,7 +652,7 @@ async def test_the_end_of_a_skipped_range_was_planned(store: Store) -> None:
         finished_at=NOW,
     )
     await change(store, one, closing=[skipped])
-    assert await store.last_planned(one.id) == NOW + 9_000
+    assert await store.last_planned_fire(one.id) == NOW + 9_000
 
 
 async def test_the_last_planned_fire_time_outlives_the_timer(store: Store) -> None:
@@ -660,7 +660,7 @@ async def test_the_last_planned_fire_time_outlives_the_timer(store: Store) -> No
     await add(store, one)
     await join(store)
     await claim(store)
-    assert await store.last_planned(one.id) == NOW
+    assert await store.last_planned_fire(one.id) == NOW
 
 
 async def test_a_change_holds_only_for_the_timer_that_it_was_decided_on(store: Store) -> None:

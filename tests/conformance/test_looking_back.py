@@ -1,13 +1,12 @@
 """What pages ask of the past: who was told, who paused a job, what was run again."""
 
 from collections.abc import Sequence
-from dataclasses import replace
 
 import pytest
 
 from tests.support.access import build_audit
 from tests.support.alert_desk import AlertDesk
-from tests.support.build import HOUR, MINUTE, NO_LIMITS, NOW, every, job, new_job, request
+from tests.support.build import HOUR, MINUTE, NOW, every
 from tocsin.domain.alerts.incident import Severity
 from tocsin.store.port import Store
 from tocsin.store.port.alerts import IncidentQuery
@@ -66,14 +65,3 @@ async def test_the_newest_pauses_come_in_their_order(store: Store) -> None:
     await store.add_audit(entries)
     found = await store.list_pauses("default", until=NOW + 5, limit=2)
     assert [(one.at - NOW, one.action) for one in found] == [(1, "job.resume"), (4, "job.pause")]
-
-
-async def test_operations_that_were_asked_for_with_a_key(store: Store) -> None:
-    for number, operation in enumerate(("retry:a", "retry:b")):
-        asked = request(f"k{number}", operation=operation)
-        await store.create_jobs([new_job(job())], limits=NO_LIMITS, request=asked)
-    asked = replace(request("k"), operation="retry:c", namespace="other")
-    await store.create_jobs([new_job(job())], limits=NO_LIMITS, request=asked)
-    wanted = [f"retry:{letter}" for letter in "abcd"]
-    assert await store.operations_with_requests("default", wanted) == {"retry:a", "retry:b"}
-    assert await store.operations_with_requests("default", []) == set()

@@ -27,7 +27,7 @@ def store_kind(request: pytest.FixtureRequest) -> str:
 async def add(store: Store, *monitors: Monitor, now: Millis = NOW) -> None:
     for one in monitors:
         await store.add_monitor(
-            MonitorWithState(monitor=one, watch=initial_state(one.spec, now)), most=1_000
+            MonitorWithState(monitor=one, state=initial_state(one.spec, now)), limit=1_000
         )
 
 
@@ -53,7 +53,7 @@ async def test_a_monitor_is_found_by_all_that_it_is_known_by(store: Store) -> No
     one = monitor("import", every(HOUR), scheduler_id="etl/import", tags=("a", "b"))
     await add(store, one, monitor("export"))
     found = await store.find_monitor("default", "import")
-    assert found == MonitorWithState(monitor=one, watch=initial_state(one.spec, NOW))
+    assert found == MonitorWithState(monitor=one, state=initial_state(one.spec, NOW))
     assert await store.find_monitor("default", one.id) == found
     assert await store.find_by_ping_ids(["none", one.ping_id, one.id]) == [None, found, None]
     assert await store.find_by_scheduler_id("default", "etl/import") == found
@@ -71,11 +71,11 @@ async def test_any_text_comes_back_as_it_was(store: Store) -> None:
     heard = await say(
         store, ReportStatus.FAILED, one, NOW, run=HOSTILE, error=HOSTILE, body=b"\0\xff" * 9
     )
-    assert heard.watch.health is Health.DOWN
+    assert heard.state.health is Health.DOWN
     (stored,) = await store.list_reports(one.id)
     whole = HOSTILE.encode("utf-8", "replace").decode()
     assert (stored.run, stored.error, stored.size) == (whole, whole, 18)
-    assert await store.report_body(one.id, stored.id) == b"\0\xff" * 9
+    assert await store.load_report_body(one.id, stored.id) == b"\0\xff" * 9
 
 
 async def test_what_makes_a_monitor_known_belongs_to_one(store: Store) -> None:
@@ -90,7 +90,7 @@ async def test_what_makes_a_monitor_known_belongs_to_one(store: Store) -> None:
         assert refused.value.problems[0].field == field
     with pytest.raises(CapacityExceeded):
         await store.add_monitor(
-            MonitorWithState(monitor=monitor("x"), watch=initial_state(taken.spec, NOW)), most=2
+            MonitorWithState(monitor=monitor("x"), state=initial_state(taken.spec, NOW)), limit=2
         )
 
 
@@ -122,7 +122,7 @@ async def test_reports_are_heard_in_their_order(store: Store) -> None:
     heard = await store.ingest_reports(
         [*reports, ("no id", report(ReportStatus.LOG, NOW))], apply_report
     )
-    healths = [one.watch.health if isinstance(one, MonitorWithState) else one for one in heard]
+    healths = [one.state.health if isinstance(one, MonitorWithState) else one for one in heard]
     assert healths == [Health.DOWN, Health.UP, Health.UP, Health.UP, None]
     assert [one.status for one in await store.list_reports(one.id)] == [
         ReportStatus.LOG,
@@ -180,7 +180,7 @@ async def test_a_definition_that_cannot_be_read_holds_up_nobody(store: Store) ->
     )
     found = await store.find_monitor("default", "good")
     assert found is not None
-    assert found.watch.health is Health.DOWN
+    assert found.state.health is Health.DOWN
     page = await store.list_monitors(MonitorQuery(now=NOW))
     assert [one.monitor.name for one in page.items] == ["good"]
     assert await store.rewind_monitors(apply_clock_reset, after=None, now=NOW) is None
@@ -210,13 +210,13 @@ async def test_a_change_by_hand_is_decided_on_the_present_state(store: Store) ->
     seen = []
 
     def change(found: MonitorWithState) -> MonitorEdit | None:
-        seen.append(found.watch.health)
-        step = pause(found.monitor, found.watch, NOW, until=None)
+        seen.append(found.state.health)
+        step = pause(found.monitor, found.state, NOW, until=None)
         return MonitorEdit(monitor=found.monitor, step=step)
 
     after = await store.change_monitor(one.id, change)
     assert after is not None
-    assert (seen, after.watch.health) == ([Health.NEW], Health.PAUSED)
+    assert (seen, after.state.health) == ([Health.NEW], Health.PAUSED)
     assert await store.next_monitor_check() is None
     assert await store.change_monitor(one.id, lambda _: None) == after
     assert await store.change_monitor("nothing", change) is None
@@ -243,7 +243,7 @@ async def test_what_a_clock_that_was_ahead_has_made_is_taken_back(store: Store) 
     assert await store.rewind_monitors(apply_clock_reset, after=None, now=NOW + MINUTE) is None
     found = await store.find_monitor("default", "one")
     assert found is not None
-    assert found.watch.health is Health.UNKNOWN
+    assert found.state.health is Health.UNKNOWN
     assert await store.outages(NOW) == []
     (_, newest), *_ = await store.list_transitions(one.id)
     assert newest.health is Health.UNKNOWN

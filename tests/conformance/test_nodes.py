@@ -35,7 +35,7 @@ from tests.support.drive import (
     stored,
     trigger,
 )
-from tocsin.domain.errors import Revoked
+from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import ErrorKind, Execution, Reason, State
 from tocsin.domain.job import DeliveryMode, Job, Overlap
 from tocsin.domain.retry import RetryPolicy
@@ -69,7 +69,7 @@ async def test_leases_go_by_the_clock_of_the_store_where_it_has_one(store: Store
         assert before <= joined.heartbeat_at <= after
         assert joined.lease_until == joined.heartbeat_at + TTL
         assert joined.lease_until <= (until or 0) <= after + TTL
-        assert list(await store.revoke_lapsed(now=NOW + HOUR * 10**6, by="inc-b")) == []
+        assert list(await store.revoke_expired_leases(now=NOW + HOUR * 10**6, by="inc-b")) == []
 
 
 async def test_nodes_are_listed_by_name_and_start(store: Store) -> None:
@@ -128,32 +128,32 @@ async def test_a_node_that_leaves_is_gone(store: Store) -> None:
 async def test_lapsed_leases_are_revoked_and_told(store: Store) -> None:
     for incarnation, joined in (("old", 0), ("older", -1_000), ("young", 1_000), ("self", -9_000)):
         await join(store, incarnation, now=NOW + joined)
-    revoked = await store.revoke_lapsed(now=NOW + TTL + 1, by="self")
+    revoked = await store.revoke_expired_leases(now=NOW + TTL + 1, by="self")
     assert {one.incarnation for one in revoked} == {"old", "older"}
     assert {one.incarnation for one in await store.nodes()} == {"young", "self"}
 
 
 async def test_a_lease_is_over_after_its_last_millisecond(store: Store) -> None:
     await join(store, "inc-a", "inc-b")
-    assert list(await store.revoke_lapsed(now=NOW + TTL, by="inc-b")) == []
-    assert len(await store.revoke_lapsed(now=NOW + TTL + 1, by="inc-b")) == 1
+    assert list(await store.revoke_expired_leases(now=NOW + TTL, by="inc-b")) == []
+    assert len(await store.revoke_expired_leases(now=NOW + TTL + 1, by="inc-b")) == 1
 
 
 async def test_a_revoked_node_is_told_with_all_that_is_known(store: Store) -> None:
     lapsed = replace(node("inc-a"), load={"held": 7})
     await store.register(lapsed)
-    assert list(await store.revoke_lapsed(now=NOW + HOUR, by="inc-b")) == [lapsed]
+    assert list(await store.revoke_expired_leases(now=NOW + HOUR, by="inc-b")) == [lapsed]
 
 
 async def test_a_revoked_node_can_neither_renew_nor_claim_nor_record(store: Store) -> None:
     await add(store, job(schedule=every(SECOND)))
     await join(store)
     claimed = await claim_one(store, ahead=0)
-    await store.revoke_lapsed(now=NOW + HOUR, by="inc-b")
+    await store.revoke_expired_leases(now=NOW + HOUR, by="inc-b")
     assert await store.renew("inc-a", now=NOW + HOUR, ttl=TTL) is None
-    with pytest.raises(Revoked):
+    with pytest.raises(LeaseRevoked):
         await claim(store, NOW + HOUR)
-    with pytest.raises(Revoked):
+    with pytest.raises(LeaseRevoked):
         await record(store, succeed(claimed, NOW + HOUR))
 
 
@@ -161,7 +161,7 @@ async def test_of_two_nodes_that_revoke_the_same_one_only_one_is_told(store: Sto
     await join(store, "inc-a")
     await join(store, "inc-b", "inc-c", now=NOW + HOUR)
     done = await asyncio.gather(
-        *(store.revoke_lapsed(now=NOW + HOUR, by=one) for one in ("inc-b", "inc-c"))
+        *(store.revoke_expired_leases(now=NOW + HOUR, by=one) for one in ("inc-b", "inc-c"))
     )
     assert sorted(len(revoked) for revoked in done) == [0, 1]
 
@@ -218,7 +218,7 @@ async def test_a_rescue_can_be_decided_as_an_end(store: Store) -> None:
     assert (lost.state, lost.reason) == (State.FAILED, Reason.LOST)
     assert await stored(store, claimed) == lost
     stats = await store.stats(since=NOW, now=NOW + SECOND)
-    assert (stats.tally.failed, stats.pending, stats.claimed) == (1, 0, 0)
+    assert (stats.totals.failed, stats.pending, stats.claimed) == (1, 0, 0)
     assert await rescue_all(store, NOW + SECOND) == []
 
 
@@ -354,22 +354,22 @@ async def test_what_is_owned_is_told_apart_by_id_and_version(store: Store) -> No
     await add(store, job(), job())
     await join(store)
     one, other = (await claim(store, limit=2)).claims
-    assert await store.owned_versions("inc-a") == {
+    assert await store.owned_job_versions("inc-a") == {
         one.execution.id: one.job.version,
         other.execution.id: other.job.version,
     }
     new = await change(store, one.job, target=LogTarget(text="new"))
-    assert (await store.owned_versions("inc-a"))[one.execution.id] == new.version
+    assert (await store.owned_job_versions("inc-a"))[one.execution.id] == new.version
     (owned,) = await store.owned_claims("inc-a", ids=[one.execution.id, "no-such-id"])
     assert (owned.execution.id, owned.job) == (one.execution.id, new)
     assert list(await store.owned_claims("inc-a", ids=[])) == []
     await record(store, succeed(one, NOW), succeed(other, NOW))
-    assert await store.owned_versions("inc-a") == {}
+    assert await store.owned_job_versions("inc-a") == {}
 
 
 async def test_an_unknown_incarnation_owns_nothing(store: Store) -> None:
     assert list(await store.owned_claims("inc-z")) == []
-    assert await store.owned_versions("inc-z") == {}
+    assert await store.owned_job_versions("inc-z") == {}
     assert await store.still_owned("inc-z", []) == set()
 
 
@@ -413,7 +413,7 @@ async def test_what_was_given_back_is_as_if_never_claimed(store: Store) -> None:
     await add(store, of)
     await join(store, "inc-a", "inc-b")
     claimed = await claim_one(store)
-    await store.give_back("inc-a", [claimed.execution.id], now=NOW + 5)
+    await store.release_claims("inc-a", [claimed.execution.id], now=NOW + 5)
     after = await stored(store, claimed)
     assert after == execution(of, NOW)
     assert (await claim_one(store, NOW + 5, incarnation="inc-b")).execution.attempts == ()
@@ -426,7 +426,7 @@ async def test_a_retry_that_was_given_back_is_available_from_its_old_instant(
     await join(store)
     await record(store, fail(await claim_one(store), NOW))
     retried = await claim_one(store, NOW + MINUTE - SECOND, ahead=1_000)
-    await store.give_back("inc-a", [retried.execution.id], now=NOW + MINUTE - SECOND)
+    await store.release_claims("inc-a", [retried.execution.id], now=NOW + MINUTE - SECOND)
     after = await stored(store, retried)
     assert (after.state, after.available_at) == (State.PENDING, NOW + MINUTE)
     assert len(after.attempts) == 1
@@ -439,7 +439,7 @@ async def test_only_its_own_claims_can_be_given_back(store: Store) -> None:
     theirs = await claim_one(store, incarnation="inc-b")
     await record(store, succeed(done, NOW))
     asked = [one.execution.id for one in (mine, done, theirs)] + [execution(job()).id]
-    await store.give_back("inc-a", asked, now=NOW + 1)
+    await store.release_claims("inc-a", asked, now=NOW + 1)
     assert (await stored(store, mine)).state is State.PENDING
     assert (await stored(store, done)).state is State.SUCCEEDED
     assert await stored(store, theirs) == theirs.execution
@@ -449,10 +449,10 @@ async def test_thousands_of_claims_are_given_back(store: Store) -> None:
     await add(store, *(job() for _ in range(1_500)))
     await join(store)
     claimed = ids((await claim(store, limit=2_000)).claims)
-    await store.give_back("inc-a", list(claimed), now=NOW + 1)
+    await store.release_claims("inc-a", list(claimed), now=NOW + 1)
     assert list(await store.owned_claims("inc-a")) == []
     assert (await store.stats(since=NOW, now=NOW)).pending == 1_500
 
 
 async def test_nothing_to_give_back_is_no_error(store: Store) -> None:
-    await store.give_back("inc-z", [], now=NOW)
+    await store.release_claims("inc-z", [], now=NOW)

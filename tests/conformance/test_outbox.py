@@ -71,7 +71,7 @@ async def test_a_fall_and_a_deletion_need_no_second_transaction(
     desk: AlertDesk, fall: Callable[[AlertDesk], Awaitable[None]]
 ) -> None:
     hints = []
-    desk.store.on_alerts(lambda: hints.append(1))
+    desk.store.set_alert_listener(lambda: hints.append(1))
     await drive.join(desk.store)
     await fall(desk)
     assert (await desk.down(), await outbox(desk), len(hints)) == ({1: ["it"]}, ["opened"], 1)

@@ -73,6 +73,14 @@ async def test_waiters_start_in_order_on_any_node(store):
     assert await queue(store) == (["e", "c"], ["b", "a"])
 
 
+async def test_a_claim_does_no_work_for_pools_while_none_has_executions(store, monkeypatch):
+    await put_pool(store, concurrency=1)
+    await add_due(store, job("free", at(NOW)), job("later", at(NOW + HOUR), pool="db"))
+    for name in ("PoolAdmission", "add_to_pool_queues"):
+        monkeypatch.delattr(f"tocsin.store.sql.claim.{name}")
+    assert await started(store) == ["free"]
+
+
 async def test_a_pooled_job_is_not_claimed_ahead(store):
     await put_pool(store, concurrency=1)
     await add(store, job("a", at(NOW + 500), pool="db"))
@@ -105,7 +113,7 @@ async def test_schedules_retries_and_triggers_share_one_queue(store):
     assert order == ["manual", "flaky", "later"]
 
 
-@pytest.mark.parametrize("how", ["cancel", "delete", "crash", "give_back"])
+@pytest.mark.parametrize("how", ["cancel", "delete", "crash", "release_claims"])
 async def test_no_slot_leaks(store, how):
     await put_pool(store, concurrency=1)
     await add_due(store, *one_offs("ab"))
@@ -121,9 +129,9 @@ async def test_no_slot_leaks(store, how):
             await store.leave("inc-b")
             assert await started(store) == [], "it is not rescued yet"
             await drive.rescue_all(store)
-        case "give_back":
-            await store.give_back("inc-b", [held.execution.id], now=NOW)
-    assert await started(store) == ["a" if how == "give_back" else "b"]
+        case "release_claims":
+            await store.release_claims("inc-b", [held.execution.id], now=NOW)
+    assert await started(store) == ["a" if how == "release_claims" else "b"]
 
 
 async def test_cancelled_waiters_do_not_block_the_queue(store):
@@ -293,8 +301,8 @@ async def test_a_pool_is_used_by_jobs_that_can_still_run(store):
     decoy = job("decoy", at(NOW + HOUR), metadata={"pool": "db"})
     await add_due(store, *one_offs(["done", "running"]), job("z", at(NOW + HOUR), pool="db"), decoy)
     await record(store, succeed(await claim_one(store), NOW))
-    assert await store.pool_users("default", "db", limit=5) == ["running", "z"]
-    assert await store.pool_users("shop", "db", limit=5) == []
+    assert await store.jobs_using_pool("default", "db", limit=5) == ["running", "z"]
+    assert await store.jobs_using_pool("shop", "db", limit=5) == []
 
 
 # --- incidents

@@ -32,7 +32,7 @@ from tests.support.drive import (
     stored,
     view,
 )
-from tocsin.domain.errors import Revoked
+from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import (
     Execution,
     Reason,
@@ -129,7 +129,7 @@ async def test_no_results_are_no_error(store: Store) -> None:
 async def test_a_revoked_node_cannot_record(store: Store) -> None:
     claimed = await claimed_one(store)
     await store.leave("inc-a")
-    with pytest.raises(Revoked):
+    with pytest.raises(LeaseRevoked):
         await record(store, succeed(claimed, NOW + 1))
     assert await stored(store, claimed) == claimed.execution
 
@@ -180,7 +180,7 @@ async def test_what_does_not_exist_is_rejected(store: Store) -> None:
 
 async def test_what_was_given_back_is_rejected(store: Store) -> None:
     claimed = await claimed_one(store)
-    await store.give_back("inc-a", [claimed.execution.id], now=NOW + 1)
+    await store.release_claims("inc-a", [claimed.execution.id], now=NOW + 1)
     recorded = await record(store, succeed(claimed, NOW + 2))
     assert list(recorded.rejected) == [claimed.execution.id]
     assert (await stored(store, claimed)).state is State.PENDING
@@ -219,7 +219,7 @@ async def test_a_repeated_record_is_counted_once(store: Store) -> None:
     done = succeed(claimed, NOW + 40)
     for _ in range(3):
         await record(store, done)
-    tally = (await store.stats(since=NOW, now=NOW + 1)).tally
+    tally = (await store.stats(since=NOW, now=NOW + 1)).totals
     assert (tally.succeeded, tally.attempts, sum(tally.lateness)) == (1, 1, 1)
 
 
@@ -270,7 +270,7 @@ async def test_a_repetition_in_part_stores_the_rest(store: Store) -> None:
     await record(store, done[0])
     recorded = await record(store, *done)
     assert {one.id: one for one in recorded.stored} == {one.id: one for one in done}
-    tally = (await store.stats(since=NOW, now=NOW + 1)).tally
+    tally = (await store.stats(since=NOW, now=NOW + 1)).totals
     assert tally.succeeded == 2
 
 
@@ -280,7 +280,7 @@ async def test_a_result_that_comes_twice_in_a_batch_is_stored_once(store: Store)
     recorded = await record(store, done, done)
     assert list(recorded.rejected) == []
     assert {one.id for one in recorded.stored} == {done.id}
-    assert (await store.stats(since=NOW, now=NOW + 1)).tally.succeeded == 1
+    assert (await store.stats(since=NOW, now=NOW + 1)).totals.succeeded == 1
 
 
 # --- what changed meanwhile ---------------------------------------------------------------------
@@ -322,7 +322,7 @@ async def test_the_one_that_decides_on_void_sees_the_result_and_the_present_job(
         return None
 
     again = fail(claimed, NOW + 1)
-    await store.record("inc-a", [again], now=NOW + 1, void=witness)
+    await store.record("inc-a", [again], now=NOW + 1, cancel_check=witness)
     assert asked == [(again, new)]
 
 
@@ -330,7 +330,7 @@ async def test_only_retries_can_be_void(store: Store) -> None:
     claimed = await claimed_one(store)
     done = succeed(claimed, NOW + 1)
     recorded = await store.record(
-        "inc-a", [done], now=NOW + 1, void=lambda _result, _job: Reason.DELETED
+        "inc-a", [done], now=NOW + 1, cancel_check=lambda _result, _job: Reason.DELETED
     )
     assert list(recorded.stored) == [done]
 
@@ -363,7 +363,7 @@ async def test_what_was_cancelled_before_it_was_claimed_keeps_no_attempts_of_oth
     store: Store,
 ) -> None:
     claimed = await claimed_one(store)
-    await store.give_back("inc-a", [claimed.execution.id], now=NOW)
+    await store.release_claims("inc-a", [claimed.execution.id], now=NOW)
     taken = await claim_one(store, NOW, incarnation="inc-b")
     await store.cancel_executions(
         reason=Reason.REQUESTED, now=NOW + 1, execution_id=taken.execution.id
@@ -405,7 +405,7 @@ async def test_an_answer_that_cannot_be_stored_costs_no_other_result(
     }
     for one in good:
         assert await stored(store, one) == one
-    tally = (await store.stats(since=NOW, now=NOW)).tally
+    tally = (await store.stats(since=NOW, now=NOW)).totals
     assert tally.succeeded == len(recorded.stored)
 
 

@@ -59,7 +59,7 @@ async def test_where_no_clock_was_ahead_nothing_changes(store: Store) -> None:
     before = [await view(store, one) for one in jobs], await executions(store)
     assert await rewind_all(store, NOW) == []
     assert ([await view(store, one) for one in jobs], await executions(store)) == before
-    assert (await store.usage()).by_status == {JobStatus.ACTIVE: 3, JobStatus.COMPLETED: 1}
+    assert (await store.storage_usage()).by_status == {JobStatus.ACTIVE: 3, JobStatus.COMPLETED: 1}
 
 
 @pytest.mark.parametrize("limit", [1, 500])
@@ -112,7 +112,7 @@ async def test_a_job_that_seemed_to_have_ended_is_active_again(store: Store) -> 
     await join(store)
     await add(store, ending, missed, called)
     await claim_all(store, AHEAD)
-    assert (await store.usage()).by_status == {JobStatus.COMPLETED: 3}
+    assert (await store.storage_usage()).by_status == {JobStatus.COMPLETED: 3}
     assert await rewind_all(store, NOW + MINUTE) == sorted([ending.id, missed.id])
     for one, fire_at in ((ending, NOW + HOUR), (missed, NOW + HOUR), (called, None)):
         seen = await view(store, one)
@@ -121,7 +121,7 @@ async def test_a_job_that_seemed_to_have_ended_is_active_again(store: Store) -> 
             JobStatus.COMPLETED if fire_at is None else JobStatus.ACTIVE,
         )
         assert seen.job.version == one.version
-    assert (await store.usage()).by_status == {JobStatus.ACTIVE: 2, JobStatus.COMPLETED: 1}
+    assert (await store.storage_usage()).by_status == {JobStatus.ACTIVE: 2, JobStatus.COMPLETED: 1}
     claimed = await claim(store, NOW + HOUR)
     assert {one.job.name for one in claimed.claims} == {"ending", "missed"}
 
@@ -176,7 +176,7 @@ async def test_what_was_never_called_does_not_stand_in_the_way(store: Store) -> 
     await add(store, careful)
     await claim(store, AHEAD, exact_limit=1)
     (left,) = await executions(store, states=(State.CLAIMED,))
-    await store.give_back("inc-a", [left.id], now=AHEAD)
+    await store.release_claims("inc-a", [left.id], now=AHEAD)
     await rewind_all(store, NOW + MINUTE)
     assert await executions(store, states=(State.PENDING,)) == []
     assert ids((await claim(store, NOW + HOUR)).claims) == ids([execution(careful, NOW + HOUR)])
@@ -204,7 +204,7 @@ async def test_a_job_that_was_made_too_late_counts_from_now(store: Store) -> Non
     assert isinstance(seen.job.spec.schedule.kind, Every)
     assert (seen.job.version, seen.job.updated_at) == (2, NOW)
     assert (await view(store, given)).next_fire_at == AHEAD + 1
-    assert (await store.usage()).jobs == 2
+    assert (await store.storage_usage()).jobs == 2
 
 
 async def test_leases_keys_and_tallies_are_dated_back(store: Store) -> None:
@@ -230,9 +230,9 @@ async def test_the_last_planned_fire_time_is_that_up_to_an_instant(store: Store)
     await join(store)
     await add(store, minutely)
     await claim_all(store, AHEAD)
-    assert await store.last_planned(minutely.id) == NOW + 2 * HOUR
-    assert await store.last_planned(minutely.id, until=NOW + HOUR) == NOW + HOUR
-    assert await store.last_planned(minutely.id, until=NOW - 1) is None
+    assert await store.last_planned_fire(minutely.id) == NOW + 2 * HOUR
+    assert await store.last_planned_fire(minutely.id, until=NOW + HOUR) == NOW + HOUR
+    assert await store.last_planned_fire(minutely.id, until=NOW - 1) is None
     assert Reason.MISFIRE in {one.reason for one in await executions(store)}
 
 

@@ -118,7 +118,7 @@ async def test_an_incident_retries_each_failed_run_once_at_a_pace(store, overlap
         assert [parse_instant(one["due"]) - began for one in waiting] == [0, 10_000, 20_000, 30_000]
         for original in failed[:4]:
             (result,) = await api.run(ok=True)
-            assert result.period == int(original[:8] + original[9:13], 16)
+            assert result.logical_time == int(original[:8] + original[9:13], 16)
             assert await api.run() == []
             api.clock.now += 10 * SECOND
 

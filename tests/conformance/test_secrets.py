@@ -111,9 +111,9 @@ async def test_uses_are_counted_by_job(store: Store) -> None:
         job("log", target=LogTarget(text="a secret")),
         job("elsewhere", target=using(signing="G"), namespace="other"),
     )
-    assert await store.secret_uses("default") == {"A": 2, "B": 2, "C": 1, "D": 1, "E": 1}
-    assert await store.secret_uses("other") == {"G": 1}
-    assert await store.secret_uses("nobody") == {}
+    assert await store.count_secret_uses("default") == {"A": 2, "B": 2, "C": 1, "D": 1, "E": 1}
+    assert await store.count_secret_uses("other") == {"G": 1}
+    assert await store.count_secret_uses("nobody") == {}
 
 
 async def test_the_users_of_a_credential_are_listed(store: Store) -> None:
@@ -122,11 +122,11 @@ async def test_the_users_of_a_credential_are_listed(store: Store) -> None:
     one = job("one", target=using)
     elsewhere = job("elsewhere", target=using, namespace="other")
     await add(store, job("two", target=using), one, job("body", target=similar), elsewhere)
-    assert await store.credential_users("default", "a_b", limit=5) == ["one", "two"]
-    assert await store.credential_users("default", "a_b", limit=1) == ["one"]
+    assert await store.jobs_using_credential("default", "a_b", limit=5) == ["one", "two"]
+    assert await store.jobs_using_credential("default", "a_b", limit=1) == ["one"]
     gone = replace(one, version=2, status=JobStatus.DELETED)
     await store.change_job(gone, if_version=1, timer=None, limits=NO_LIMITS, now=NOW)
-    assert await store.credential_users("default", "a_b", limit=5) == ["two"]
+    assert await store.jobs_using_credential("default", "a_b", limit=5) == ["two"]
 
 
 async def test_deleted_jobs_use_nothing(store: Store) -> None:
@@ -134,4 +134,4 @@ async def test_deleted_jobs_use_nothing(store: Store) -> None:
     await add(store, one)
     gone = replace(one, version=2, status=JobStatus.DELETED)
     await store.change_job(gone, if_version=1, timer=None, limits=NO_LIMITS, now=NOW)
-    assert await store.secret_uses("default") == {}
+    assert await store.count_secret_uses("default") == {}

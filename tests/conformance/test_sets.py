@@ -8,15 +8,15 @@ from tests.support.build import NO_LIMITS, every, job, new_job, request
 from tests.support.drive import add, jobs, view
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
 from tocsin.domain.job import Job
-from tocsin.store.port import CreateOutcome, IdempotentRequest, NewJobs, StorageLimits, Store
+from tocsin.store.port import CreateOutcome, IdempotentRequest, JobBatch, StorageLimits, Store
 
 
-def a_set(*some: Job, request: IdempotentRequest | None = None) -> NewJobs:
-    return NewJobs(jobs=[new_job(one) for one in some], request=request)
+def a_set(*some: Job, request: IdempotentRequest | None = None) -> JobBatch:
+    return JobBatch(jobs=[new_job(one) for one in some], request=request)
 
 
 async def create(
-    store: Store, *sets: NewJobs, limits: StorageLimits = NO_LIMITS
+    store: Store, *sets: JobBatch, limits: StorageLimits = NO_LIMITS
 ) -> list[CreateOutcome]:
     return list(await store.create_job_batches(sets, limits=limits))
 
@@ -39,7 +39,7 @@ async def test_sets_are_stored_with_all_that_belongs_to_them(store: Store) -> No
     assert (await view(store, report)).job == report
     assert (await view(store, report)).next_fire_at is not None
     assert len(await jobs(store, tags=("a",))) == 71
-    usage = await store.usage()
+    usage = await store.storage_usage()
     assert usage.jobs == 71
     assert usage.bytes > 0
 
@@ -52,7 +52,7 @@ async def test_nothing_is_asked_for(store: Store) -> None:
 
 async def test_what_is_refused_concerns_no_other(store: Store) -> None:
     await add(store, job("taken"))
-    before = (await store.usage()).bytes
+    before = (await store.storage_usage()).bytes
     done = await create(
         store,
         a_set(job("a")),
@@ -65,7 +65,7 @@ async def test_what_is_refused_concerns_no_other(store: Store) -> None:
     assert problems(done[2]) == [("jobs.1.name", "name_taken")]
     assert done[3] is None
     assert await names(store) == ["a", "e", "taken"]
-    usage = await store.usage()
+    usage = await store.storage_usage()
     assert usage.jobs == 3
     assert before < usage.bytes < 4 * before
 
@@ -109,12 +109,12 @@ async def test_who_exceeds_a_limit_is_refused_alone(store: Store) -> None:
     assert done[2] is None
     assert isinstance(done[3], CapacityExceeded)
     assert await names(store) == ["a", "d", "old"]
-    assert (await store.usage()).jobs == 3
+    assert (await store.storage_usage()).jobs == 3
 
 
 async def test_bytes_are_limited_too(store: Store) -> None:
     await add(store, job("old"))
-    size = (await store.usage()).bytes
+    size = (await store.storage_usage()).bytes
     limits = StorageLimits(max_jobs=100, max_bytes=3 * size)
     done = await create(
         store,
@@ -127,7 +127,7 @@ async def test_bytes_are_limited_too(store: Store) -> None:
     assert isinstance(done[1], CapacityExceeded)
     assert done[1].limit == "bytes"
     assert done[2] is None
-    assert (await store.usage()).bytes == 3 * size
+    assert (await store.storage_usage()).bytes == 3 * size
 
 
 async def test_a_taken_name_is_told_before_a_limit(store: Store) -> None:

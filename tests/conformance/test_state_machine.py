@@ -55,9 +55,9 @@ from tocsin.store.port import (
     Claim,
     ClaimResult,
     IdempotentRequest,
+    JobBatch,
     JobSort,
     JobView,
-    NewJobs,
     RecordResult,
     Stats,
     Store,
@@ -164,7 +164,7 @@ def comparable(value: Any) -> object:
                 by_status,
                 value.pending,
                 value.claimed,
-                value.tally,
+                value.totals,
                 list(value.minutes),
                 list(value.next_fires),
             )
@@ -301,7 +301,7 @@ class StoreMachine(RuleBasedStateMachine):
             if outcome is None:
                 self.created(new)
 
-    def new_jobs(self, names: list[str], definition: dict[str, Any], key: str | None) -> NewJobs:
+    def new_jobs(self, names: list[str], definition: dict[str, Any], key: str | None) -> JobBatch:
         news = []
         for name in names:
             self.counter += 1
@@ -312,9 +312,9 @@ class StoreMachine(RuleBasedStateMachine):
                 new = replace(new, job=replace(job, status=JobStatus.COMPLETED))
             news.append(new)
         request = self.request("create", key, [new.job.id for new in news])
-        return NewJobs(jobs=news, request=request)
+        return JobBatch(jobs=news, request=request)
 
-    def created(self, some: NewJobs) -> None:
+    def created(self, some: JobBatch) -> None:
         for new in some.jobs:
             self.ids.append(new.job.id)
             self.written(new.job, new.timer)
@@ -369,7 +369,7 @@ class StoreMachine(RuleBasedStateMachine):
         """Change a job as the service does: planned from now, never behind what was planned."""
         before = self.versions[after.id]
         after = replace(after, version=before.version + 1, updated_at=self.now)
-        planned = self.both(lambda store: store.last_planned(after.id))
+        planned = self.both(lambda store: store.last_planned_fire(after.id))
         timer, closing = None, []
         if after.status in {JobStatus.ACTIVE, JobStatus.COMPLETED}:
             timer = first_timer(after.id, after.spec, max(self.now, planned or 0))
@@ -409,7 +409,7 @@ class StoreMachine(RuleBasedStateMachine):
             state=State.SKIPPED,
             reason=Reason.PAUSED,
             lane=job.spec.lane,
-            exact=job.spec.exact,
+            exact=job.spec.claim_when_due,
             finished_at=self.now,
         )
 
@@ -451,7 +451,7 @@ class StoreMachine(RuleBasedStateMachine):
             state=State.PENDING,
             available_at=self.now,
             lane=job.spec.lane,
-            exact=job.spec.exact,
+            exact=job.spec.claim_when_due,
             input={"salt": salt},
         )
         request = self.request("trigger", key, one.id)
@@ -483,7 +483,7 @@ class StoreMachine(RuleBasedStateMachine):
         load: Json = {"held": len(self.held[incarnation])}
 
         async def revoke(store: Store) -> list[Any]:
-            revoked = await store.revoke_lapsed(now=self.now, by=incarnation)
+            revoked = await store.revoke_expired_leases(now=self.now, by=incarnation)
             return sorted(revoked, key=lambda one: one.incarnation)
 
         match event:
@@ -638,7 +638,7 @@ class StoreMachine(RuleBasedStateMachine):
     def send(self, sent: Sent) -> None:
         self.both(
             lambda store: store.record(
-                sent.incarnation, sent.results, now=self.now, void=cancellation_reason
+                sent.incarnation, sent.results, now=self.now, cancel_check=cancellation_reason
             )
         )
 
@@ -680,7 +680,7 @@ class StoreMachine(RuleBasedStateMachine):
         claim = held.pop(sorted(held)[which % len(held)])
         if reason is None:
             self.both(
-                lambda store: store.give_back(incarnation, [claim.execution.id], now=self.now)
+                lambda store: store.release_claims(incarnation, [claim.execution.id], now=self.now)
             )
         else:
             given_up = close_execution(claim.execution, State.CANCELLED, reason, self.now)
@@ -693,7 +693,7 @@ class StoreMachine(RuleBasedStateMachine):
         asked = sorted({*self.held[incarnation], *known})
         still = self.both(lambda store: store.still_owned(incarnation, asked))
         assert still == known
-        versions = self.both(lambda store: store.owned_versions(incarnation))
+        versions = self.both(lambda store: store.owned_job_versions(incarnation))
         assert versions == {claim.execution.id: claim.job.version for claim in owned}
         some = asked[::2]
         self.both(lambda store: store.owned_claims(incarnation, ids=some))
@@ -834,7 +834,7 @@ class StoreMachine(RuleBasedStateMachine):
             for one in self.ended.values()
             if one.finished_at is not None and one.finished_at - one.finished_at % MINUTE in kept
         )
-        assert _counts(stats.tally) == _counts(counted)
+        assert _counts(stats.totals) == _counts(counted)
         assert all(minute < self.forgotten_before for minute in self.minutes() - set(kept))
 
     def minutes(self) -> set[Millis]:
@@ -846,7 +846,7 @@ class StoreMachine(RuleBasedStateMachine):
 
 
 async def _usage(store: Store) -> tuple[int, dict[JobStatus, int], int]:
-    usage = await store.usage()
+    usage = await store.storage_usage()
     by_status = {status: count for status, count in usage.by_status.items() if count}
     return usage.jobs, by_status, usage.bytes
 

@@ -47,7 +47,7 @@ async def test_executions_are_counted_step_by_step(store: Store) -> None:
     await history(store, once, ended(once, NOW + 2 * MINUTE), ended(once, NOW + 3 * MINUTE))
     await add(store, never)
     ids, starts = [often.id, once.id, never.id], [NOW + 5 * SECOND, NOW + MINUTE, NOW + 2 * MINUTE]
-    steps = await store.count_by_bucket(ids, starts, until=NOW + 3 * MINUTE, most=4)
+    steps = await store.count_by_bucket(ids, starts, until=NOW + 3 * MINUTE, limit=4)
     # What is before the first step or from `until` on is in none.
     assert sorted((one.job_id, one.start, one.count, one.first_id) for one in steps) == sorted(
         [
@@ -56,9 +56,9 @@ async def test_executions_are_counted_step_by_step(store: Store) -> None:
             (once.id, starts[2], 1, execution(once, NOW + 2 * MINUTE).id),
         ]
     )
-    (bad,) = await store.count_by_bucket(ids, starts, until=NOW + HOUR, most=4, state=State.FAILED)
+    (bad,) = await store.count_by_bucket(ids, starts, until=NOW + HOUR, limit=4, state=State.FAILED)
     assert (bad.job_id, bad.start, bad.count, bad.first_id) == (often.id, starts[0], 1, rows[3].id)
-    assert await store.count_by_bucket([], starts, until=NOW + HOUR, most=4) == []
+    assert await store.count_by_bucket([], starts, until=NOW + HOUR, limit=4) == []
 
 
 @pytest.mark.parametrize("state", list(State))

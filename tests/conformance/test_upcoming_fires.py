@@ -40,3 +40,10 @@ async def test_a_crowded_lane_gives_way_to_the_others(store: Store) -> None:
     assert await upcoming(store, per_lane=2) == ["crowd-1", "crowd-2", "lone"]
     assert await upcoming(store, limit=2) == ["crowd-1", "lone"]
     assert await upcoming(store, skip_lanes=frozenset({crowd[0].spec.lane})) == ["lone"]
+
+
+async def test_a_burst_does_not_hide_the_next_fire_of_its_lane(store: Store) -> None:
+    await add(store, *(due(f"burst-{number}", 1) for number in range(10)), due("lone", 2))
+    for bound in ({"per_lane": 3}, {"limit": 4}):
+        *burst, last = await upcoming(store, **bound)
+        assert (len(burst), last) == (3, "lone")

@@ -176,7 +176,7 @@ async def test_old_tallies_are_deleted(store: Store) -> None:
     await delete_all(store, NOW + HOUR)
     stats = await store.stats(since=NOW, now=NOW + 3 * HOUR)
     assert [minute for minute, _ in stats.minutes] == [NOW + 2 * HOUR]
-    assert stats.tally.succeeded == 1
+    assert stats.totals.succeeded == 1
 
 
 async def test_keys_of_requests_are_kept_for_a_day(store: Store) -> None:
@@ -205,14 +205,14 @@ def counts(tally: ExecutionCounters) -> tuple[int, int, int, int]:
 
 
 async def stats_counts(store: Store, since: Millis = NOW) -> tuple[int, int, int, int]:
-    return counts((await store.stats(since=since, now=NOW + HOUR)).tally)
+    return counts((await store.stats(since=since, now=NOW + HOUR)).totals)
 
 
 async def test_an_empty_store_has_nothing_to_show(store: Store) -> None:
     stats = await store.stats(since=NOW, now=NOW)
     assert not any(stats.jobs.values())
     assert (stats.pending, stats.claimed) == (0, 0)
-    assert stats.tally == ExecutionCounters()
+    assert stats.totals == ExecutionCounters()
     assert (list(stats.minutes), list(stats.next_fires)) == ([], [])
 
 
@@ -239,7 +239,7 @@ async def test_live_executions_are_counted_through_their_lives(store: Store) -> 
     assert await live() == (0, 0)
     claimed = await claim_one(store)
     assert await live() == (0, 1)
-    await store.give_back("inc-a", [claimed.execution.id], now=NOW)
+    await store.release_claims("inc-a", [claimed.execution.id], now=NOW)
     assert await live() == (1, 0)
     claimed = await claim_one(store)
     await record(store, fail(claimed, NOW))
@@ -324,10 +324,10 @@ async def test_attempts_and_lateness_are_counted_when_an_execution_ends(store: S
     await add(store, job(schedule=at(NOW), retry=RetryPolicy(initial=SECOND, jitter=0)))
     await join(store)
     await record(store, fail(await claim_one(store), NOW + 40))
-    assert (await store.stats(since=NOW, now=NOW)).tally.attempts == 0
+    assert (await store.stats(since=NOW, now=NOW)).totals.attempts == 0
     again = await claim_one(store, NOW + 2 * SECOND)
     await record(store, succeed(again, NOW + 2 * SECOND))
-    tally = (await store.stats(since=NOW, now=NOW)).tally
+    tally = (await store.stats(since=NOW, now=NOW)).totals
     assert tally.attempts == 2
     late = tally.percentile(0.5)
     assert late is not None
@@ -352,7 +352,7 @@ async def test_counts_come_by_minute_oldest_first_without_empty_ones(store: Stor
         (MINUTE, (1, 0, 1, 0)),
         (3 * MINUTE, (1, 0, 0, 0)),
     ]
-    assert counts(stats.tally) == (3, 0, 1, 0)
+    assert counts(stats.totals) == (3, 0, 1, 0)
 
 
 async def test_counts_of_all_nodes_are_added_up(store: Store) -> None:
@@ -363,7 +363,7 @@ async def test_counts_of_all_nodes_are_added_up(store: Store) -> None:
             await record(store, succeed(claimed, NOW), incarnation=incarnation)
     await store.leave("inc-b")
     stats = await store.stats(since=NOW, now=NOW)
-    assert stats.tally.succeeded == 3
+    assert stats.totals.succeeded == 3
     assert [(minute, tally.succeeded) for minute, tally in stats.minutes] == [(NOW, 3)]
 
 
@@ -376,7 +376,7 @@ async def test_counts_begin_with_the_minute_that_was_asked_for(store: Store) -> 
 async def test_what_comes_out_can_be_changed_without_harm(store: Store) -> None:
     await history(store, job(), NOW)
     stats = await store.stats(since=NOW, now=NOW)
-    stats.tally.succeeded = 99
+    stats.totals.succeeded = 99
     stats.minutes[0][1].succeeded = 99
     assert await stats_counts(store) == (1, 0, 0, 0)
 

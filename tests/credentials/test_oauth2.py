@@ -5,6 +5,7 @@ import threading
 from contextlib import closing
 from urllib.parse import parse_qsl
 
+import httpx
 import pytest
 
 from tests.credentials.conftest import bearer, call, save, secret
@@ -167,3 +168,30 @@ def test_changes_reach_another_node(tmp_path, provider, target):
         one.client.delete("/api/v1/credentials/shared").raise_for_status()
         error = wait_until(lambda: call(two, target.url, "shared")["error"], "it is gone", poll=0.3)
         assert "does not exist" in error
+
+
+def test_the_token_is_masked_in_the_reports_of_deferred_work(node, provider):
+    def accept(request):
+        # A report may arrive before the response.
+        url, token = request.headers["tocsin-report-url"], bearer(request)
+        for piece in (f"early {token[:20]}", f"{token[20:]}\n"):
+            httpx.post(f"{url}/output", content=piece, trust_env=False).raise_for_status()
+        return Answer(202)
+
+    with answering(accept) as target:
+        client(node, "deferred", provider.token_url, target.url)
+        deferred = {"url": target.url, "credential": "deferred", "deferred": {}}
+        (job,) = fire(node, target.url, "deferred", target=deferred)
+        execution = wait_until(
+            lambda: node.get(f"/jobs/{job['id']}/executions")["items"], "it fires"
+        )[0]
+        path = f"/executions/{execution['id']}/output"
+        wait_until(lambda: "[secret]" in str(node.get(path)), "the early output is stored")
+        (request,) = wait_until(lambda: target.asked, "the call is recorded")
+        url, token = request.headers["tocsin-report-url"], bearer(request)
+        httpx.post(f"{url}/output", content=f"late {token}\n", trust_env=False).raise_for_status()
+        result = {"status": "succeeded", "details": {"token": token}}
+        httpx.post(f"{url}/result", json=result, trust_env=False).raise_for_status()
+    assert attempts(node, job)[0]["details"] == {"token": "[secret]"}
+    output = "".join(item["text"] for item in node.get(path)["items"])
+    assert output == "early [secret]\nlate [secret]\n"

@@ -96,4 +96,4 @@ def test_expiry_and_a_mismatched_key_are_reported(node, nginx):
     assert "certificate expired at 2020-01-01" in call(node, nginx, "old")["error"]
     secret(node, "old_KEY", CA.private_key_pem.bytes().decode())
     for result in (call(node, nginx, "old"), node.get("/credentials/old")):
-        assert "client_key: is not the key of the first certificate" in result["error"]
+        assert "client_key: must be the key of the first certificate" in result["error"]

@@ -36,7 +36,7 @@ async def test_a_token_is_renewed_in_the_background_and_a_late_rejection_keeps_t
     first = await provider.at(0)
     assert (await provider.at(2_699), provider.requests) == (first, 1)
     assert (await provider.at(2_700), provider.requests) == (first, 2)
-    provider.cache.drop(first)
+    provider.cache.invalidate(first)
     assert await provider.at(2_701) is not first
     assert provider.requests == 2
 
@@ -70,7 +70,7 @@ async def test_calls_do_not_wait_for_a_provider_that_just_failed():
         await provider.at(0)
     provider.now, provider.down = 1, False
     provider.responding.clear()
-    fetch = provider.cache.renew()
+    fetch = provider.cache.refresh_if_due()
     provider.now = 2
     with pytest.raises(CallFailed, match="refused"):
         await provider.cache.get()
@@ -82,7 +82,7 @@ async def test_waiting_calls_are_limited_across_credentials():
     providers = [Provider(), Provider()]
     for one in providers:
         one.responding.clear()
-        one.cache.renew()
+        one.cache.refresh_if_due()
         one.now = 1
     waiting = asyncio.gather(*(one.cache.get() for one in providers * 125))
     await asyncio.sleep(0)

@@ -1,5 +1,6 @@
 """A real server with real jobs, and Chromium on its pages."""
 
+import os
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -34,6 +35,20 @@ DESKTOP = {
 
 PATIENCE_MS = 1_000 * PATIENCE
 """How long a page may take to show what is expected, on a machine that is busy otherwise."""
+
+LAG_MS = int(os.environ.get("TOCSIN_TEST_BROWSER_LAG", "0"))
+"""Delays the page's timers, renders and requests, to expose tests that do not wait for them."""
+
+LAG_SCRIPT = """lag => {
+  const {setTimeout: later, fetch: send} = window;
+  const post = MessagePort.prototype.postMessage;
+  window.setTimeout = (run, ms = 0, ...rest) => later(run, ms + lag, ...rest);
+  window.fetch = (...request) => new Promise(go => later(go, lag)).then(() => send(...request));
+  // React schedules its renders through a message channel.
+  MessagePort.prototype.postMessage = function (...message) {
+    later(() => post.apply(this, message), lag / 2);
+  };
+}"""
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -76,7 +91,8 @@ def receiver(home: Path) -> Iterator[Receiver]:
 @pytest.fixture(scope="module")
 def node(home: Path) -> Iterator[Tocsin]:
     """A server without jobs."""
-    started = Tocsin(home, env={"TOCSIN_EGRESS_ALLOW": "127.0.0.0/8"}).start()
+    env = {"TOCSIN_EGRESS_ALLOW": "127.0.0.0/8", "TOCSIN_SECRET_SOURCES": f"*=file:{home}/secrets"}
+    started = Tocsin(home, env=env).start()
     yield started
     started.close()
     assert "Traceback" not in started.whole_log()
@@ -156,6 +172,8 @@ def visit(browser: Browser, node: Tocsin) -> Iterator[VisitFactory]:
         base = f"http://127.0.0.1:{(at or node).port}"
         context = browser.new_context(**DESKTOP | options)
         context.set_default_timeout(PATIENCE_MS)
+        if LAG_MS:
+            context.add_init_script(f"({LAG_SCRIPT})({LAG_MS})")
         if key is not None:
             answer = context.request.post(f"{base}/api/v1/session", data={"key": key})
             assert answer.ok, answer.text()

@@ -67,11 +67,11 @@ def _follow(page: Page, path: str) -> None:
     )
 
 
-def _wait_for_colours(page: Page) -> None:
-    """Colours on their way from one to the other are neither."""
-    page.evaluate(
-        """Promise.all(document.getAnimations().filter(one => one instanceof CSSTransition)
-          .map(one => one.finished.catch(() => null)))"""
+def wait_for_transitions(page: Page) -> None:
+    """Wait until visible transitions end. In folded content they may never be reported finished."""
+    page.wait_for_function(
+        """() => !document.getAnimations().some(one => one instanceof CSSTransition
+          && one.playState === 'running' && one.effect.target.checkVisibility())"""
     )
 
 
@@ -79,11 +79,11 @@ def assert_usable(look: Visit) -> None:
     """Axe finds nothing in light, in dark and on a phone; nothing is cut off at any width."""
     page = look.page
     look.settle()
-    _wait_for_colours(page)
+    wait_for_transitions(page)
     assert look.violations() == [], "light"
     page.emulate_media(color_scheme="dark")
     expect(page.locator("html")).to_have_attribute("data-mantine-color-scheme", "dark")
-    _wait_for_colours(page)
+    wait_for_transitions(page)
     assert look.violations(rules=["color-contrast", "link-in-text-block"]) == [], "dark"
     for width in (1280, 1024, 768, 640, 360):
         resize(look, width)

@@ -7,6 +7,7 @@ the documentation, with ``all`` every one.
 import asyncio
 import sys
 import tempfile
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,7 @@ from playwright.sync_api import Page, expect
 from tests.e2e.browser import chromium
 from tests.e2e.png import smaller
 from tests.e2e.stage import make_past
+from tests.reliability.history import write_history
 from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339, wait_until
 from tocsin.domain.instant import DAY, HOUR
 
@@ -41,11 +43,11 @@ DOCUMENTED = {
     "phone-overview",
     "phone-incident",
     "namespaces",
+    "reliability",
 }
 
 WIDE = {"width": 1280, "height": 800}
-LOW = {"width": 1280, "height": 640}
-"""For pages that have little to show, or much of the same."""
+TALL = {"width": 1280, "height": 1217}
 PHONE = {"width": 390, "height": 844}
 
 BROKEN = "push-price-updates"
@@ -76,6 +78,20 @@ def main(folder: Path, only: set[str]) -> None:
             second.close()
             node.close()
             receiver.close()
+        if only & {"reliability", "all"}:
+            _take_reliability(home / "reports", folder)
+
+
+def _take_reliability(home: Path, folder: Path) -> None:
+    """The report has a database of its own, because most jobs of the stage are a few days old."""
+    home.mkdir()
+    node = _node(home, "eu-west-1a")
+    asyncio.run(write_history(node.database_url(), now_ms()))
+    with closing(node.start()), chromium() as browser:
+        base = f"http://127.0.0.1:{node.port}"
+        context = browser.new_context(viewport=TALL, timezone_id="Europe/Berlin", locale="en-GB")
+        context.request.post(f"{base}/api/v1/session", data={"key": KEY})
+        _shoot(context.new_page(), f"{base}/reliability", folder, "reliability", {"all"})
 
 
 def _node(home: Path, name: str) -> Tocsin:
@@ -140,11 +156,11 @@ def _set_up_alerts(node: Tocsin, receiver: Receiver) -> None:
         },
         "silences/nights": {
             "when": {"tags": ["reports", "metrics"]}, "recurring": nights, "duration": "8h",
-            "passes": "critical", "reason": "Nobody reads them at night",
+            "passes": "critical", "reason": "Quiet hours",
         },
         "silences/new-disks": {
             "when": {"names": ["export-to-warehouse"]}, "ends_at": rfc3339(now_ms() + 3 * HOUR),
-            "reason": "The warehouse gets new disks",
+            "reason": "Warehouse disk replacement",
         },
     }  # fmt: skip
     for path, body in settings.items():
@@ -191,8 +207,6 @@ def _take(node: Tocsin, folder: Path, only: set[str]) -> None:
         "monitor": "/monitors/invoice-export",
         "monitor-new": "/monitors/gdpr-deletion",
         "monitor-editor": "/monitors/invoice-export/edit",
-    }
-    low_pages = {
         "incidents": "/incidents",
         "channels": "/channels",
         "channel": "/channels/on-call",
@@ -215,9 +229,6 @@ def _take(node: Tocsin, folder: Path, only: set[str]) -> None:
                     _shoot(page, base + path, folder, _named(name, scheme), only)
             if scheme == "light":
                 _special(page, base, folder, only)
-                page.set_viewport_size(LOW)
-                for name, path in low_pages.items():
-                    _shoot(page, base + path, folder, name, only)
                 # Nobody is signed in any more.
                 context.clear_cookies()
                 _shoot(page, f"{base}/sign-in", folder, "sign-in", only)

@@ -52,18 +52,18 @@ class Part:
 
 PARTS = (
     Part(
-        age=84 * DAY, name="nightly-report", description="Sends the report of the day to finance",
+        age=84 * DAY, name="nightly-report", description="Sends the daily report to finance",
         schedule={"cron": "0 2 * * *", "timezone": "Europe/Berlin"}, path="/ok?bytes=120",
         tags=("reports",), typical=2_100, failing=0.09,
         more={"retry": {"max_attempts": 2, "initial": "30s"}},
     ),
     Part(
-        age=84 * DAY, name="invoice-run", description="Writes the invoices of the week",
+        age=84 * DAY, name="invoice-run", description="Generates customer invoices",
         schedule={"cron": "30 7 * * MON-FRI", "timezone": "Europe/Berlin"}, path="/ok",
         tags=("billing",), typical=8_300, failing=0.04,
     ),
     Part(
-        age=60 * DAY, name="backup-databases", description="Starts the backup of every database",
+        age=60 * DAY, name="backup-databases", description="Backs up all databases",
         schedule={"cron": "15 3 * * *", "timezone": "UTC"}, path="/slow?ms=350",
         tags=("ops", "backup"), typical=41_000, failing=0.03, more={"delivery": "at_most_once"},
     ),
@@ -77,17 +77,17 @@ PARTS = (
         schedule={"cron": "*/15 * * * *"}, path="/ok", tags=("search",), typical=180,
     ),
     Part(
-        age=26 * HOUR, name="expire-sessions", description="Ends sessions that nobody uses",
+        age=26 * HOUR, name="expire-sessions", description="Deletes idle sessions",
         schedule={"every": "5m"}, path="/ok", tags=("auth",), typical=22,
     ),
     Part(
-        age=3 * HOUR, name="push-price-updates", description="Tells the shop of new prices",
+        age=3 * HOUR, name="push-price-updates", description="Sends new prices to the shop",
         schedule={"cron": "*/2 * * * *", "timezone": "America/New_York"},
-        path="/status?code=503", tags=("shop", "sync"), typical=95, broken=36 * MINUTE,
-        more={"retry": {"max_attempts": 3, "initial": "2s"}},
+        path="/status?code=503&body=upstream+unavailable", tags=("shop", "sync"), typical=95,
+        broken=36 * MINUTE, more={"retry": {"max_attempts": 3, "initial": "2s"}},
     ),
     Part(
-        age=70 * MINUTE, name="health-probe-eu", description="Asks the gateway whether it is well",
+        age=70 * MINUTE, name="health-probe-eu", description="Checks the EU gateway",
         schedule={"every": "10s"}, path="/ok", tags=("ops",), typical=9,
         more={"target": {"method": "GET"}},
     ),
@@ -172,7 +172,10 @@ class Past:
             claimed = await self._store.claim(request, plan_fires)
             for claim in claimed.claims:
                 await self._store.record(
-                    _INCARNATION, [self._result(claim)], now=self._now, void=cancellation_reason
+                    _INCARNATION,
+                    [self._result(claim)],
+                    now=self._now,
+                    cancel_check=cancellation_reason,
                 )
             if claimed.more or claimed.claims:
                 await self._watching.run_until(self._now)
@@ -195,7 +198,7 @@ class Past:
         excerpt = f'{{"accepted": true, "job": "{part.name}"}}'
         if failed:
             status, kind = 503, ErrorKind.HTTP_STATUS
-            error = "answered 503 Service Unavailable; success is 2xx"
+            error = "HTTP 503 Service Unavailable (expected 2xx)"
             excerpt = '{"error": "upstream unavailable", "retry": true}'
         attempt = Attempt(
             number=len(claim.execution.attempts) + 1,

@@ -7,7 +7,7 @@ from collections import defaultdict
 from itertools import pairwise
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
 from tests.support.process import KEY, Receiver, Tocsin
@@ -37,15 +37,6 @@ def names(node: Tocsin, receiver: Receiver) -> list[str]:
     return made
 
 
-def focused(page: Page) -> str:
-    """The name of what has the focus."""
-    found: str = page.evaluate(
-        "(document.activeElement.getAttribute('aria-label')"
-        " || document.activeElement.textContent).trim()"
-    )
-    return found
-
-
 def test_a_job_is_deleted_by_keys_and_the_focus_comes_back(
     visit: VisitFactory, node: Tocsin, names: list[str]
 ) -> None:
@@ -69,10 +60,12 @@ def test_a_job_is_deleted_by_keys_and_the_focus_comes_back(
     page.keyboard.press("Enter")
     dialog = page.get_by_role("dialog")
     expect(dialog).to_contain_text("Delete third?")
-    # Tab stays within the dialog.
+    # The dialog takes the focus after it is drawn, and Tab then stays within it.
+    focus = dialog.locator(":focus")
+    expect(focus).to_have_count(1)
     for _ in range(6):
         page.keyboard.press("Tab")
-        assert page.evaluate("!!document.activeElement.closest('[role=dialog]')")
+        assert focus.count() == 1
     page.keyboard.press("Escape")
     expect(dialog).to_have_count(0)
     expect(button).to_be_focused()
@@ -228,7 +221,7 @@ def test_the_first_view_asks_for_each_thing_once(visit: VisitFactory, tmp_path: 
         idle.create([{"name": "rests", "schedule": {"every": "1d"}, "target": {"log": "x"}}])
         look = visit(at=idle)
         page = look.open("/")
-        expect(page.get_by_test_id("verdict")).to_have_text("Everything is fine")
+        expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
         expect(page.get_by_text("No missed runs")).to_be_visible()
         asked: dict[str, list[float]] = defaultdict(list)
         for url, began in page.evaluate(

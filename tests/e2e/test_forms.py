@@ -1,19 +1,22 @@
 """Every resource's form keeps hidden fields, merges concurrent edits and survives a sign-in."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import pytest
 import trustme
 from playwright.sync_api import expect
 
+from tests.e2e.conftest import ROOT
 from tests.e2e.layout import assert_all_usable
 from tests.e2e.test_editing import COMMON, JOBS, jobs, known_fields, text_of
 from tests.support.process import KEY
+from tocsin.domain.instant import DAY, parse_instant
 
 __all__ = ["jobs"]
 
+PILLS = "[role=dialog] .mantine-Pill-root"
 ORIGIN = "http://127.0.0.1:1"
 SECRET = "{{ secret.API_TOKEN }}"
 SCOPE = {"kinds": ["monitor", "job"], "names": ["b*", "a"], "tags": ["b", "a"]}
@@ -71,7 +74,7 @@ class Case:
     """The input to edit, and its dotted path in the API."""
     values: tuple[Any, Any, Any]
     other: tuple[dict[str, Any], dict[str, Any]]
-    """Two successive changes of another field."""
+    """Two successive changes of another field; empty if there is none."""
     exempt: frozenset[str] = frozenset()
 
 
@@ -172,7 +175,37 @@ CASES = {
         "Origins", "origins", tuple([f"https://127.0.0.1:{port}"] for port in (2, 3, 4)),
         ({"client_id": "x"}, {"client_id": "y"}),
     ),
+    "runners": Case(
+        "/runners?edit={}", [{"labels": ["b", "a"]}], "Labels", "labels",
+        tuple([text] for text in TEXTS), ({}, {}),
+    ),
+    # The `case_of` fixture completes the sources. A value is write-only, and has its own test.
+    "secrets": Case(
+        "/secrets?edit={}", [{"source": "before"}], "Source", "source", TEXTS, ({}, {}),
+        exempt=frozenset({"value", "overlap"}),
+    ),
 }  # fmt: skip
+
+KEY_FIELDS = {
+    "name": "pinger",
+    "role": "operator",
+    "namespace": "*",
+    "actions": ["ping"],
+    "tags": ["db"],
+    "rate_limit": "5/second",
+}
+"""A key cannot be edited, so its test enters these in the form, and an expiration."""
+
+
+@pytest.fixture(scope="module")
+def case_of(home):
+    """The cases, with files as the sources of secrets."""
+    (home / "secrets").mkdir()
+    for name in ("before", *TEXTS):
+        (home / "secrets" / name).write_text(f"made-up-{name}")
+    before, *values = (f"file:{home}/secrets/{name}" for name in ("before", *TEXTS))
+    secrets = replace(CASES["secrets"], bodies=[{"source": before}], values=tuple(values))
+    return CASES | {"secrets": secrets}
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -192,8 +225,26 @@ def referenced(node, jobs):
 
 
 def stored(node, kind, name):
-    volatile = {"version", "updated_at", "next_fire_at", "error"}
-    return {key: value for key, value in node.get(f"/{kind}/{name}").items() if key not in volatile}
+    volatile = {"version", "revision", "updated_at", "next_fire_at", "error"}
+    if kind == "secrets":
+        (found,) = (one for one in node.get("/secrets")["items"] if one["name"] == name)
+    else:
+        found = node.get(f"/{kind}/{name}")
+    return {key: value for key, value in found.items() if key not in volatile}
+
+
+def create(node, kind, name, body):
+    if kind == "secrets":
+        node.client.put(f"/api/v1/secrets/{name}", json=body).raise_for_status()
+    else:
+        node.post(f"/{kind}", {"name": name, **body})
+
+
+def request_fields(node, kind):
+    api = node.client.get("/api/openapi.json").json()
+    path, method = ("secrets/{name}", "put") if kind == "secrets" else (kind, "post")
+    body = api["paths"][f"/api/v1/{path}"][method]["requestBody"]["content"]["application/json"]
+    return known_fields(api["components"]["schemas"], body["schema"], "")
 
 
 def with_value(resource, field, value):
@@ -215,18 +266,41 @@ def typed(value):
     return value if isinstance(value, str) else "\n".join(value)
 
 
+def enter(page, case, value):
+    if case.field != "labels":
+        input_of(page, case).fill(typed(value))
+        return
+    labels, pills = page.get_by_label("Labels").first, page.locator(PILLS)
+    expect(pills).not_to_have_count(0)
+    for _ in range(pills.count()):
+        labels.press("Backspace")
+    labels.fill(typed(value))
+    labels.press("Enter")
+
+
+def expect_entered(page, case, value):
+    if case.field == "labels":
+        expect(page.locator(PILLS)).to_have_text(value)
+    else:
+        expect(input_of(page, case)).to_have_value(typed(value))
+
+
 def save(page, button="Save changes", message="saved"):
     page.get_by_role("button", name=button).click()
     expect(page.get_by_role("alert").filter(has_text=message)).to_be_visible()
 
 
+def test_every_form_has_a_case():
+    sources = "".join(one.read_text() for one in (ROOT / "ui/src").rglob("*.ts*"))
+    assert set(re.findall(r'noun: "[^"]+",\s+path: "/(\w+)"', sources)) == {*CASES, "keys"}
+
+
 @pytest.mark.parametrize("kind", CASES)
 def test_the_cases_set_every_field_of_the_api(node, kind):
-    api = node.client.get("/api/openapi.json").json()
-    body = api["paths"][f"/api/v1/{kind}"]["post"]["requestBody"]["content"]["application/json"]
-    fields = known_fields(api["components"]["schemas"], body["schema"], "")
+    fields = request_fields(node, kind)
     ignored = {"name", "schedule.description", "recurring.description", *CASES[kind].exempt}
-    assert len(fields) > 3
+    # The schema does not list a channel's settings, which depend on its kind.
+    assert ("settings" if kind == "channels" else CASES[kind].field) in fields
     assert (
         fields - ignored - {path for one in CASES[kind].bodies for path in paths_of(one)} == set()
     )
@@ -235,35 +309,36 @@ def test_the_cases_set_every_field_of_the_api(node, kind):
 @pytest.mark.parametrize(
     ("kind", "index"), [(kind, i) for kind, case in CASES.items() for i in range(len(case.bodies))]
 )
-def test_changing_one_field_keeps_all_others(visit, node, kind, index):
-    case, name = CASES[kind], f"full-{index}"
-    node.post(f"/{kind}", {"name": name, **case.bodies[index]})
+def test_changing_one_field_keeps_all_others(visit, node, case_of, kind, index):
+    case, name = case_of[kind], f"full-{index}"
+    create(node, kind, name, case.bodies[index])
     expected = with_value(stored(node, kind, name), case.field, case.values[0])
     page = visit().open(case.page.format(name))
-    input_of(page, case).fill(typed(case.values[0]))
+    enter(page, case, case.values[0])
     save(page, message=f"{name} saved")
     assert text_of(stored(node, kind, name)) == text_of(expected)
 
 
 @pytest.mark.parametrize("kind", CASES)
-def test_concurrent_edits_are_merged_and_a_draft_survives_the_session(visit, node, kind):
-    case, name = CASES[kind], "shared"
+def test_concurrent_edits_are_merged_and_a_draft_survives_the_session(visit, node, case_of, kind):
+    case, name = case_of[kind], "shared"
     first, mine, theirs = case.values
     body = {key: value for key, value in case.bodies[0].items() if key not in {"slug", "ping_id"}}
-    node.post(f"/{kind}", {"name": name, **body})
+    create(node, kind, name, body)
 
     def put(wanted):
-        node.client.put(f"/api/v1/{kind}/{name}", json=wanted).raise_for_status()
+        method = "PATCH" if kind == "runners" else "PUT"
+        node.client.request(method, f"/api/v1/{kind}/{name}", json=wanted).raise_for_status()
         return stored(node, kind, name)
 
     look = visit()
     page = look.open(case.page.format(name))
-    input_of(page, case).fill(typed(first))
+    enter(page, case, first)
     after_theirs = put(body | case.other[0])
-    save(page, message="merged with changes by someone else")
+    save(page, message="merged with changes by someone else" if case.other[0] else "saved")
     assert stored(node, kind, name) == with_value(after_theirs, case.field, first)
 
-    input_of(look.open(case.page.format(name)), case).fill(typed(mine))
+    enter(look.open(case.page.format(name)), case, mine)
     expect(page.get_by_text("Unsaved changes")).to_be_visible()
     look.context.clear_cookies()
     # Without waiting for the button: it is gone if a poll noticed the end of the session first.
@@ -272,7 +347,7 @@ def test_concurrent_edits_are_merged_and_a_draft_survives_the_session(visit, nod
     after_theirs = put(with_value(body | case.other[1], case.field, theirs))
     page.get_by_role("textbox", name="API key").fill(KEY)
     page.get_by_role("button", name="Sign in").click()
-    expect(input_of(page, case)).to_have_value(typed(mine))
+    expect_entered(page, case, mine)
     save(page, message="Someone else changed")
     conflict = page.get_by_role("alert").locator("tbody tr")
     expect(conflict).to_contain_text([re.compile(f"{typed(theirs)}.*{typed(mine)}")])
@@ -302,6 +377,36 @@ def test_a_secret_is_neither_drafted_nor_merged_with_a_foreign_address(visit, no
     assert "hunter2" not in page.evaluate("JSON.stringify([sessionStorage, localStorage])")
     save(page, "Save with their values", "guarded saved")
     assert node.get("/channels/guarded")["settings"] == moved["settings"] | {"token": "***"}
+
+
+def test_two_new_values_of_a_secret_conflict_and_neither_is_drafted(visit, node):
+    def put(character):
+        create(node, "secrets", "ROTATED", {"value": "whsec_" + character * 32})
+
+    def version():
+        items = node.get("/secrets")["items"]
+        return next(one["version"] for one in items if one["name"] == "ROTATED")
+
+    put("A")
+    look = visit()
+    page = look.open("/secrets?new=1")
+    page.on("dialog", lambda dialog: dialog.accept())
+    value = page.get_by_label(re.compile("^Value"))
+    page.get_by_role("textbox", name="Name").fill("ROTATED")
+    value.fill("hunter22")
+    save(page, "Create secret", "Fix 1 error")
+    for button, writes in (("Save with their values", 1), ("Save with my values", 2)):
+        before = version()
+        look.open("/secrets?edit=ROTATED")
+        value.fill("whsec_" + "M" * 32)
+        page.get_by_label("Overlap").fill("1h")
+        put("BC"[writes - 1])
+        save(page, message="Someone else changed")
+        assert "MMMM" not in page.get_by_role("dialog").inner_text()
+        assert not re.search("MMMM|hunter", page.evaluate("JSON.stringify(sessionStorage)"))
+        save(page, button, "ROTATED saved")
+        assert version() == before + writes
+        assert bool(stored(node, "secrets", "ROTATED")["previous_until"]) == (writes == 2)
 
 
 def test_saving_does_not_recreate_what_was_deleted_meanwhile(visit, node):
@@ -351,7 +456,8 @@ def test_a_board_is_created_and_deleted(visit, node, subtests):
     expect(page.locator("[data-board=night]")).to_have_count(0)
 
 
-def test_a_limited_key_is_created_and_listed_with_its_limits(visit, node):
+def test_a_key_is_created_with_every_field_and_listed_with_its_limits(visit, node):
+    assert request_fields(node, "keys") == {*KEY_FIELDS, "expires_in", "expires_at"}
     page = visit().open("/keys")
     page.get_by_role("button", name="New key").click()
     page.get_by_role("textbox", name="Name", exact=True).fill("pinger")
@@ -361,12 +467,19 @@ def test_a_limited_key_is_created_and_listed_with_its_limits(visit, node):
     page.get_by_label("Rate limit").fill("5/second")
     page.get_by_role("combobox", name="Actions").click()
     page.get_by_role("option", name="ping").click()
+    page.get_by_role("textbox", name="Namespace").fill("*")
+    page.get_by_label("Expiration").select_option("30d")
+    page.on("dialog", lambda dialog: dialog.accept())
+    page.reload()  # The draft keeps every input.
     page.get_by_role("textbox", name="Name", exact=True).press("Enter")
     secret = page.get_by_role("region", name="Key value").inner_text()
     assert secret not in page.evaluate("JSON.stringify([sessionStorage, localStorage])")
     page.get_by_role("button", name="Done").click()
     row = page.get_by_role("row", name=re.compile("pinger"))
     expect(row).to_contain_text("Actions: ping · Tags: db · Rate limit: 5/second")
+    (key,) = (one for one in node.get("/keys")["items"] if one["name"] == "pinger")
+    assert {field: key[field] for field in KEY_FIELDS} == KEY_FIELDS
+    assert parse_instant(key["expires_at"]) - parse_instant(key["created_at"]) == 30 * DAY
     headers = {"Authorization": f"Bearer {secret}"}
     assert node.client.get("/api/v1/jobs", headers=headers).status_code == 403
 

@@ -324,7 +324,7 @@ def test_the_first_view_fetches_little_and_nothing_waits_in_a_row(
             page.wait_for_timeout(20)  # until the route has been told of it
         before = len(asked)
         script[0].continue_()
-        expect(page.get_by_test_id("verdict")).to_have_text("Everything is fine")
+        expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
         expect(page.get_by_role("region", name="Next runs")).to_contain_text("rests")
         # When the script is there, nothing more is asked for before all is shown.
         late = {urlsplit(one.url).path for one in asked[before:]}
@@ -371,7 +371,7 @@ def test_a_schedule_that_the_server_takes_for_too_often_is_refused_while_it_is_t
         # What it says is shown all the same, and that it will not be taken.
         expect(page.get_by_test_id("words")).to_contain_text("20 seconds")
         refused = page.get_by_test_id("refused")
-        expect(refused).to_contain_text("Cannot be saved: the schedule fires as often as every 20s")
+        expect(refused).to_contain_text("Cannot be saved: the schedule runs as often as every 20s")
         expect(cron).to_have_attribute("aria-invalid", "true")
         assert look.violations() == []
         page.get_by_role("button", name="Create job").click()

@@ -63,9 +63,9 @@ def test_an_operator_finishes_an_incident_on_a_phone(
     expect(page.get_by_text("503 Service Unavailable")).to_have_count(1)
     for text in ("too many connections", "127.0.0.1", "Last success", "Last change"):
         expect(cause.get_by_text(text)).to_be_in_viewport()
-    expect(cause).not_to_contain_text("None on record")
-    expect(page.get_by_role("region", name="Who was notified")).to_contain_text(
-        "Nobody. No channel is enabled."
+    expect(cause).not_to_contain_text("None recorded")
+    expect(page.get_by_role("region", name="Notifications")).to_contain_text(
+        "Nobody was notified. No channel is enabled."
     )
     assert page.evaluate(CUT_OFF) == []
 
@@ -113,11 +113,14 @@ def test_a_monitor_shows_its_output_and_why_nobody_was_notified(
     look = visit(key=node.post("/keys", {"name": "ben", "role": "viewer"})["key"], **PHONE)
     page = look.open(f"/incidents/{incident['number']}")
     expect(page.get_by_role("region", name="Cause")).to_contain_text("No space left on device")
-    expect(page.get_by_role("region", name="Who was notified")).to_contain_text(
-        "Nobody. Alerts are silenced."
+    expect(page.get_by_role("region", name="Notifications")).to_contain_text(
+        "Nobody was notified. Alerts are silenced."
     )
     expect(page.get_by_test_id("silence")).to_contain_text("Replacing disks")
     page.get_by_role("button", name="Silence").tap(force=True)
     expect(page.get_by_role("tooltip")).to_have_text("Requires the operator role")
     expect(look.open("/monitors").locator("[data-monitor=backup]")).to_contain_text("Silenced")
     expect(look.open("/monitors/backup").get_by_test_id("silence")).to_be_visible()
+    for name in ("Pause", "Silence"):
+        button = page.get_by_role("button", name=name, exact=True)
+        assert button.evaluate("one => one.offsetHeight") >= 42

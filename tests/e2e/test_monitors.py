@@ -57,7 +57,7 @@ def test_the_overview_says_what_is_down_and_what_to_do(
     expect(page.get_by_test_id("verdict")).to_have_text(
         re.compile("1 job is failing, 1 monitor is down|High failure rate")
     )
-    down = page.get_by_role("list", name="What is down").get_by_role("listitem")
+    down = page.get_by_role("list", name="Current problems").get_by_role("listitem")
     expect(down).to_have_count(2)
     monitor, job = down.filter(has_text="fails"), down.filter(has_text="breaks")
     expect(monitor).to_contain_text(re.compile(r"Failing since (\w+ )?\d\d:\d\d, 2 in a row"))
@@ -122,14 +122,14 @@ def test_a_monitor_is_created_paused_changed_and_deleted(visit: VisitFactory, no
     page.get_by_role("textbox", name="Grace").fill("20m")
     expect(page.get_by_test_id("words")).to_have_text("At 02:00 every day, Europe/Berlin")
     page.get_by_role("button", name="Create monitor").click()
-    expect(page.get_by_test_id("condition")).to_contain_text("Waiting for its first report")
+    expect(page.get_by_test_id("condition")).to_contain_text("Waiting for the first report")
     assert node.get("/monitors/backup")["schedule"]["cron"] == "0 2 * * *"
 
     page.get_by_role("button", name="Pause").click()
     page.get_by_role("menuitem", name="Until tomorrow, 08:00").click()
     expect(page.get_by_test_id("condition")).to_contain_text(re.compile(r"Paused until .*08:00"))
     page.get_by_role("button", name="Resume").click()
-    expect(page.get_by_test_id("condition")).to_contain_text("waiting for its next report")
+    expect(page.get_by_test_id("condition")).to_contain_text("waiting for the next report")
 
     # What somebody else changes while the form is open stays.
     page.get_by_role("link", name="Edit").click()
@@ -196,7 +196,7 @@ SNIPPETS = ("crontab", "systemd", "Kubernetes", "GitHub Actions", "Python", "Typ
 def test_each_snippet_reports_when_it_is_pasted(
     visit: VisitFactory, node: Tocsin, home: Path
 ) -> None:
-    node.post("/monitors", {"name": "pasted", "schedule": {"every": "1h"}})
+    node.post("/monitors", {"name": "pasted", "schedule": {"every": "1h"}, "post_only": True})
     page = visit().open("/monitors/pasted")
     expect(page.get_by_role("region", name="Send your first ping")).to_be_visible()
     texts = {label: snippet_of(page, label) for label in SNIPPETS}

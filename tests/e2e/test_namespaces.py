@@ -113,7 +113,7 @@ def test_only_a_link_without_a_namespace_follows_a_name_elsewhere(visit: VisitFa
 def test_each_overview_has_its_own_figures_and_one_spans_all(visit: VisitFactory) -> None:
     look = visit()
     page = look.open("/ns/default")
-    expect(page.get_by_test_id("verdict")).to_have_text("Everything is fine")
+    expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
     page.get_by_role("link", name="All namespaces").click()
     expect(page.get_by_role("region", name="storage")).to_contain_text("No open incidents")
     payments = page.get_by_role("region", name="payments")
@@ -156,3 +156,10 @@ def test_incidents_are_handled_by_keyboard(visit: VisitFactory) -> None:
     expect(row).to_contain_text("Acknowledged by")
     page.keyboard.press("Enter")
     page.wait_for_url("**/ns/payments/incidents/1")
+
+
+def test_all_pages_of_the_sidebar_fit_into_a_low_window(visit):
+    page = visit().open("/jobs")
+    expect(page.get_by_role("link", name="All namespaces")).to_be_visible()
+    expect(page.get_by_role("link", name="Audit log")).to_be_in_viewport(ratio=1)
+    expect(page.get_by_role("button", name="Sign out")).to_be_in_viewport(ratio=1)

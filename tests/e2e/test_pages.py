@@ -91,7 +91,7 @@ def test_the_overview_says_what_is_wrong(visit: VisitFactory, alive: dict[str, A
     page = look.open("/")
     # Far more than a tenth fails here.
     expect(page.get_by_test_id("verdict")).to_have_text("High failure rate")
-    expect(page.get_by_role("list", name="What is down")).to_contain_text("breaks")
+    expect(page.get_by_role("list", name="Current problems")).to_contain_text("breaks")
     expect(page.get_by_role("region", name="Next runs")).to_contain_text("ticks")
     expect(page.get_by_role("region", name="Nodes")).to_contain_text("Healthy")
 
@@ -113,6 +113,7 @@ def test_offline_is_said_and_coming_back_is_noticed(
     look = visit()
     page = look.open("/jobs")
     expect(page.get_by_test_id("live").first).to_contain_text("Live")
+    expect(page.locator("[data-job=ticks]")).to_be_visible()
     look.context.set_offline(True)
     expect(page.get_by_role("alert").first).to_contain_text("Connection lost")
     # What was there is still there.
@@ -128,12 +129,12 @@ def test_a_server_that_ends_and_starts_again(visit: VisitFactory, tmp_path: Any)
         own.create([{"name": "stays", "schedule": {"every": "1h"}, "target": {"log": "x"}}])
         look = visit(at=own)
         page = look.open("/")
-        expect(page.get_by_test_id("verdict")).to_have_text("Everything is fine")
+        expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
         own.kill()
         expect(page.get_by_role("alert").first).to_contain_text("Connection lost")
         expect(page.get_by_test_id("verdict")).to_have_text("Server unreachable")
         own.start()
-        expect(page.get_by_test_id("verdict")).to_have_text("Everything is fine")
+        expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
         expect(page.get_by_role("alert")).to_have_count(0)
     finally:
         own.close()

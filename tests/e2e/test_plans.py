@@ -7,6 +7,7 @@ import pytest
 from playwright.sync_api import Locator, expect
 
 from tests.e2e.conftest import VisitFactory
+from tests.e2e.layout import wait_for_transitions
 from tests.support.process import Tocsin
 
 BODY = {"channel": 1234567890123456789, "price": 1.0, "none": None}
@@ -66,17 +67,14 @@ def test_one_thing_is_changed_in_forty_jobs(visit: VisitFactory, node: Tocsin) -
     dialog = page.get_by_role("dialog", name="Change 40 jobs")
     dialog.get_by_label("New value").fill("soon")
     plan(dialog, "40 refused")
-    expect(dialog).to_contain_text("target.timeout 'soon' is not a duration")
+    expect(dialog).to_contain_text("target.timeout 'soon' is invalid: expected a duration")
     dialog.get_by_label("Setting").select_option("Cron expression")
     expect(dialog.get_by_role("button", name="Apply")).to_have_count(0)
     dialog.get_by_label("New value").fill("0 11 * * MON")
     plan(dialog, "1 refused, 39 to update")
     expect(dialog).to_contain_text('schedule.cron: "0 9 * * MON" → "0 11 * * MON"')
     expect(dialog).to_contain_text("from 09:00 to 11:00")
-    page.evaluate(
-        "Promise.allSettled(document.querySelector('[role=dialog]').getAnimations("
-        "{subtree: true}).filter(one => one instanceof CSSTransition).map(one => one.finished))"
-    )
+    wait_for_transitions(page)
     assert look.violations() == []
 
     node.client.patch("/api/v1/jobs/report-03", json={"description": "meanwhile"})

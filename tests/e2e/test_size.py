@@ -46,3 +46,12 @@ def test_no_file_of_the_pages_names_another_host() -> None:
 @pytest.mark.parametrize("name", ["package-lock.json", ".npmrc"])
 def test_no_registry_is_named(name: str) -> None:
     assert re.findall(r"https?://[^\"]*registry[^\"]*", (ROOT / "ui" / name).read_text()) == []
+
+
+def test_the_styles_of_every_component_are_imported():
+    """Without its styles, a component works and looks broken."""
+    sources = "".join(one.read_text() for one in (ROOT / "ui/src").rglob("*.tsx"))
+    imported = re.findall(r'import \{([^}]*)\} from "@mantine/core"', sources)
+    styled = {one.stem for one in (ROOT / "ui/node_modules/@mantine/core/styles").glob("*.css")}
+    loaded = re.findall(r"core/styles/(\w+)\.css", (ROOT / "ui/src/mantine.css").read_text())
+    assert set(re.findall(r"\w+", " ".join(imported))) & styled <= set(loaded)

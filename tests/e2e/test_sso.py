@@ -48,7 +48,7 @@ def node(home, provider, proxy):
     with Replicas(home, env=env) as cluster:
         cluster.start().wait_healthy()
         follower = cluster.followers()[0]
-        proxy._target = follower.port
+        proxy.target = follower.port
         yield follower
 
 
@@ -76,7 +76,7 @@ def test_a_person_signs_in_and_adds_an_external_secret(
     form.get_by_label("Name").fill("TOKEN")
     form.get_by_role("switch").press("Space")
     form.get_by_label("Source").fill(f"file:{home}/token")
-    form.get_by_role("button", name="Save").click()
+    form.get_by_role("button", name="Create secret").click()
     expect(page.get_by_role("row", name="TOKEN")).to_contain_text(f"file:{home}/token")
     [entry] = node.get("/audit", action="secret.set")["items"]
     assert entry["actor"] == {"type": "user", "id": "editor", "name": "editor@example.com"}

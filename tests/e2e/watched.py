@@ -53,7 +53,7 @@ MONITORS = (
     Watched(
         definition={
             "name": "invoice-export", "schedule": {"cron": "30 1 * * *", "timezone": BERLIN},
-            "description": "Hands the invoices of the day to the ledger", "tags": ["billing"],
+            "description": "Exports daily invoices to the ledger", "tags": ["billing"],
             "owner": "billing@example.com",
             "links": [{"title": "Runbook", "url": "https://example.com/runbooks/invoices"},
                       {"title": "Ledger", "url": "https://example.com/ledger"}],
@@ -125,7 +125,7 @@ class Watching:
         self._chance = random.Random(7)
         self._new_id = Uuid7(lambda: self.now)
         self._monitors = MonitorService(
-            store=store, now=lambda: self.now, new_id=self._new_id, most=1_000
+            store=store, now=lambda: self.now, new_id=self._new_id, max_monitors=1_000
         )
         self._alarm = AlertTimers(store=store, clock=_Ready(self), pause=ignore_pause_request)
         self._ids: dict[str, str] = {}

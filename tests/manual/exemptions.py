@@ -12,7 +12,7 @@ COMMANDS = {
     r"(\w+=\w+ |sudo )*\.venv/bin/(pytest |python (-m bench |-m tests\.|tools/))": "developer tool",
     r"(pg_dump|pg_restore|psql) ": "run by tests/postgres/test_backup.py",
     r"(python3 -m )?sqlite3 ": "needs the SQLite shell or Python 3.12",
-    r"TOCSIN_KEY=.* tocsin runner ": "does not end; run by test_crontab_tour.py",
+    r"tocsin runner .*--key-file ": "does not end; run by test_crontab_tour.py",
     r"tocsin serve .*--(cluster|etcd) ": "needs other machines; only the options are checked",
     r"tocsin cluster (status|join|leave)": "needs a cluster; only the options are checked",
 }

@@ -19,7 +19,7 @@ from tests.support.process import KEY, PATIENCE, Tocsin, _fork_server, free_port
 from tests.support.refused import REFUSED
 from tests.support.slack import TOKEN, fake_slack
 
-FILTERS = ("cat", "jq", "openssl", "sed", "sort", "uniq", "echo")
+FILTERS = ("cat", "jq", "openssl", "sed", "sort", "uniq", "echo", "tee")
 SIGNING_KEY = "whsec_" + "A" * 32
 JOB = {"name": "sample", "schedule": {"cron": "0 2 * * *"}, "target": {"log": "sample"}}
 NODE_ADDRESS = re.compile(
@@ -113,7 +113,7 @@ class Sandbox:
         """Run a command line and require that it succeeds."""
         command = re.sub(r"(?<= -- )/opt/\S+", "echo", self.rewrite(command))
         started = programs(command) | set(re.findall(r" -- (\S+)", command))
-        if unknown := started - {"export", *self._scripts}:
+        if unknown := started - {"export", "umask", *self._scripts}:
             raise Unclassified(f"no rule runs or exempts {', '.join(sorted(unknown))}")
         if re.search(r">\s*/(?!dev/null)", command):
             raise Unclassified("it writes outside the working directory")

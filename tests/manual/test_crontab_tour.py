@@ -5,7 +5,7 @@ from contextlib import ExitStack
 
 from tests.manual.pages import ROOT, blocks, commands
 from tests.manual.sandbox import Sandbox
-from tests.support.process import PATIENCE, wait_until
+from tests.support.process import wait_until
 
 CRONTAB = r"""
 SHELL=/bin/bash
@@ -17,21 +17,30 @@ HOME={home}
 
 def test_a_crontab_is_moved_in_three_commands(tmp_path):
     (block,) = [one for one in blocks((ROOT / "README.md").read_text()) if "crontab -l" in one[1]]
-    import_line, apply_line, runner_line = commands(*block)
+    import_line, key_line, runner_line = commands(*block)
     with ExitStack() as stack:
         sandbox = Sandbox(tmp_path, stack)
         (tmp_path / "crontab").write_text(CRONTAB.format(home=tmp_path))
         sandbox.shell(import_line)
-        sandbox.shell(apply_line)
+        sandbox.shell(key_line)
+        assert (tmp_path / "runner.key").stat().st_mode & 0o077 == 0
 
-        line = f"{sandbox.rewrite(runner_line)} --state-dir state"
-        runner = subprocess.Popen(["/bin/bash", "-c", line], cwd=tmp_path, env=sandbox.env)
-        stack.callback(runner.wait, PATIENCE)
-        stack.callback(runner.terminate)
+        line = f"exec {sandbox.rewrite(runner_line)} --state-dir state"
+        for _ in "start", "restart":
+            with subprocess.Popen(
+                ["/bin/bash", "-c", line], cwd=tmp_path, env=sandbox.env
+            ) as runner:
+                try:
+                    run_the_job(sandbox.node)
+                finally:
+                    runner.terminate()
+            expected = "bash /opt/nowhere:/usr/bin:/bin 100%\nfirst\nsecond\n"
+            assert (tmp_path / "result").read_text() == expected
+            (tmp_path / "result").unlink()
 
-        (job,) = [one for one in sandbox.node.get("/jobs")["items"] if "command" in one["target"]]
-        execution = sandbox.node.post(f"/jobs/{job['id']}/trigger", expect=202)["id"]
-        wait_until(lambda: sandbox.node.get(f"/executions/{execution}")["finished_at"], "it ends")
-        assert sandbox.node.get(f"/executions/{execution}")["state"] == "succeeded"
-    expected = "bash /opt/nowhere:/usr/bin:/bin 100%\nfirst\nsecond\n"
-    assert (tmp_path / "result").read_text() == expected
+
+def run_the_job(node):
+    (job,) = [one for one in node.get("/jobs")["items"] if "command" in one["target"]]
+    execution = node.post(f"/jobs/{job['id']}/trigger", expect=202)["id"]
+    wait_until(lambda: node.get(f"/executions/{execution}")["finished_at"], "it ends")
+    assert node.get(f"/executions/{execution}")["state"] == "succeeded"

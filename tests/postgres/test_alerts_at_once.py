@@ -32,7 +32,7 @@ async def test_each_trouble_is_told_once_by_one_node(
     monitors = [*failing, *silent]
     for one in monitors:
         await stores[0].add_monitor(
-            MonitorWithState(monitor=one, watch=initial_state(one.spec, now)), most=1_000
+            MonitorWithState(monitor=one, state=initial_state(one.spec, now)), limit=1_000
         )
     first = [(one.id, report(ReportStatus.SUCCEEDED, now)) for one in monitors]
     await asyncio.gather(

@@ -148,9 +148,9 @@ async def questions(store: PostgresStore, now: int, start: int, job_id: str) -> 
         "claim: nothing due": lambda: store.claim(nothing, plan_fires),
         "claim: nothing due, other present": lambda: store.claim(request, plan_fires),
         "stats": lambda: store.stats(since=now - 60 * SECOND, now=now),
-        "owned_versions": lambda: store.owned_versions("inc-a"),
+        "owned_job_versions": lambda: store.owned_job_versions("inc-a"),
         "job view": lambda: store.get_job("default", job_id, now=now),
-        "last planned": lambda: store.last_planned(job_id),
+        "last planned": lambda: store.last_planned_fire(job_id),
     }.items():
         slow[what] = await timed(what, work, times=30)
     return {what: taken for what, taken in slow.items() if taken > QUICK}

@@ -13,7 +13,7 @@ from tests.postgres.waiting import until_waiting
 from tests.support.build import MINUTE, NOW, claim_request, job, node, succeed
 from tests.support.drive import add, claim_all, claim_one, record
 from tests.support.process import PATIENCE
-from tocsin.domain.errors import Revoked
+from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import State
 from tocsin.domain.job import Job
 from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer, plan_fires
@@ -73,7 +73,7 @@ async def test_a_renewal_counts_from_the_servers_present(store: PostgresStore, w
 async def test_what_has_lapsed_is_for_the_server_to_say(store: PostgresStore, wrong: int) -> None:
     await store.register(node("living", ttl=60_000))
     await store.register(node("lapsed", ttl=-1))
-    revoked = await store.revoke_lapsed(now=present() + wrong, by="me")
+    revoked = await store.revoke_expired_leases(now=present() + wrong, by="me")
     assert [one.incarnation for one in revoked] == ["lapsed"]
     assert await store.renew("lapsed", now=present() + wrong, ttl=5_000) is None
 
@@ -85,7 +85,7 @@ async def test_a_renewal_and_a_revocation_at_once_agree(
         await stores[0].register(node("inc-a", ttl=-1))
         renewing = asyncio.create_task(stores[0].renew("inc-a", now=NOW, ttl=5_000))
         revoked = await asyncio.gather(
-            *(one.revoke_lapsed(now=NOW, by="me") for one in stores[1:5])
+            *(one.revoke_expired_leases(now=NOW, by="me") for one in stores[1:5])
         )
         until = await renewing
         times = sum(map(len, revoked))
@@ -103,11 +103,11 @@ async def test_a_node_is_not_revoked_in_the_middle_of_its_claim(
     claim = asyncio.create_task(claiming.claim(claim_request(NOW), held))
     await held.reached()
     # It has lapsed, but is passed over, and its own renewal does not wait either.
-    assert await other.revoke_lapsed(now=NOW, by="inc-b") == []
+    assert await other.revoke_expired_leases(now=NOW, by="inc-b") == []
     assert await claiming.renew("inc-a", now=NOW, ttl=-1) is not None
     held.go_on.set()
     assert len((await claim).claims) == 1
-    assert len(await other.revoke_lapsed(now=NOW, by="inc-b")) == 1
+    assert len(await other.revoke_expired_leases(now=NOW, by="inc-b")) == 1
 
 
 async def test_a_node_that_is_being_revoked_waits_and_is_refused(
@@ -123,7 +123,7 @@ async def test_a_node_that_is_being_revoked_waits_and_is_refused(
         renewal = asyncio.create_task(store.renew("inc-a", now=NOW, ttl=5_000))
         await until_waiting(url, 3)
     for refused in (claim, recording):
-        with pytest.raises(Revoked):
+        with pytest.raises(LeaseRevoked):
             await refused
     assert await renewal is None
     found = await store.get_execution(claimed.execution.id)

@@ -117,8 +117,8 @@ async def test_what_has_no_day_is_found_by_everybody(store: PostgresStore, sql: 
     assert len(await executions(store, job_id=of.id, since=OLD, until=OLD + 1)) == 2
     assert len(await executions(store, states=(State.CLAIMED,), ascending=True)) == 2
     assert len(await store.owned_claims("inc-a")) == 2
-    assert set(await store.owned_versions("inc-a")) == {one.execution.id for one in claims}
-    assert await store.last_planned(of.id) == OLD
+    assert set(await store.owned_job_versions("inc-a")) == {one.execution.id for one in claims}
+    assert await store.last_planned_fire(of.id) == OLD
     done = await record(store, succeed(claims[0], OLD + 1), now=OLD + 1)
     assert len(done.stored) == 1
     cancelled = await store.cancel_executions(reason=Reason.REQUESTED, now=OLD, job_id=of.id)

@@ -30,7 +30,7 @@ from tests.support.one_connection import Within
 from tests.support.postgres import new_database
 from tocsin.domain.execution import Reason, State, close_execution
 from tocsin.domain.job import JobStatus, Overlap
-from tocsin.domain.planning import plan_fires, timer_at
+from tocsin.domain.planning import build_timer, plan_fires
 from tocsin.domain.settle import cancellation_reason
 from tocsin.store.port import ExecutionQuery, JobQuery, JobSort
 from tocsin.store.postgres import database, partitions
@@ -266,8 +266,12 @@ def test_a_claim_and_its_record_write_by_key(plans: Plans) -> None:
         results = [
             close_execution(one.execution, State.FAILED, None, NOW) for one in claimed.claims
         ]
-        Within(conn, STATEMENTS, cache).record("inc-a", results, now=NOW, void=cancellation_reason)
-        Within(conn, STATEMENTS, cache).record("inc-a", results, now=NOW, void=cancellation_reason)
+        Within(conn, STATEMENTS, cache).record(
+            "inc-a", results, now=NOW, cancel_check=cancellation_reason
+        )
+        Within(conn, STATEMENTS, cache).record(
+            "inc-a", results, now=NOW, cancel_check=cancellation_reason
+        )
 
     plan = plans.of(work)
     if plans.analyzed and raw_connection(plans.conn).info.server_version < 160_000:
@@ -288,6 +292,7 @@ def test_results_are_looked_for_in_the_days_of_their_ids(plans: Plans) -> None:
     def work(conn: Connection) -> None:
         STATEMENTS.store_results(conn, stored)
         STATEMENTS.mark_claimed(conn, "inc-a", ids)
+        STATEMENTS.mark_deferred(conn, ids)
 
     for each in scans(without_full_reads(plans.of(work))):
         assert "id = ANY" in each["Index Cond"], each
@@ -303,7 +308,7 @@ def test_no_row_of_a_batch_is_compared_with_all_others(plans: Plans) -> None:
     rows = [execution(OLD_JOB, OLD + n, state=State.CLAIMED, owner="inc-a") for n in range(3)]
     won = [close_execution(one, State.SUCCEEDED, None, NOW, attempts=(attempt(),)) for one in rows]
     lost = [close_execution(one, State.FAILED, None, NOW) for one in rows]
-    timers = [timer_at(job(f"job-{n}").id, OLD_JOB.spec, NOW + n) for n in range(3)]
+    timers = [build_timer(job(f"job-{n}").id, OLD_JOB.spec, NOW + n) for n in range(3)]
 
     def work(conn: Connection) -> None:
         STATEMENTS.store_results(conn, [ExecutionUpdate("inc-a", 0, 1, one) for one in won])
@@ -322,11 +327,11 @@ def test_what_a_node_owns_is_found_by_owner(plans: Plans) -> None:
 
     def work(conn: Connection) -> None:
         owned = Within(conn, STATEMENTS, cache).owned_claims("inc-a")
-        Within(conn, STATEMENTS).owned_versions("inc-a")
+        Within(conn, STATEMENTS).owned_job_versions("inc-a")
         ids = [one.execution.id for one in owned] or [triggered(OLD_JOB).id]
         Within(conn, STATEMENTS).still_owned("inc-a", ids)
         Within(conn, STATEMENTS, cache).rescue(now=NOW, decide=lambda one, _job: one, limit=10)
-        Within(conn, STATEMENTS).give_back("inc-a", ids, now=NOW)
+        Within(conn, STATEMENTS).release_claims("inc-a", ids, now=NOW)
 
     uses(without_full_reads(plans.of(work)), "owner_state")
 
@@ -368,12 +373,12 @@ def test_jobs_are_created_read_changed_and_triggered_by_key(plans: Plans) -> Non
             cancel_waiting=Reason.CHANGED,
             now=NOW,
         )
-        Within(conn, STATEMENTS).last_planned(new.id)
+        Within(conn, STATEMENTS).last_planned_fire(new.id)
         Within(conn, STATEMENTS, cache).add_execution(triggered(new), admit=by_overlap, now=NOW)
         Within(conn, STATEMENTS).get_execution(triggered(new).id)
         Within(conn, STATEMENTS).cancel_executions(reason=Reason.REQUESTED, now=NOW, job_id=new.id)
         live.write_attempts(conn, triggered(new, attempts=(attempt(),)))
-        Within(conn, STATEMENTS).usage()
+        Within(conn, STATEMENTS).storage_usage()
 
     def look(conn: Connection) -> None:
         Within(conn, STATEMENTS, cache).get_job("default", OLD_JOB.id, now=NOW)
@@ -474,7 +479,7 @@ def test_executions_are_counted_step_by_step_within_the_index_of_their_job(
     def work(conn: Connection) -> None:
         Within(conn, STATEMENTS).jobs_with_executions(ids, since=OLD, until=OLD + DAY, state=state)
         Within(conn, STATEMENTS).count_by_bucket(
-            ids, starts, until=OLD + 2 * DAY, most=9, state=state
+            ids, starts, until=OLD + 2 * DAY, limit=9, state=state
         )
 
     looks = [
@@ -506,6 +511,21 @@ def test_upcoming_fires_are_a_range_of_the_timers(plans: Plans) -> None:
     assert plan
     if plans.analyzed:
         uses(without_full_reads(plan), "timers_due")
+
+
+def test_a_hand_over_locks_executions_by_key(plans: Plans) -> None:
+    ids = [execution(OLD_JOB, OLD + n).id for n in range(3)]
+    uses(without_full_reads(plans.of(lambda c: STATEMENTS.lock_executions(c, ids))), "jobs_pkey")
+
+
+def test_upcoming_attempts_are_found_among_timers_and_claims(plans: Plans) -> None:
+    plan = plans.of(
+        lambda c: Within(c, STATEMENTS).upcoming_attempts(1, after=NOW, until=NOW + 1_500, limit=9),
+        read=True,
+    )
+    assert plan
+    if plans.analyzed:
+        uses(without_full_reads(plan), "timers_due", "owner_state")
 
 
 def test_statistics_read_little(plans: Plans) -> None:

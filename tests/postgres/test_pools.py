@@ -8,7 +8,7 @@ import pytest
 from tests.support.build import NOW, at, job
 from tests.support.drive import add, change, claim, claim_one, join
 from tests.support.pools import put_pool
-from tocsin.store.sql.pool_gate import LOCKED_RETRY, PoolGate
+from tocsin.store.sql.pool_admission import LOCKED_RETRY, PoolAdmission
 
 
 @pytest.mark.parametrize(
@@ -38,7 +38,7 @@ async def test_a_job_that_moves_during_a_claim_does_not_bypass_its_new_pool(stor
     await add(store, moving)
     await claim(store)
     await put_pool(store, concurrency=1)
-    read_head, loop = PoolGate._read_head, asyncio.get_running_loop()
+    read_head, loop = PoolAdmission._read_queue_head, asyncio.get_running_loop()
 
     def read_and_move(*args):
         head = read_head(*args)
@@ -46,7 +46,7 @@ async def test_a_job_that_moves_during_a_claim_does_not_bypass_its_new_pool(stor
         return head
 
     with monkeypatch.context() as patched:
-        patched.setattr(PoolGate, "_read_head", read_and_move)
+        patched.setattr(PoolAdmission, "_read_queue_head", read_and_move)
         assert not (await claim(store)).claims
     assert not (await claim(store)).claims
     assert (await store.pool_usage("default"))["api"].waiting == 1

@@ -81,7 +81,7 @@ def recounted(sql: Sql) -> dict[object, object]:
 
 
 async def check_tallies(store: PostgresStore, sql: Sql) -> None:
-    tally: ExecutionCounters = (await store.stats(since=NOW - MINUTE, now=NOW)).tally
+    tally: ExecutionCounters = (await store.stats(since=NOW - MINUTE, now=NOW)).totals
     told = {one.value: getattr(tally, one.value) for one in State if one.final}
     ended = {state: count for state, count, *_ in sql(_ENDED)}
     assert {state: count for state, count in told.items() if count} == ended
@@ -116,7 +116,7 @@ async def test_eight_nodes_claim_five_thousand_fires_once_each(
     assert stored == {one.execution.id: one.execution.owner for one in claims}
     assert sql("SELECT count(*) FROM timers") == [(0,)]
     assert counted(sql) == recounted(sql)
-    assert (await stores[0].usage()).by_status == {JobStatus.COMPLETED: 5_000}
+    assert (await stores[0].storage_usage()).by_status == {JobStatus.COMPLETED: 5_000}
 
 
 async def test_two_that_add_many_of_the_same_executions_add_each_once(
@@ -328,7 +328,7 @@ async def test_a_key_that_comes_many_times_at_once_creates_once(
             *(one.create_jobs(new, limits=NO_LIMITS, request=with_key) for one in stores)
         )
         assert sorted(answers, key=str) == sorted([None] + [with_key] * 7, key=str)
-    assert (await stores[0].usage()).jobs == 15
+    assert (await stores[0].storage_usage()).jobs == 15
 
 
 async def test_a_trigger_that_comes_many_times_at_once_runs_once(
@@ -389,14 +389,14 @@ async def test_creators_at_once_stay_within_the_limit(
                 return
 
     await asyncio.gather(*(create(one, number) for number, one in enumerate(stores)))
-    assert (await stores[0].usage()).jobs == 50 // batch * batch
+    assert (await stores[0].storage_usage()).jobs == 50 // batch * batch
     assert counted(sql) == recounted(sql)
 
 
 async def test_changes_at_once_stay_within_the_limit(stores: list[PostgresStore]) -> None:
     of = [job(f"job-{number}") for number in range(8)]
     await add(stores[0], *of)
-    used = (await stores[0].usage()).bytes
+    used = (await stores[0].storage_usage()).bytes
     limits = StorageLimits(max_jobs=100, max_bytes=used + 2_500)
 
     async def grow(one: PostgresStore, old: Job) -> bool:
@@ -414,7 +414,7 @@ async def test_changes_at_once_stay_within_the_limit(stores: list[PostgresStore]
 
     grown = await asyncio.gather(*map(grow, stores, of))
     assert sum(grown) == 2
-    assert (await stores[0].usage()).bytes <= limits.max_bytes
+    assert (await stores[0].storage_usage()).bytes <= limits.max_bytes
 
 
 # --- everything at once -------------------------------------------------------------------------

@@ -14,7 +14,7 @@ from redis.asyncio.sentinel import MasterNotFoundError
 from tests.postgres.test_redis_news import Ear, started
 from tests.support.process import die_together, free_port, wait_until
 from tests.support.redis import RedisServer, redis_with_tls
-from tocsin.api.auth.rates import RateCounters, read_rate
+from tocsin.api.auth.rates import RateCounters, parse_rate
 from tocsin.cluster.redis_pool import make_pool
 from tocsin.cluster.sentinel_url import parse_sentinel_url
 from tocsin.node.settings import Settings
@@ -60,7 +60,7 @@ async def test_nodes_follow_a_failover_although_one_sentinel_hangs(tmp_path, mon
             async with asyncio.timeout(90):
                 for number in count():
                     await sender.news.send(message)
-                    hit = read_rate("1/day"), f"{message}{number}"
+                    hit = parse_rate("1/day"), f"{message}{number}"
                     await one.hit(*hit)
                     if not (await two.hit(*hit)).allowed and message in listener.heard:
                         return

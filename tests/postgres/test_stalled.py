@@ -26,10 +26,10 @@ async def test_it_is_revoked_although_its_session_locks_its_row(
         stalled.pgconn.send_prepare(b"", b"SELECT 1")
         stalled.pgconn.flush()
         monkeypatch.setattr(statements, "STALLED_AFTER", 3_600)
-        assert not await store.revoke_lapsed(now=NOW, by="other")
+        assert not await store.revoke_expired_leases(now=NOW, by="other")
         monkeypatch.setattr(statements, "STALLED_AFTER", 0)
         async with asyncio.timeout(60):
-            while not (revoked := await store.revoke_lapsed(now=NOW, by="other")):
+            while not (revoked := await store.revoke_expired_leases(now=NOW, by="other")):
                 await asyncio.sleep(0.01)
         assert [one.incarnation for one in revoked] == ["cut-off"]
         bystander.execute("SELECT 1")

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
+from functools import partial
 
 import psycopg
 import pytest
@@ -120,14 +121,14 @@ async def test_a_server_that_is_away_is_named_and_comes_back(
 ) -> None:
     await on_own.ping()
     own.stop()
-    for work in (on_own.ping, on_own.usage, on_own.time):
+    for work in (on_own.ping, on_own.storage_usage, on_own.time):
         with pytest.raises(StoreUnavailable, match="cannot be reached"):
             await work()
     with pytest.raises(StoreUnavailable, match="cannot be reached"):
         await on_own.renew("inc-a", now=NOW, ttl=5_000)
     own.start()
     # At once: no connection from before is in the way.
-    for work in (on_own.ping, on_own.usage, on_own.time):
+    for work in (on_own.ping, on_own.storage_usage, on_own.time):
         await work()
 
 
@@ -135,12 +136,16 @@ async def test_connections_that_were_ended_meanwhile_are_replaced_unnoticed(
     store: PostgresStore, sql: Sql
 ) -> None:
     for _ in range(3):
-        await asyncio.gather(*(store.ping() for _ in range(8)), *(store.usage() for _ in range(8)))
+        await asyncio.gather(
+            *(store.ping() for _ in range(8)), *(store.storage_usage() for _ in range(8))
+        )
         sql(
             "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity "
             "WHERE datname = current_database() AND pid <> pg_backend_pid()"
         )
-        await asyncio.gather(*(store.ping() for _ in range(8)), *(store.usage() for _ in range(8)))
+        await asyncio.gather(
+            *(store.ping() for _ in range(8)), *(store.storage_usage() for _ in range(8))
+        )
         assert await store.time() is not None
 
 
@@ -231,7 +236,7 @@ async def test_a_server_that_was_read_only_is_written_to_again_by_itself(
     ):
         with pytest.raises(StoreUnavailable, match="is read-only"):
             await work
-    assert (await store.usage()).jobs == 0
+    assert (await store.storage_usage()).jobs == 0
     sql("BEGIN READ WRITE; "
         f'ALTER DATABASE "{name}" RESET default_transaction_read_only; COMMIT')  # fmt: skip
     await store.ping()
@@ -252,12 +257,12 @@ async def test_no_session_stays_with_a_server_that_others_have_left(
     sql(f'ALTER DATABASE "{name}" SET default_transaction_read_only = on')
     # The session that opened the store could still write, and the ping might happen to take it.
     sql(f"SELECT pg_terminate_backend(pid, 60000) FROM ({sessions}) AS older")
-    await asyncio.gather(*(store.usage() for _ in range(8)))
+    await asyncio.gather(*(store.storage_usage() for _ in range(8)))
     before = set(sql(sessions))
     sql("BEGIN READ WRITE; "
         f'ALTER DATABASE "{name}" RESET default_transaction_read_only; COMMIT')  # fmt: skip
     await store.ping()
-    await asyncio.gather(*(store.usage() for _ in range(8)))
+    await asyncio.gather(*(store.storage_usage() for _ in range(8)))
     assert before
     # The server needs a moment to end a session whose client has gone.
     wait_until(lambda: before.isdisjoint(sql(sessions)), "the old sessions have ended")
@@ -304,10 +309,10 @@ async def test_a_full_disk_is_called_so_and_gets_over_it(store: PostgresStore, s
     sql("CREATE TRIGGER full_disk BEFORE INSERT ON jobs EXECUTE FUNCTION full_disk()")
     with pytest.raises(StoreFull, match="has no space left"):
         await add(store, job("one"))
-    assert (await store.usage()).jobs == 0
+    assert (await store.storage_usage()).jobs == 0
     sql("DROP TRIGGER full_disk ON jobs")
     await add(store, job("one"))
-    assert (await store.usage()).jobs == 1
+    assert (await store.storage_usage()).jobs == 1
 
 
 async def test_a_connection_serves_many_transactions(store: PostgresStore, sql: Sql) -> None:
@@ -317,7 +322,7 @@ async def test_a_connection_serves_many_transactions(store: PostgresStore, sql: 
     before = sql(sessions)
     for _ in range(20):
         await store.ping()
-        await store.usage()
+        await store.storage_usage()
         await store.time()
     assert sql(sessions) == before
     assert len(before) == 1
@@ -358,7 +363,7 @@ async def test_what_the_caller_gives_up_is_finished_or_undone(
     async with asyncio.timeout(PATIENCE):
         while sql(busy):
             await asyncio.sleep(0.05)
-    usage = await store.usage()
+    usage = await store.storage_usage()
     page = await store.list_jobs(JobQuery(limit=100))
     assert usage.jobs == len(page.items)
 
@@ -402,7 +407,7 @@ async def test_nothing_is_left_set_in_a_session(store: PostgresStore) -> None:
     await claim_all(store, NOW + MINUTE)
     inside = await store._database.write(changed_settings)
     assert inside
-    assert await store._database._run("write", lambda: store._database._on_connection(
+    assert await store._database._run("user", lambda: store._database._run_on_connection(
         changed_settings)) == []  # fmt: skip
 
 
@@ -416,10 +421,14 @@ async def test_a_close_does_not_wait_for_an_answer_that_may_never_come(
         asyncio.create_task(
             run(lambda conn: raw_connection(conn).execute(f"{FOR_EVER}; SELECT pg_sleep(300)"))
         )
-        for run in (store._database.write, store._database.read, store._database.renew)
+        for run in (
+            store._database.write,
+            store._database.read,
+            partial(store._database.write, kind="lease"),
+        )
         for _ in range(4)  # some wait for a thread
     ]
-    threads = sum(database.THREADS[name] for name in ("write", "read", "lease"))
+    threads = sum(database.THREADS[name] for name in ("user", "read", "lease"))
     sleeping = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() "
     sleeping += "AND wait_event = 'PgSleep'"
     async with asyncio.timeout(PATIENCE):
@@ -449,9 +458,9 @@ async def test_what_users_write_does_not_keep_the_engine_waiting(
                     )
                 )
             )
-            for _ in range(2 * database.THREADS["write"])
+            for _ in range(2 * database.THREADS["user"])
         ]
-        await until_waiting(url, database.THREADS["write"])
+        await until_waiting(url, database.THREADS["user"])
         await store.claim(claim_request(), plan_fires)
         await store.ping()
         assert not any(one.done() for one in slow)

@@ -11,11 +11,11 @@ from tests.support.strategies import json_values, texts
 from tocsin.domain import lifecycle
 from tocsin.domain.egress import EgressRules
 from tocsin.domain.errors import FieldProblem, InvalidInput
-from tocsin.services.jobs.batches import BulkReader
+from tocsin.services.jobs.batches import BulkJobParser
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.store.port import NewJob
 
-DEFAULTS = JobDefaults(check_host=EgressRules.read(allow="127.0.0.1:9").why_host_forbidden)
+DEFAULTS = JobDefaults(check_host=EgressRules.parse(allow="127.0.0.1:9").why_host_forbidden)
 
 # A few values of each field, so that jobs share them: sound ones, and some that are not.
 schedules = st.sampled_from(
@@ -152,7 +152,7 @@ def alone(data: object) -> NewJob | tuple[FieldProblem, ...]:
         return error.problems
 
 
-def in_bulk(reader: BulkReader, data: object) -> NewJob | tuple[FieldProblem, ...]:
+def in_bulk(reader: BulkJobParser, data: object) -> NewJob | tuple[FieldProblem, ...]:
     try:
         return reader.read(data)
     except InvalidInput as error:
@@ -162,7 +162,7 @@ def in_bulk(reader: BulkReader, data: object) -> NewJob | tuple[FieldProblem, ..
 @given(some=st.lists(jobs | st.sampled_from([None, [], "x", {}]), min_size=1, max_size=8))
 @settings(max_examples=round(300 * SCALE), deadline=None)
 def test_a_batch_says_what_each_job_alone_says(some: list[Any]) -> None:
-    reader = BulkReader(defaults=DEFAULTS, now=NOW, namespace="default", new_id=lambda: "id")
+    reader = BulkJobParser(defaults=DEFAULTS, now=NOW, namespace="default", new_id=lambda: "id")
     # Twice, so that everything that can be known is known by then.
     for data in [*some, *some]:
         assert repr(in_bulk(reader, data)) == repr(alone(data))
@@ -177,7 +177,7 @@ def test_what_jobs_share_is_looked_at_once(monkeypatch: Any) -> None:
         return read_definition(*args, **options)
 
     monkeypatch.setattr("tocsin.services.jobs.batches.read_definition", counted)
-    reader = BulkReader(defaults=DEFAULTS, now=NOW, namespace="default", new_id=lambda: "id")
+    reader = BulkJobParser(defaults=DEFAULTS, now=NOW, namespace="default", new_id=lambda: "id")
     for number in range(100):
         reader.read(
             {

@@ -90,9 +90,9 @@ def test_the_deny_list_wins_and_a_star_denies_the_rest(
     address: IPv4Address | IPv6Address, port: int
 ) -> None:
     host = str(address)
-    both = EgressRules.read(allow=host, deny=host)
+    both = EgressRules.parse(allow=host, deny=host)
     assert both.why_forbidden(host, port, host) is not None
-    only = EgressRules.read(allow=host, deny="*")
+    only = EgressRules.parse(allow=host, deny="*")
     assert only.why_forbidden("x", port, host) is None
     other = address + 1 if int(address) % 2 == 0 else address - 1
     assert only.why_forbidden("x", port, str(other)) is not None

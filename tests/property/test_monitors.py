@@ -74,14 +74,14 @@ def test_whoever_falls_silent_is_told_of_and_whoever_succeeds_is_well(spec, hist
                 one.revise(now, **fields)
     if one.health is Health.PAUSED:
         one.resume(now)
-    awaited = one.watch.check_at is not None
-    assert awaited or one.watch.alerting or one.watch.due_at is None
+    awaited = one.state.check_at is not None
+    assert awaited or one.state.alerting or one.state.due_at is None
     one.look(now + 20 * DAY, *outages).look(now + 40 * DAY, *outages)
-    assert one.watch.alerting or not awaited or one.watch.due_at is None
+    assert one.state.alerting or not awaited or one.state.due_at is None
     now += 41 * DAY
     one.start(now, "last").succeed(now + 1, "last")
     one.look(now + 2, *outages)  # Nothing of its past comes back.
-    assert (one.health, one.watch.alerting, one.watch.failures) == (Health.UP, False, 0)
+    assert (one.health, one.state.alerting, one.state.failures) == (Health.UP, False, 0)
 
 
 @settings(max_examples=150, derandomize=True)
@@ -92,9 +92,9 @@ def test_a_report_that_is_sent_twice_changes_nothing_the_second_time(spec, histo
         now += passed
         client_time = now + min(told or 0, 0)
         one.hear(said, now, run=run, client_time=client_time)
-        before = _apart_from_life(one.watch)
+        before = _apart_from_life(one.state)
         one.hear(said, now + 7 * SECOND, run=run, client_time=client_time)
-        assert _apart_from_life(one.watch) == before
+        assert _apart_from_life(one.state) == before
 
 
 def _apart_from_life(watch: MonitorState) -> MonitorState:

@@ -131,9 +131,9 @@ def test_zone_in_the_expression_becomes_the_timezone():
         ("", "1 to 50"),
         ("daily\n" * 51, "1 to 50"),
         ("daily UTC\ndaily Asia/Tokyo", "mixes time zones"),
-        ("02-30", "never fire"),
-        ("2020-01-01", "never fire"),
-        (5, "is not text"),
+        ("02-30", "never run"),
+        ("2020-01-01", "never run"),
+        (5, "must be a string"),
     ],
 )
 def test_invalid_expression_is_rejected_with_the_reason(expression, message):

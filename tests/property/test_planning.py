@@ -20,7 +20,7 @@ from tocsin.domain.planning import (
     FirePlan,
     LiveCounts,
     Timer,
-    _plan_general,
+    _plan_all_due_fires,
     _plan_single_fire,
     first_timer,
     plan_fires,
@@ -140,7 +140,7 @@ def _gap(of: Job, fire_time: Millis) -> Millis:
 
 
 def window(outage: Outage, *, room: int = ROOM) -> ClaimWindow:
-    return ClaimWindow(now=outage.now, until=outage.until, owner="inc-a", room=room)
+    return ClaimWindow(now=outage.now, until=outage.until, owner="inc-a", capacity=room)
 
 
 def plan_all(outage: Outage, *, live: LiveCounts = IDLE, room: int = ROOM) -> list[FirePlan]:
@@ -397,9 +397,9 @@ def test_the_short_way_comes_to_the_same(
     outage: Outage, late: Millis, ahead: Millis, room: int, live: LiveCounts
 ) -> None:
     now = outage.timer.due_at + late
-    around = ClaimWindow(now=now, until=now + ahead, owner="inc-a", room=room)
+    around = ClaimWindow(now=now, until=now + ahead, owner="inc-a", capacity=room)
     plan = _plan_single_fire(outage.job, outage.timer, around)
-    assert plan is None or plan == _plan_general(outage.job, outage.timer, live, around)
+    assert plan is None or plan == _plan_all_due_fires(outage.job, outage.timer, live, around)
 
 
 @pytest.mark.parametrize(
@@ -410,5 +410,7 @@ def test_a_fire_that_is_on_time_goes_the_short_way(kind: ScheduleKind, late: Mil
     of = job("a", Schedule(kind=kind))
     timer = first_timer(of.id, of.spec, NOW - 1)
     assert timer is not None
-    around = ClaimWindow(now=timer.due_at + late, until=timer.due_at + 4_999, owner="inc-a", room=1)
+    around = ClaimWindow(
+        now=timer.due_at + late, until=timer.due_at + 4_999, owner="inc-a", capacity=1
+    )
     assert _plan_single_fire(of, timer, around) is not None

@@ -10,8 +10,9 @@ from hypothesis import strategies as st
 
 from tocsin.domain.instant import DAY, HOUR, MINUTE, Millis, parse_instant
 from tocsin.domain.rehearsal.bursts import PeakMinute, find_peak_minute
-from tocsin.domain.rehearsal.date_format import Calendar
-from tocsin.domain.rehearsal.differences import Difference, DifferenceKind, compare_schedules
+from tocsin.domain.rehearsal.date_format import LocalDays
+from tocsin.domain.rehearsal.differences import Difference, compare_schedules
+from tocsin.domain.rehearsal.finding import Kind
 from tocsin.domain.schedule import At, Cron, Every, Schedule
 
 ZONES = ("UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Africa/Cairo")
@@ -103,13 +104,13 @@ def test_the_groups_stand_for_every_fire_that_differs(
     before: Schedule, after: Schedule, since: Millis, hours: int
 ) -> None:
     zone = after.timezone
-    calendar = Calendar.of(since, since + hours * HOUR, zone)
+    calendar = LocalDays.covering(since, since + hours * HOUR, zone)
     since, until = calendar.since, calendar.until
     old, new = fires_of(before, since, until), fires_of(after, since, until)
     told = compare_schedules(before, after, since, until)
     if any(not one.days for one in told):
         assert old != new
-        signs = {DifferenceKind.ADDED: 1, DifferenceKind.REMOVED: -1, DifferenceKind.MOVED: 0}
+        signs = {Kind.ADDED: 1, Kind.REMOVED: -1, Kind.MOVED: 0}
         assert sum(signs[one.kind] * one.fires for one in told) == len(new) - len(old)
         return
     shown = [instants_of(one, zone) for one in told]
@@ -133,10 +134,10 @@ def test_empty_days_are_reported_and_counts_fit_the_window(before, after, since,
         counts[one.kind] += one.fires
     remaining = by_day(fires_of(after, since - 2 * DAY, until + 2 * DAY), zone)
     lost = sum(count for day, count in by_day(old, zone).items() if day not in remaining)
-    assert counts[DifferenceKind.REMOVED] + counts[DifferenceKind.MOVED] >= lost
-    if DifferenceKind.MOVED not in counts:
-        assert counts[DifferenceKind.REMOVED] <= len(set(old) - set(new))
-        assert counts[DifferenceKind.ADDED] <= len(set(new) - set(old))
+    assert counts[Kind.REMOVED] + counts[Kind.MOVED] >= lost
+    if Kind.MOVED not in counts:
+        assert counts[Kind.REMOVED] <= len(set(old) - set(new))
+        assert counts[Kind.ADDED] <= len(set(new) - set(old))
 
 
 @seed(16)

@@ -26,4 +26,4 @@ def outcome(write: Any, *asked: Any) -> Any:
 @given(st.sampled_from(ORIGINS), PATHS, st.sampled_from(["GET", "purge"]))
 def test_paths_of_one_origin(origin: str, path: str, method: str) -> None:
     asked = (method, f"{origin}/{path}", (("X-Team", "ops"),))
-    assert outcome(CLIENT.head, *asked) == outcome(CLIENT._write_head, *asked)
+    assert outcome(CLIENT.build_head, *asked) == outcome(CLIENT._write_head, *asked)

@@ -17,7 +17,7 @@ from tocsin.domain.schedule import (
     schedule_from_json,
 )
 from tocsin.domain.schedule.cron_field import CronSyntaxError
-from tocsin.domain.schedule.cron_syntax import read_cron
+from tocsin.domain.schedule.cron_syntax import parse_cron
 from tocsin.domain.schedule.cron_times import CronTimes
 from tocsin.domain.schedule.zones import zone_names, zone_offsets
 
@@ -134,13 +134,13 @@ def test_fire_times_are_counted_and_listed_as_they_come(
 def test_the_order_of_questions_plays_no_part(
     expression: str, zone: str, asked: list[Millis]
 ) -> None:
-    shared = CronTimes(read_cron(expression), zone_offsets(zone))
+    shared = CronTimes(parse_cron(expression), zone_offsets(zone))
     for start in asked:
         instant: Millis | None = start
         for _ in range(3):
             assume(instant is not None)
             assert instant is not None
-            fresh = CronTimes(read_cron(expression), zone_offsets(zone))
+            fresh = CronTimes(parse_cron(expression), zone_offsets(zone))
             found = shared.next_after(instant)
             assert found == fresh.next_after(instant)
             instant = found
@@ -211,7 +211,7 @@ cron_like = st.lists(pieces, max_size=25).map("".join) | st.lists(
 @settings(max_examples=350, deadline=None)
 def test_an_expression_is_refused_or_works(expression: str, zone: str, instant: Millis) -> None:
     try:
-        read_cron(expression)
+        parse_cron(expression)
     except CronSyntaxError as error:
         assert error.reasons  # noqa: PT017
         return

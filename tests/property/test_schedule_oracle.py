@@ -28,7 +28,7 @@ from cronsim import CronSim
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from tocsin.domain.schedule.cron_syntax import NeverFiresError, read_cron
+from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
 from tocsin.domain.schedule.cron_times import CronTimes
 from tocsin.domain.schedule.zones import zone_names, zone_offsets
 
@@ -159,13 +159,13 @@ anywhere = st.tuples(
 
 
 def ours(expression: str, zone: str, second: int) -> int | None:
-    found = CronTimes(read_cron(expression), zone_offsets(zone)).next_after(second * 1_000)
+    found = CronTimes(parse_cron(expression), zone_offsets(zone)).next_after(second * 1_000)
     return None if found is None else found // 1_000
 
 
 def readable(expression: str) -> None:
     try:
-        read_cron(expression)
+        parse_cron(expression)
     except NeverFiresError:
         assume(False)
 
@@ -313,7 +313,7 @@ def test_agrees_with_a_walk_through_every_minute(expression: str, zone: str) -> 
     change = [at for at in changes(zone) if at % 60 == 0][-1]
     start, end = change - 86_400, change + 86_400
     info = zone_offsets(zone).zone
-    fields = read_cron(expression)
+    fields = parse_cron(expression)
     expected = []
     for minute in range(start // 60 * 60 + 60, end, 60):
         local = datetime.fromtimestamp(minute, info)
@@ -331,7 +331,7 @@ def test_agrees_with_a_walk_through_every_minute(expression: str, zone: str) -> 
 @pytest.mark.parametrize("expression", ["0,15,30,45 0-23 * * *", "20 0,1,2,3,23 * * *"])
 def test_times_of_the_day_fire_once_on_each_day(expression: str, zone: str) -> None:
     """Every local time around each change since 2005 is on the list once, skipped ones too."""
-    fields = read_cron(expression)
+    fields = parse_cron(expression)
     times = CronTimes(fields, zone_offsets(zone))
     info = zone_offsets(zone).zone
     for change in [at for at in changes(zone) if 1_104_537_600 < at < 2_000_000_000][-12:]:

@@ -73,7 +73,9 @@ async def test_cli_client_and_patch_build_the_same_targets(api):
     ):
         given = typer.main.get_command(app).make_context("create", options.split()).params
         assert (
-            build_job_definition(given, partly=True)["target"] == job_of(target)["target"] == target
+            build_job_definition(given, as_patch=True)["target"]
+            == job_of(target)["target"]
+            == target
         )
         assert target.keys() <= JobFields.__annotations__.keys()
         await api.ask("PATCH", f"{JOBS}/job", json={"target": target})

@@ -78,7 +78,7 @@ async def test_runs_with_ids_end_in_every_order(api):
         report = {"name": f"m{case}", "monitor": {"schedule": {"every": "1h"}}}
         for number, (run, status) in order:
             await deliver(api, number, report | {"run": run, "status": status})
-        state = (await api.context.services.monitors.get(f"m{case}")).watch
+        state = (await api.context.services.monitors.get(f"m{case}")).state
         assert (state.health, state.runs) == ("up", ()), order
 
 
@@ -133,3 +133,17 @@ async def test_batch_is_kept_during_an_outage_but_not_across_an_election(error, 
     await consumer.step(NOW)
     actions = [one.args[0] for one in queue.call.call_args_list]
     assert actions == ["ReceiveMessage"] * receives + ["DeleteMessageBatch"]
+
+
+async def test_fields_without_an_effect_are_logged(api):
+    update = {"scheduler_id": 7, "service_name": "a", "job_name": "b", "status": "running"}
+    await api.ask("POST", "/api/v1/monitors", status=201, json={"name": "m"})
+    with patch("tocsin.services.monitors.queued.log") as log:
+        for number in (1, 2):
+            await deliver(api, number, update | {"schedule": "0 2 * * *"})
+        await deliver(api, 3, update | {"team": "data"})
+        await deliver(api, 4, report_of("succeeded"))
+    assert [call.kwargs["fields"] for call in log.warning.mock_calls] == [
+        "team",
+        "monitor.schedule",
+    ]

@@ -54,6 +54,8 @@ def breaking_changes(old, new):
             if method not in new["paths"].get(path, {}):
                 yield f"{route} was removed"
                 continue
+            if operation.get("operationId") != new["paths"][path][method].get("operationId"):
+                yield f"{route} has another operationId"
             before = dict(elements(old, operation))
             after = dict(elements(new, new["paths"][path][method]))
             yield from (f"{route}: {name} was removed" for name in before if name not in after)

@@ -13,7 +13,7 @@ from tocsin.domain.reliability.counts import Counts
 from tocsin.node import databases
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.ids import min_id_at_time
-from tocsin.store.sql.reliability.days import merge_days
+from tocsin.store.sql.reliability.days import merge_daily_counts
 from tocsin.store.sql.reliability.tables import reliability_days, reliability_incidents
 from tocsin.store.sql.upsert import upsert_rows
 
@@ -59,7 +59,7 @@ async def write_history(url, now):
                 incidents.append(row | {"data": json.dumps(record)})
 
     def write(conn):
-        upsert_rows(conn, reliability_days, merge_days(conn, counts))
+        upsert_rows(conn, reliability_days, merge_daily_counts(conn, counts))
         upsert_rows(conn, reliability_incidents, incidents)
 
     databases.migrate(url)
@@ -69,7 +69,7 @@ async def write_history(url, now):
         await store.create_jobs([build.new_job(j, after=now) for j in jobs], limits=build.NO_LIMITS)
         for one in monitors:
             state = replace(initial_state(one.spec, now), health=Health.UP)
-            await store.add_monitor(MonitorWithState(monitor=one, watch=state), most=100)
+            await store.add_monitor(MonitorWithState(monitor=one, state=state), limit=100)
         await store.begin_rollups(now=now)
         await store._db.write(write)
     finally:

@@ -83,8 +83,15 @@ class Recount:
             for one in incidents
             if "acknowledged_at" in one
         ]
+        members = [
+            (key, json.loads(row["data"]))
+            for (key, _), row in self.rows["incident_subjects"].items()
+        ]
         recovered = [
-            one["closed_at"] - one["opened_at"]
+            max(member["recovered_at"] for key, member in members if key == one["id"])
+            - min(
+                one["opened_at"], *(member["since"] for key, member in members if key == one["id"])
+            )
             for one in incidents
             if one.get("closing") == "recovered"
         ]

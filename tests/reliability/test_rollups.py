@@ -12,10 +12,14 @@ from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.lifecycle import acknowledge_incident
+from tocsin.domain.reliability.counts import Counts
 from tocsin.domain.reliability.subjects import MAX_GROUPS
 from tocsin.domain.retry import RetryPolicy
 from tocsin.domain.rewind import plan_rewind
 from tocsin.store.port import Store
+from tocsin.store.sql.reliability.days import merge_daily_counts
+from tocsin.store.sql.reliability.tables import reliability_days
+from tocsin.store.sql.upsert import upsert_rows
 
 URL = "/api/v1/reliability"
 ONCE = RetryPolicy(max_attempts=1)
@@ -173,6 +177,44 @@ async def test_reports_equal_a_recount_of_the_raw_history(store: Store) -> None:
         assert not [one for one in one_offs if one in stored]
 
 
+async def test_weekly_sums_change_no_figure_and_follow_late_counts(store: Store) -> None:
+    world, random, today = World(store), Random(7), NOW // DAY
+    jobs = [build.job(f"job-{n}", build.every(DAY), tags=("ab"[n % 2],)) for n in range(6)]
+    await world.add(*jobs)
+    await world.desk.monitor("backup")
+
+    async def add_counts(days: range) -> None:
+        counts = {
+            ("default", day): {
+                world.desk.known["backup"].id: Counts(up=DAY - day, down=day),
+                **{one.id: Counts(*random.sample(range(9), 6)) for one in random.sample(jobs, 4)},
+            }
+            for day in days
+        }
+        await world.store._db.write(
+            lambda conn: upsert_rows(conn, reliability_days, merge_daily_counts(conn, counts))
+        )
+
+    async with serving(store) as api:
+
+        async def reports() -> list[Any]:
+            filters = ({}, {"by": "monitor"}, {"tag": "a"}, {"job": "job-1"})
+            return [await api.get(URL, month="last", **one) for one in filters]
+
+        seen = []
+        for days in (range(today - 70, today), range(today - 45, today - 15, 9)):
+            await add_counts(days)
+            seen.append(await reports())
+            assert await store.roll_up_weeks(before=today)
+            await world.maintain()
+            assert not await store.roll_up_weeks(before=today - 1)
+            assert [{**one, "complete": False} for one in await reports()] == [
+                {**one, "complete": False} for one in seen[-1]
+            ]
+        assert seen[0][0]["current"] != seen[1][0]["current"]
+        assert seen[0][0]["previous"] != seen[1][0]["previous"]
+
+
 async def test_thirteen_months_are_kept(store: Store) -> None:
     world = World(store)
     await world.join()
@@ -202,7 +244,7 @@ async def test_one_off_jobs_with_a_tag_each_do_not_get_an_entry_each() -> None:
     await world.run()
     world.desk.clock.pass_by(HOUR)
     await world.maintain()
-    ((data,),) = await world.sql("SELECT data FROM reliability_days")
+    ((data,),) = await world.sql("SELECT data FROM reliability_days WHERE data <> ''")
     assert len(json.loads(data)[0]) <= MAX_GROUPS
     async with serving(world.store) as api:
         assert (await api.get(URL, tag="shop"))["current"]["succeeded"] == count

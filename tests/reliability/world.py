@@ -12,7 +12,7 @@ from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.planning import plan_fires
 from tocsin.domain.settle import cancellation_reason
 from tocsin.engine.maintenance.retention import ExecutionRetention, MonitorRetention
-from tocsin.engine.maintenance.rollups import Rollups
+from tocsin.engine.maintenance.rollups import RollupUpdater
 from tocsin.store.port import Claim, Store
 
 
@@ -52,7 +52,7 @@ class World:
         return list((await self.store.claim(request, plan_fires)).claims)
 
     async def record(self, results: list[Any]) -> None:
-        await self.store.record("inc-a", results, now=self.now, void=cancellation_reason)
+        await self.store.record("inc-a", results, now=self.now, cancel_check=cancellation_reason)
 
     async def run(self, *, failing: tuple[str, ...] = (), duration_ms: float = 10.0) -> None:
         """Run what is due."""
@@ -67,7 +67,7 @@ class World:
     async def maintain(self) -> None:
         """Roll up on two nodes at once, then delete what has expired."""
         options: dict[str, Any] = {"store": self.store, "trusts": lambda _: True}
-        nodes = [Rollups(keep=self.keep, monitor_keep=DAY, **options) for _ in range(2)]
+        nodes = [RollupUpdater(keep=self.keep, monitor_keep=DAY, **options) for _ in range(2)]
         await asyncio.gather(*(node.step(self.now) for node in nodes))
         await ExecutionRetention(keep=self.keep, **options).step(self.now)
         await MonitorRetention(keep=DAY, **options).step(self.now)

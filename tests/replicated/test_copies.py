@@ -113,7 +113,7 @@ async def test_a_copy_with_another_hash_says_so_is_taken_out_and_made_anew(
     assert "its rows differ from those of the other copies" in told.problem
     assert (await cluster.leader()).name != name
     with pytest.raises(StoreUnavailable, match="no usable copy"):
-        await cluster.nodes[name].store.get_fact("stray")
+        await cluster.nodes[name].store.get_metadata("stray")
     cluster.cuts.clear()
     assert facts(await cluster.agreed()) == set()
 
@@ -128,7 +128,7 @@ async def test_a_restart_does_not_make_a_copy_that_differs_good(cluster: Cluster
     cluster.cuts.clear()
     again = cluster.start("n2")
     await again.opened
-    assert await again.store.get_fact("stray") is None
+    assert await again.store.get_metadata("stray") is None
     await write(leader, fact("a"))
     assert facts(await cluster.agreed()) == {"a"}
     assert not again.replica.copy.rejected
@@ -156,7 +156,7 @@ async def test_hashes_become_rare_only_where_they_are_slow_again(
     async def begin() -> asyncio.Task[str]:
         return asyncio.create_task(asyncio.sleep(next(seconds, 0), "hash"))
 
-    monkeypatch.setattr(leader.replica.readers, "begin_digest", begin)
+    monkeypatch.setattr(leader.replica.readers, "start_checksum", begin)
     await asyncio.sleep(29)
     assert len(cluster.etcd.values(LOG)) == hashes
 
@@ -203,4 +203,4 @@ async def test_a_leader_that_has_a_problem_still_gives_snapshots(cluster: Cluste
     await cluster.until(lambda: leader.replica.roster.replicas()[0].problem)
     new = cluster.start("n2")
     await cluster.until(new.opened.done)
-    assert await new.store.get_fact("a") is not None
+    assert await new.store.get_metadata("a") is not None

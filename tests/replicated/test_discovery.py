@@ -13,7 +13,7 @@ from structlog.testing import capture_logs
 from tests.support.process import free_port, wait_until
 from tests.support.replicas import STEADY, Replicas
 from tocsin.cluster import discovery
-from tocsin.cluster.discovery import Seeds
+from tocsin.cluster.discovery import PeerDiscovery
 
 API_SERVER = Path(__file__).parents[2] / ".tools/kubernetes/bin/kube-apiserver"
 
@@ -32,13 +32,13 @@ def spawn(tmp_path):
 
 
 def find(setting):
-    return {str(address) for address in Seeds.parse(setting).find()}
+    return {str(address) for address in PeerDiscovery.parse(setting).find_addresses()}
 
 
 def error_of(setting):
-    seeds = Seeds.parse(setting)
+    seeds = PeerDiscovery.parse(setting)
     with capture_logs() as logs:
-        assert seeds.find() == seeds.find() == []
+        assert seeds.find_addresses() == seeds.find_addresses() == []
     [entry] = logs
     return entry["error"]
 
@@ -184,4 +184,4 @@ def test_nodes_are_found_through_the_kubernetes_api(tmp_path, kubernetes, monkey
 @pytest.mark.parametrize(("setting", "hint"), [("kubernetes:", "selector"), ("serf:agent", "port")])
 def test_incomplete_setting_is_rejected(setting, hint):
     with pytest.raises(ValueError, match=hint):
-        Seeds.parse(setting)
+        PeerDiscovery.parse(setting)

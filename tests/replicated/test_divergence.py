@@ -32,10 +32,10 @@ class Checks(dict):
             voters=lambda: asyncio.sleep(0, self.names),
             raft_log_lost=lambda: False,
         )
-        self.tasks[name] = node.spawn(self[name].run())
+        self.tasks[name] = node.spawn(self[name].run_until_diverged())
         return node
 
-    async def ask(self, address, *_, timeout):
+    async def call(self, address, *_, timeout):
         if address not in self or not self.connected:
             raise NotLeader("no connection")
         return await self[address].fingerprint()
@@ -51,7 +51,7 @@ async def start(cluster, histories):
     members = {letter: MemoryConsensus() for letter in histories}
     for letter, member in members.items():
         await found(member)
-        await member.change({"state/history": letter.encode()}, when={})
+        await member.compare_and_set({"state/history": letter.encode()}, when={})
     for name, letter in zip(checks.names, histories, strict=True):
         if letter != "-":
             checks.start(name, members[letter])
@@ -87,7 +87,7 @@ async def test_a_running_leader_resigns_when_its_member_diverges(cluster):
     checks = await start(cluster, "aaa")
     old = await cluster.leader()
     cluster.members[old.name] = cluster.members[old.name].snapshot()
-    await cluster.until(lambda: not old.status.leads, within=2.5)
+    await cluster.until(lambda: not old.status.is_leader, within=2.5)
     await asyncio.sleep(10)
     assert await cluster.leader() is not old
     assert checks.rebuilt == [old.name]

@@ -77,7 +77,7 @@ async def test_a_node_that_is_elected_late_leads_only_with_the_whole_log(cluster
     await write(old, fact("last"))
     old.kill()
     elected = replace(new.replica._own, head=old.copy.position)
-    await cluster.etcd.change({LEADER: encode_record(elected)}, when={})
+    await cluster.etcd.compare_and_set({LEADER: encode_record(elected)}, when={})
     assert facts((await cluster.leader()).rows) == {"last"}
 
 
@@ -85,8 +85,8 @@ async def test_a_node_that_is_elected_late_leads_only_with_the_whole_log(cluster
 async def test_a_leader_whose_disk_hangs_gives_up(cluster: Cluster) -> None:
     old, new = await cluster.gather(2, check_interval=1)
     object.__setattr__(old.replica._runner, "_dawdle", lambda: asyncio.sleep(1_000))
-    await cluster.until(lambda: new.status.leads, within=WRITE_TIMEOUT + 5)
-    assert await old.store.set_fact("a", "", if_value=None)
+    await cluster.until(lambda: new.status.is_leader, within=WRITE_TIMEOUT + 5)
+    assert await old.store.set_metadata("a", "", if_value=None)
     assert facts(new.rows) == {"a"}
 
 
@@ -101,8 +101,8 @@ async def test_a_former_leader_records_and_gives_back_through_the_new_one(cluste
     cluster.planned += [("left-out delivery", "n1", LOG)] * 2
     result = build.succeed(called, NOW)
     assert (await drive.record(old.store, result)).stored == [result]
-    await old.store.give_back("inc-a", [unstarted.execution.id], now=NOW)
-    assert await old.store.owned_versions("inc-a") == {}, "its copy lags, but not its response"
+    await old.store.release_claims("inc-a", [unstarted.execution.id], now=NOW)
+    assert await old.store.owned_job_versions("inc-a") == {}, "its copy lags, but not its response"
     assert cluster.leaders == [new]
     assert await drive.stored(new.store, called) == result
 
@@ -116,10 +116,12 @@ async def test_a_former_leader_hands_over_an_attempt_through_the_new_one(cluster
     old.status.stopping = True
     old.resign()
     attempt = new_attempt(claim.execution, claim.job, node="n1", token_hash="a", now=NOW)
-    assert await old.store.hand_over("inc-b", attempt) is None
+    first, other = (attempt, claim.job.version), (replace(attempt, token_hash="b"), 1)
+    assert (await old.store.defer_attempts("inc-b", [first])).executions == [None]
     for _ in range(2):
-        assert await old.store.hand_over("inc-a", attempt) == replace(claim.execution, owner=None)
-    assert await old.store.hand_over("inc-a", replace(attempt, token_hash="b")) is None
+        result = await old.store.defer_attempts("inc-a", [first])
+        assert result.executions == [replace(claim.execution, owner=None)]
+    assert (await old.store.defer_attempts("inc-a", [other])).executions == [None]
     (ended,) = await old.store.record_response(
         attempt.execution_id, build.attempt(), written=True, retry_after=None, now=NOW
     )
@@ -148,3 +150,14 @@ async def test_only_a_leader_answers_and_only_what_it_knows(cluster: Cluster) ->
         await drive.add(follower.store, job())
     with pytest.raises(NotFound, match="another version"):
         await leader.store.handle_rpc("close", {})
+
+
+@scenario
+async def test_the_leader_accepts_the_rpc_names_that_older_nodes_send(cluster: Cluster) -> None:
+    (leader,) = await cluster.gather(1)
+    call = leader.store.handle_rpc
+    assert await call("set_fact", {"name": "a", "value": "1", "if_value": None})
+    assert await call("plan_anew", [[], {"fact": "a", "value": "2", "if_value": "1"}])
+    assert await leader.store.get_metadata("a") == "2"
+    await call("give_back", {"incarnation": "inc-a", "ids": [], "now": NOW})
+    await call("note_key_use", {"used": {}})

@@ -160,13 +160,15 @@ def pings_secrets_and_alerts_outlast_the_leader(
     one.post("/jobs/s/trigger", expect=202)
     wanted = {"/alert", "/hidden"}
     wait_until(lambda: wanted <= {came.path for came in receiver.arrivals()}, "both have come")
+    problem = f"{leader.name} is not responding"
+    wait_until(lambda: problem in str(one.replication()["problems"]), "it is missed", poll=0.2)
     shown = command(one, "cluster", "status")
-    assert (shown.returncode, f"{leader.name} is not responding" in shown.stdout) == (1, True)
+    assert (shown.returncode, problem in shown.stdout) == (1, True)
 
 
 def a_node_alone_reads_and_says_why_it_does_not_write(one: Member) -> None:
     wait_until(
-        lambda: "no node leads" in str(one.replication()["problems"]), "it says why", poll=0.2
+        lambda: "has no leader" in str(one.replication()["problems"]), "it says why", poll=0.2
     )
     assert one.get("/jobs/s")["name"] == "s"
     refused = one.client.post("/compat/scheduled-db/jobs", json={})

@@ -19,24 +19,26 @@ from structlog.testing import CapturingLogger
 
 from tests.support.process import wait_until
 from tocsin.cli.common.failure import CommandFailed
-from tocsin.cli.host.effective import effective_settings
+from tocsin.cli.host.settings import effective_settings
 from tocsin.cluster.addresses import Address
-from tocsin.cluster.discovery import Seeds
+from tocsin.cluster.discovery import PeerDiscovery
 from tocsin.cluster.etcd.client import require_safe_version
 from tocsin.cluster.etcd.process import EtcdProcess
 from tocsin.cluster.peers import PeerClient
 from tocsin.cluster.wire import PeerConnections
 from tocsin.domain.errors import InvalidInput, NotLeader, StoreError
 from tocsin.node.listening import listen
-from tocsin.node.replication.home import NodeDirectory
+from tocsin.node.replication.directory import NodeDirectory
 from tocsin.node.replication.joining import ClusterJoiner, PeerInfo, choose_founder
 from tocsin.node.replication.peer_api import PeerApi
-from tocsin.node.replication.servers import serve_in_background
-from tocsin.node.replication.snapshots import Snapshots
+from tocsin.node.replication.snapshots import SnapshotServer
+from tocsin.node.serving import serve_in_background
 
 
 def test_a_list_is_read_as_people_write_it() -> None:
-    listed = Seeds.parse(" n1 = 10.0.0.1, n2=DB.Example.com.:9000,n3=fd00:0::1,n4=[::1]:80,").listed
+    listed = PeerDiscovery.parse(
+        " n1 = 10.0.0.1, n2=DB.Example.com.:9000,n3=fd00:0::1,n4=[::1]:80,"
+    ).listed
     assert {name: str(one) for name, one in listed.items()} == {
         "n1": "10.0.0.1:7380",
         "n2": "db.example.com:9000",
@@ -49,7 +51,7 @@ def test_a_list_is_read_as_people_write_it() -> None:
 def test_any_text_is_refused_or_read_the_same_again(text: str) -> None:
     read = []
     with suppress(ValueError):
-        read += Seeds.parse(f"n={text}").listed.values()
+        read += PeerDiscovery.parse(f"n={text}").listed.values()
     assert [Address.parse(str(one)) for one in read] == read
 
 
@@ -90,7 +92,7 @@ def test_nodes_are_found_by_srv_records(monkeypatch: pytest.MonkeyPatch) -> None
         resolver = dns.resolver.Resolver(configure=False)
         resolver.port, resolver.nameservers = server.getsockname()[1], ["127.0.0.1"]
         monkeypatch.setattr(dns.resolver, "default_resolver", resolver)
-        found = Seeds.parse("srv:_tocsin._tcp.test").find()
+        found = PeerDiscovery.parse("srv:_tocsin._tcp.test").find_addresses()
     assert found == [Address("a.test", 9000), Address("b.test")]
 
 
@@ -176,9 +178,11 @@ async def test_no_cluster_is_founded_until_all_nodes_answer(tmp_path: Path) -> N
         return asdict(answering[address])
 
     joining = ClusterJoiner(
-        process=SimpleNamespace(has_data=False, url_of=str, start=lambda _, **k: started.append(k)),
-        peers=SimpleNamespace(ask=ask),
-        seeds=Seeds.parse("n1=127.0.0.1,n2=127.0.0.2,n3=127.0.0.3"),
+        process=SimpleNamespace(
+            has_data=False, peer_url=str, start=lambda _, **k: started.append(k)
+        ),
+        peers=SimpleNamespace(call=ask),
+        seeds=PeerDiscovery.parse("n1=127.0.0.1,n2=127.0.0.2,n3=127.0.0.3"),
         size=1,
         home=NodeDirectory(f"sqlite:///{tmp_path}/tocsin.db"),
         own=lambda: new(1),
@@ -202,13 +206,13 @@ async def test_a_member_that_hangs_is_started_again(
         process.is_running = False
 
     process = SimpleNamespace(
-        has_data=True, is_running=True, url_of=str, last_message="", stop=stop
+        has_data=True, is_running=True, peer_url=str, last_message="", stop=stop
     )
     process.start = lambda *_, **__: started.set()
     joining = ClusterJoiner(
         process=process,
         peers=None,
-        seeds=Seeds.parse("n1=127.0.0.1"),
+        seeds=PeerDiscovery.parse("n1=127.0.0.1"),
         size=1,
         home=NodeDirectory(f"sqlite:///{tmp_path}/tocsin.db"),
         own=lambda: new(1),
@@ -223,19 +227,19 @@ async def test_a_snapshot_that_changes_on_its_way_is_refused(tmp_path: Path) -> 
     async def write(into: Path) -> None:
         into.write_bytes(b"whole")
 
-    snapshots = Snapshots(SimpleNamespace(snapshot=write), tmp_path)
+    snapshots = SnapshotServer(SimpleNamespace(snapshot=write), tmp_path)
 
     async def answer(what: str, name: str) -> Any:
         if what != "snapshot":
-            return snapshots.begin() if name is None else await snapshots.is_ready(name)
+            return snapshots.start_snapshot() if name is None else await snapshots.is_ready(name)
         (tmp_path / name).write_bytes(b"w-ole")
         return await snapshots.file_response(name)
 
     listener, wire = listen("127.0.0.1", 0), PeerConnections(None)
     address = f"127.0.0.1:{listener.getsockname()[1]}"
     door = PeerApi(token=lambda: "t", handle_rpc=answer, api=lambda: None)
-    async with serve_in_background(door, listener, tls=None, most=10):
+    async with serve_in_background(door, listener, tls=None, max_connections=10):
         with pytest.raises(StoreError, match="arrived damaged"):
-            await PeerClient(wire, lambda: "t").fetch(address, tmp_path / "copy")
+            await PeerClient(wire, lambda: "t").download_snapshot(address, tmp_path / "copy")
         wire.close()
     assert not list(tmp_path.glob("snapshot-*"))

@@ -8,21 +8,21 @@ from typing import Any
 import pytest
 
 from tests.simulation.copies.cluster import Cluster, scenario
-from tocsin.cluster.discovery import Seeds
+from tocsin.cluster.discovery import PeerDiscovery
 from tocsin.domain.errors import InvalidInput, StoreUnavailable
-from tocsin.node.replication.home import NodeDirectory
-from tocsin.node.replication.members import Members
+from tocsin.node.replication.directory import NodeDirectory
+from tocsin.node.replication.members import MembershipManager
 from tocsin.store.replicated.status import ReplicaStatus
 
 
-def members(status: ReplicaStatus, *, etcd: Any = None, process: Any = None) -> Members:
-    return Members(
+def members(status: ReplicaStatus, *, etcd: Any = None, process: Any = None) -> MembershipManager:
+    return MembershipManager(
         etcd=etcd,
         process=process,
         peers=None,
         status=status,
-        space=SimpleNamespace(problem="", used=0, quota=1),
-        seeds=Seeds(),
+        compactor=SimpleNamespace(problem="", used=0, quota=1),
+        seeds=PeerDiscovery(),
         certified=False,
     )
 
@@ -60,8 +60,8 @@ def test_tls_takes_a_new_cluster_and_a_name_a_new_node(tmp_path: Path) -> None:
     with home.locked():
         home.update_metadata(cluster_tls=False, node_name="n1")
     with pytest.raises(InvalidInput, match="without it; start it so, or start a new cluster"):
-        home.require_same(cluster_tls=True)
+        home.require_same_settings(cluster_tls=True)
     with pytest.raises(
         InvalidInput, match=r"as n1; .* let it leave.*if all nodes change, start a new"
     ):
-        home.require_same(node_name="n2")
+        home.require_same_settings(node_name="n2")

@@ -69,7 +69,7 @@ async def test_a_delete_without_where_is_recorded_whenever_it_was_prepared(
     cluster: Cluster,
 ) -> None:
     leader, _ = await cluster.gather(2)
-    with leader.copy._connected() as conn:
+    with leader.copy._connection() as conn:
         raw_connection(conn).execute("DELETE FROM facts")
     await write(leader, fact("a"))
     await write(leader, "DELETE FROM facts")

@@ -83,7 +83,7 @@ async def test_a_node_that_cannot_read_its_claims_stops_renewing_its_lease(clust
     object.__setattr__(slow.replica._runner, "_dawdle", recovered.wait)
     await write(leader, fact("a claim"))
     with pytest.raises(StoreUnavailable, match="behind"):
-        await slow.store.owned_versions("slow")
+        await slow.store.owned_job_versions("slow")
     with pytest.raises(StoreUnavailable, match="behind"):
         await slow.store.renew("slow", now=NOW, ttl=5_000)
     recovered.set()

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from tocsin.store.port.replication import ReplicaInfo
-from tocsin.store.replicated.decisions import has_diverged, trim_position
+from tocsin.store.replicated.decisions import has_diverged, safe_trim_position
 
 
 def state(number: int, **fields: Any) -> ReplicaInfo:
@@ -58,11 +58,14 @@ def test_the_log_is_kept_for_the_slowest_living_copy_while_there_is_room(
         state(1, position=20, **second),
         state(2, **{"position": 10, **third}),
     ]
-    assert (trim_position(copies, crowded=False), trim_position(copies, crowded=True)) == (
+    assert (
+        safe_trim_position(copies, crowded=False),
+        safe_trim_position(copies, crowded=True),
+    ) == (
         roomy,
         crowded,
     )
 
 
 def test_nothing_is_trimmed_while_no_copy_is_known() -> None:
-    assert trim_position([], crowded=False) == trim_position([], crowded=True) == 0
+    assert safe_trim_position([], crowded=False) == safe_trim_position([], crowded=True) == 0

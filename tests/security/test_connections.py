@@ -85,7 +85,7 @@ async def serve() -> AsyncIterator[Serve]:
             door.refused += 1
 
         config = uvicorn.Config(app, ws="none", lifespan="off", log_config=None, **settings)
-        running = Server(config, most=MOST, trusted=trusted, refused=refused)
+        running = Server(config, max_connections=MOST, trusted=trusted, on_rejected=refused)
         door = Door(running, listener.getsockname()[1])
         doors.append((door, asyncio.create_task(running.serve(sockets=[listener]))))
         while not running.started:
@@ -173,12 +173,12 @@ def test_calls_leave_while_a_stranger_takes_all_connections_that_there_are(
 
 
 def test_whoever_asks_whether_a_node_is_ready_makes_it_write_seldom(node: NodeFactory) -> None:
-    made = node().start()
+    made = node(env={"TOCSIN_LEASE_TTL": "60s"}).start()
 
     def writes() -> int:
         return int(made.rows().query("SELECT value FROM counters WHERE name = 'ping'")[0][0])
 
-    asked, before, began = 300, writes(), time.monotonic()
+    asked, began, before = 300, time.monotonic(), writes()
     with httpx.Client(
         base_url=f"http://127.0.0.1:{made.port}", trust_env=False, timeout=60
     ) as stranger:
@@ -190,8 +190,8 @@ def test_whoever_asks_whether_a_node_is_ready_makes_it_write_seldom(node: NodeFa
 
 def test_a_process_may_open_as_many_files_as_its_user_lets_it() -> None:
     asked = (
-        "import resource; from tocsin.node.open_files import raise_limit;"
-        "print(raise_limit(), *resource.getrlimit(resource.RLIMIT_NOFILE))"
+        "import resource; from tocsin.node.open_files import raise_open_file_limit;"
+        "print(raise_open_file_limit(), *resource.getrlimit(resource.RLIMIT_NOFILE))"
     )
     hard = min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], 5_000)
     told = subprocess.run(

@@ -2,13 +2,15 @@
 
 import base64
 import os
+import uuid
 from collections.abc import Iterator
 
 import pytest
 
 from tests.chaos.conftest import ClusterFactory
-from tests.support.process import Receiver, wait_until
+from tests.support.process import Receiver, Tocsin, wait_until
 from tests.support.redis import RedisServer
+from tocsin.api.auth.rates import REDIS_PAUSE
 from tocsin.cluster.messages import SubscribeItem, encode_item
 
 WANTED = encode_item(SubscribeItem())
@@ -52,32 +54,32 @@ def test_limits_and_events_are_shared_and_its_death_stops_no_fire(
         "schedule": {"every": "1s"},
         "target": {"url": receiver.url("/ok")},
     }
-    with redis.client() as counting:
 
-        def refused() -> list[bool]:
-            """Where Redis took too long for a node, it counted for itself; then they begin anew."""
+    def new_key() -> dict[str, str]:
+        """The headers of a key that has no requests counted, in Redis or in a node."""
+        made = one.post("/keys", {"name": uuid.uuid4().hex, "role": "editor"})
+        return {"Authorization": f"Bearer {made['key']}"}
+
+    def put(node: Tocsin, name: str, key: dict[str, str]) -> int:
+        job = {**every, "name": name}
+        return node.client.put(f"/api/v1/jobs/{name}", json=job, headers=key).status_code
+
+    def is_shared() -> bool:
+        with redis.client() as counting:
             counting.flushdb()
-            before = sum(len(list(node.events("redis.lost"))) for node in (one, two))
-            found = [
-                node.client.put(f"/api/v1/jobs/tick-{n}", json={**every, "name": f"tick-{n}"})
-                for n in range(4)
-                for node in (one, two)
-            ]
-            if sum(len(list(node.events("redis.lost"))) for node in (one, two)) > before:
-                return []
-            return [answer.status_code == 429 for answer in found]
+        key = new_key()
+        found = [put(node, f"tick-{n}", key) == 429 for n in range(4) for node in (one, two)]
+        return found == [False] * 6 + [True] * 2
 
-        found = wait_until(refused, "Redis is quick enough for both")
-    assert found == [False] * 6 + [True] * 2, found
+    # A node for which Redis took too long counts by itself for a while, and refuses none of these.
+    wait_until(is_shared, "the seventh write is refused", poll=REDIS_PAUSE)
 
     # It dies: fires go on, limits are those of each node.
+    key = new_key()
     redis.kill()
     before = receiver.count()
     receiver.wait_for(before + 6)
-    statuses = [
-        one.client.put(f"/api/v1/jobs/more-{n}", json={**every, "name": f"more-{n}"}).status_code
-        for n in range(7)
-    ]
+    statuses = [put(one, f"more-{n}", key) for n in range(7)]
     assert statuses == [201] * 6 + [429]
     wait_until(lambda: any(one.events("redis.lost")), "the log says that it is lost")
     assert "geheim" not in one.whole_log()

@@ -20,7 +20,7 @@ from tests.security.test_egress import ended, job
 from tests.security.test_secrets import ENV, cli
 from tests.support.process import die_together
 from tocsin.delivery.signing import Signer
-from tocsin.services.secrets.service import new_signing_value
+from tocsin.services.secrets.service import new_signing_key
 
 ROOT = Path(__file__).parents[2]
 PAGE = (ROOT / "docs/calls/signing.md").read_text()
@@ -184,7 +184,7 @@ def sent(
 
 @pytest.mark.parametrize("start", ALL, ids=lambda one: one.__name__)
 def test_it_takes_what_is_signed_and_nothing_else(start: Any, tmp_path: Path) -> None:
-    key, newer, stranger = (new_signing_value() for _ in range(3))
+    key, newer, stranger = (new_signing_key() for _ in range(3))
     with start(key, tmp_path) as receive:
         assert receive(sent(key), BODY) == 204
         # While the key is rotated each call carries the signatures of both.

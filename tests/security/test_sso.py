@@ -282,7 +282,7 @@ async def test_an_outage_followed_by_a_key_rotation(
     busy, idle = make_sso(settings, None, clock), make_sso(settings, None, clock)
     fetches = provider.requests("/jwks")
     for sso in [busy, idle] * 3:
-        await sso.bearer_user(old_token)
+        await sso.user_from_jwt(old_token)
     assert provider.requests("/jwks") == fetches + 2
 
     with make_node(tmp_path, provider) as node:
@@ -295,10 +295,10 @@ async def test_an_outage_followed_by_a_key_rotation(
         assert send(node, old_token).json()["code"] == "provider_unavailable"
         assert browser.at(node, "POST", f"{SESSION}/oidc").status_code == 502
         elapsed = 86_000
-        await busy.bearer_user(old_token)
+        await busy.user_from_jwt(old_token)
         elapsed = 86_401
         with pytest.raises(ProviderUnavailable):
-            await busy.bearer_user(old_token)
+            await busy.user_from_jwt(old_token)
 
         provider.keys = [new_key()]
         new_token = provider.start().token(resource=AUDIENCE)
@@ -306,7 +306,7 @@ async def test_an_outage_followed_by_a_key_rotation(
     assert send(nodes[0], old_token).status_code == 401
     elapsed = 301
     with pytest.raises(InvalidToken, match="No key"):
-        await idle.bearer_user(old_token)
+        await idle.user_from_jwt(old_token)
 
 
 @pytest.mark.parametrize(

@@ -120,7 +120,7 @@ def test_a_new_certificate_is_taken_without_dropping_a_connection(https: Certifi
         body: dict[str, Any] = {"name": "x", "schedule": {"every": "1d"}, "target": {"log": "x"}}
         assert https.client.post("/api/v1/jobs", json=body).status_code == 201
         assert any("job.created" in line for line in lines)
-    assert any(https.node.events("tls.reloaded"))
+    wait_until(lambda: any(https.node.events("tls.reloaded")), "the log tells it")
 
 
 def test_a_certificate_that_does_not_fit_is_not_taken(https: Certified) -> None:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from tests.support.memory_store import MemoryStore
 from tests.support.virtual_loop import Process
 from tocsin.domain.errors import StoreFull, StoreUnavailable
+from tocsin.store.port import Store
 
 if TYPE_CHECKING:
     from tests.simulation.world import World
@@ -22,19 +23,19 @@ READS = frozenset(
         "find_request",
         "get_jobs",
         "list_jobs",
-        "last_planned",
-        "usage",
+        "last_planned_fire",
+        "storage_usage",
         "get_execution",
         "list_executions",
         "time",
-        "get_fact",
+        "get_metadata",
         "nodes",
         "owned_claims",
-        "owned_versions",
+        "owned_job_versions",
         "still_owned",
         "stats",
         "next_alert_due",
-        "next_due",
+        "next_message_due",
         "next_monitor_check",
         "pending_work",
         "upcoming_fires",
@@ -196,7 +197,7 @@ def _method(name: str) -> Any:
     return method
 
 
-for _name in dir(MemoryStore):
+for _name in {*dir(MemoryStore), *dir(Store)}:
     if not _name.startswith("_"):
         setattr(SimStore, _name, _method(_name))
 

@@ -95,7 +95,7 @@ def test_a_retry_that_is_claimed_before_its_record_is_known_to_be_stored_is_not_
         world.receiver.by_job["j"] = lambda claim: BUSY if not claim.execution.attempts else OK
         world.faults.script("a", "record", Fate(after=0.8))
         await world.until(lambda: states(world.rows(job.id))[State.PENDING] == 1)
-        node.engine.fire.nudge(world.now())
+        node.engine.fire.notify_due(world.now())
         await world.sleep(2)
         assert [call.number for call in world.receiver.of(job.id)] == [1, 2]
         assert states(world.rows(job.id)) == {State.SUCCEEDED: 1}
@@ -180,7 +180,7 @@ def test_a_change_that_overtakes_the_answer_of_the_claim_is_not_missed() -> None
         world.faults.decide = lambda _process, method: Fate(after=0.3 * (method == "claim"))
         await world.until(lambda: states(world.rows(job.id))[State.CLAIMED] == 1)
         await node.ask(lambda: node.jobs.pause("j"))
-        assert node.engine.dispatcher.buffered == 0
+        assert node.engine.dispatcher.buffered_count == 0
         await world.sleep(3)
         assert world.receiver.calls == []
         assert world.rows(job.id)[0].reason is Reason.PAUSED
@@ -747,7 +747,7 @@ def test_a_job_has_no_more_calls_under_way_than_its_limit_and_the_rest_waits_in_
         for _ in range(15):
             await node.ask(lambda: node.executions.trigger("slow", {}))
             await world.sleep(0.1)
-            assert len(tuple(node.engine.dispatcher._claims.of_job(slow.id))) <= 3
+            assert len(tuple(node.engine.dispatcher._claims.claims_of_job(slow.id))) <= 3
         assert node.open_of_job[slow.id] == 3
         assert states(world.rows(slow.id)) == {State.CLAIMED: 3, State.PENDING: 12}
         await world.sleep(60)
@@ -975,7 +975,8 @@ def test_a_stop_in_the_middle_of_a_claim_loses_nothing(delivery: str) -> None:
 
         async def story(world: World, millis: int = millis) -> None:
             world.faults.decide = lambda _process, method: Fate(
-                before=0.03 * (method == "claim"), after=0.03 * (method in {"claim", "give_back"})
+                before=0.03 * (method == "claim"),
+                after=0.03 * (method in {"claim", "release_claims"}),
             )
             node = world.start_node("a")
             await world.sleep(0.5)
@@ -1001,7 +1002,7 @@ def test_a_give_back_that_fails_is_tried_again() -> None:
         await world.sleep(0.1)
         job = await world.create({"schedule": at(world, 3), "target": URL})
         await world.until(lambda: states(world.rows(job.id))[State.CLAIMED] == 1)
-        world.faults.script("a", "give_back", FAILS, FAILS, LOST)
+        world.faults.script("a", "release_claims", FAILS, FAILS, LOST)
         await node.stop()
         assert world.rows(job.id)[0].state is State.PENDING
         world.start_node("a")
@@ -1258,7 +1259,7 @@ def test_a_burst_of_exact_jobs_on_one_lane_is_not_claimed_again_and_again() -> N
         assert last < 3_000, "ten at a time, 50 ms each"
 
     world.run(story)
-    given_back = [len(one.executions) for one in world.commits if one.method == "give_back"]
+    given_back = [len(one.executions) for one in world.commits if one.method == "release_claims"]
     assert sum(given_back) <= 3 * 500
 
 
@@ -1273,7 +1274,7 @@ def test_what_a_revoked_incarnation_held_is_not_called_by_the_next_one() -> None
             for number in range(10)
         ]
         await world.sleep(0.95)
-        waiting = sleepy.engine.dispatcher.buffered
+        waiting = sleepy.engine.dispatcher.buffered_count
         assert waiting >= 5
         sleepy.pause()
         other = world.start_node("b")

@@ -225,6 +225,25 @@ def test_an_edit_after_the_clock_was_ahead_plans_from_now() -> None:
     world.run(story)
 
 
+def test_an_edit_that_keeps_the_schedule_skips_no_fire_after_the_clock_was_ahead() -> None:
+    world = World()
+
+    async def story(world: World) -> None:
+        node = world.start_node("a")
+        await world.sleep(6)
+        job = await world.create(hours(**every(world, "5s", until=700)))
+        world.jump(40_000)
+        await world.sleep(6)
+        world.jump(-40_000)
+        await world.sleep(10)
+        next_fire = world.state.timers[job.id].fire_at
+        await node.ask(lambda: node.jobs.patch(job.id, {"description": "edited"}))
+        await world.sleep(30)
+        assert set(range(next_fire, world.now(), 5_000)) <= set(fired(world, job))
+
+    world.run(story)
+
+
 @pytest.mark.parametrize("ahead", [6_000, 2 * HOUR])
 def test_a_clock_that_jumps_ahead_ends_no_lease_that_is_kept(ahead: int) -> None:
     world = World()

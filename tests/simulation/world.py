@@ -15,6 +15,7 @@ from tests.simulation.faults import Faults, SimStore
 from tests.simulation.receiver import OK, Call, Receiver, SimCaller
 from tests.simulation.sql_state import SqlState
 from tests.simulation.state import Commit, SimState
+from tests.support.no_metrics import NoMetrics
 from tests.support.virtual_loop import Process, VirtualLoop
 from tocsin.cluster.bus import Bus, ChangeEvent, ExecutionsChanged, JobsChanged
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFound, StoreError
@@ -24,7 +25,6 @@ from tocsin.domain.job import Job
 from tocsin.domain.settle import cancellation_reason
 from tocsin.engine.clock import LATE_BIAS, SharedClock
 from tocsin.engine.engine import Engine
-from tocsin.engine.meter import NoMeter
 from tocsin.engine.options import EngineOptions
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.jobs.definitions import JobDefaults
@@ -140,7 +140,7 @@ class SimNode(Process):
                 caller=SimCaller(world, self),
                 clock=self.clock,
                 bus=self.bus,
-                meter=NoMeter(),
+                meter=NoMetrics(),
                 new_id=self._new_id,
                 new_entry_id=lambda: "none is as old as that",
                 options=self.options,
@@ -370,7 +370,7 @@ class World:
     def store_asked(self, process: Process, method: str, args: tuple[Any, ...]) -> None:
         assert isinstance(process, SimNode)
         self.check_limits(process)
-        if method in {"claim", "rescue", "revoke_lapsed"}:
+        if method in {"claim", "rescue", "revoke_expired_leases"}:
             self.claims_asked += method == "claim"
             if isinstance(process.clock, SimSharedClock):
                 process.clock.check()
@@ -411,7 +411,7 @@ class World:
             if node is not None and incarnation not in self.state.nodes:
                 known = self.incarnations[incarnation]
                 known.ended_at = at
-                known.revoked = method == "revoke_lapsed"
+                known.revoked = method == "revoke_expired_leases"
                 self.note(method, process.name if process else "", incarnation)
         if not (before["executions"] or before["jobs"] or before["timers"]):
             return
@@ -553,9 +553,9 @@ class World:
 
     def check_limits(self, node: SimNode) -> None:
         dispatcher = node.engine.dispatcher
-        if dispatcher.buffered > node.options.max_held:
+        if dispatcher.buffered_count > node.options.max_held:
             self.violate(
-                f"{node.name} holds {dispatcher.buffered} of {node.options.max_held} claims"
+                f"{node.name} holds {dispatcher.buffered_count} of {node.options.max_held} claims"
             )
         if dispatcher.in_flight > node.options.max_in_flight:
             self.violate(f"{node.name} has {dispatcher.in_flight} calls in flight")
@@ -580,7 +580,7 @@ class World:
             engine.dispatcher._claims,
         )
         left = {
-            "held": dispatcher.buffered,
+            "held": dispatcher.buffered_count,
             "in_flight": dispatcher.in_flight,
             "under way": len(dispatcher._calls.in_progress),
             "takings": len(dispatcher.capacity.fetches),
@@ -590,8 +590,8 @@ class World:
             "due": claims.due,
             "lanes ready": len(lanes._ready),
             "lanes calling": len(lanes._calling),
-            "turns": len(lanes._in_turns),
-            "in_turns": len(lanes._in_turns),
+            "turns": len(lanes._ranks),
+            "in_turns": len(lanes._ranks),
             "results": engine.recorder.waiting,
             "open calls": len(node.open_calls),
         }

@@ -18,6 +18,9 @@ class Run:
     assignment: dict
     claim: str | None = None
     cancel: bool = False
+    due: bool = True
+    """Until then it is only announced, and a take waits."""
+    announced: bool = False
     result: dict | None = None
     chunks: dict = field(default_factory=dict)
 
@@ -44,6 +47,8 @@ class FakeNode:
         """By action, a response that replaces the request's effect."""
         self.after = {}
         """By action, a response that hides the request's effect."""
+        self.withdraw = threading.Event()
+        """Refuses the takes that wait."""
         self._changed = threading.Event()
         node = self
 
@@ -71,13 +76,14 @@ class FakeNode:
         threading.Thread(target=self._server.serve_forever, args=(0.02,), daemon=True).start()
 
     def close(self):
+        self.withdraw.set()
         self._server.shutdown()
         self._server.server_close()
 
-    def offer(self, command, **fields):
+    def offer(self, command, *, due=True, **fields):
         name = f"run-{len(self.runs)}"
         known = {"id": name, "execution_id": name, "job_id": "j", "job_name": "job", "attempt": 1}
-        self.runs[name] = Run({**known, "command": command, "heartbeat_ms": 100, **fields})
+        self.runs[name] = Run({**known, "command": command, "heartbeat_ms": 100, **fields}, due=due)
         self._changed.set()
         return self.runs[name]
 
@@ -100,6 +106,9 @@ class FakeNode:
             return self._poll(fields)
         run = self.runs[name]
         if action == "take":
+            while not run.due:
+                if not fields["wait"] or self.withdraw.wait(0.01):
+                    return GONE
             run.claim = run.claim or fields["claim"]
         if run.claim != fields["claim"]:
             return GONE
@@ -114,5 +123,10 @@ class FakeNode:
         self.polls.append(request)
         self._changed.wait(min(request["wait"], 0.2))
         self._changed.clear()
-        offers = [name for name, run in self.runs.copy().items() if run.claim is None]
-        return 200, {"name": "host", "offers": offers[: request["capacity"]]}
+        runs = self.runs.copy()
+        offers = [name for name, run in runs.items() if run.due and run.claim is None]
+        upcoming = [name for name, run in runs.items() if not (run.due or run.announced)]
+        upcoming = upcoming[: request["max_upcoming"]]
+        for name in upcoming:
+            runs[name].announced = True
+        return 200, {"name": "host", "offers": offers[: request["capacity"]], "upcoming": upcoming}

@@ -12,7 +12,7 @@ import tocsin
 from tests.support.process import PATIENCE, clean_environment, tocsin_command
 from tests.support.refused import REFUSED
 from tocsin.cli.main import app
-from tocsin.standalone.runner.config import ConfigError, parse_config
+from tocsin.standalone.runner.config import MAX_COMMANDS, ConfigError, parse_config
 
 ROOT = Path(__file__).parents[2]
 NOWHERE = f"http://127.0.0.1:{REFUSED}"
@@ -82,6 +82,39 @@ def test_check_lists_commands_and_finds_missing_users_and_open_permissions(host)
     assert "commands.other: this host has no user missing" in done.stderr
     host.config.chmod(0o666)
     assert "chmod go-w" in run(host.program, "runner", "--config", host.config, "--check").stderr
+
+
+def test_check_finds_missing_programs_and_directories(host):
+    host.define(
+        relative={"argv": ["bin/env"], "directory": "/usr"},
+        path={"argv": ["env"], "env": {"PATH": "/missing"}},
+        shell={"script": "true", "shell": str(host.config)},
+        folder={"script": "true", "directory": "/missing"},
+    )
+    done = run(host.program, "runner", "--config", host.config, "--check")
+    assert (done.returncode, done.stdout.split()[:3]) == (2, ["relative", "runs", "as"])
+    assert [line.partition(": commands.")[2] for line in done.stderr.splitlines()] == [
+        "path: there is no executable file env in PATH=/missing",
+        f"shell: there is no executable file {host.config}",
+        "folder: this host has no directory /missing",
+    ]
+
+
+def test_files_from_a_windows_editor_are_read(host, node):
+    key = host.folder / "key"
+    key.write_text(f"{node.key}\n", "utf-8-sig", newline="\r\n")
+    text = '[commands.two]\nscript = """\necho one\necho two\n"""\n'
+    host.config.write_text(text, "utf-8-sig", newline="\r\n")
+    host.start([node.url], "", "--key-file", key)
+    started = node.offer("two")
+    assert (started.wait()["exit_code"], started.output) == (0, "one\ntwo\n")
+
+
+def test_a_file_may_not_have_more_commands_than_the_server_accepts():
+    lines = [f"commands.c{number}.script = 'x'" for number in range(MAX_COMMANDS + 1)]
+    assert len(parse_config("\n".join(lines[1:])).commands) == MAX_COMMANDS
+    with pytest.raises(ConfigError, match="there are 2,001, and a runner can have 2,000"):
+        parse_config("\n".join(lines))
 
 
 @pytest.mark.parametrize(

@@ -159,6 +159,22 @@ def test_term_reaches_every_process_first_even_a_stopped_one(host, node):
     assert "child cleans up" in run.output
 
 
+@pytest.mark.parametrize("stopped", ["cancel", "lost"])
+def test_a_stopped_script_does_not_go_on_to_its_next_step(host, node, stopped):
+    """It would if it saw its step die before it got TERM itself."""
+    steps = ["sleep 600", "setsid sleep 600"] * 20
+    script = "".join(f'({step}; : >"$HOST_FOLDER/next-step") &\n' for step in steps)
+    start(host, node, steps={"script": f"{script}wait", "kill_after": "10m"})
+    run = node.offer("steps")
+    wait_until(lambda: len(host.sleepers()) == len(steps), "all steps have started")
+    if stopped == "cancel":
+        run.cancel = True
+    else:
+        host.kill_supervisors()
+    assert run.wait()["stopped"] == stopped
+    assert not (host.folder / "next-step").exists()
+
+
 def is_stopped(pid):
     return ") T " in Path(f"/proc/{pid}/stat").read_text()
 

@@ -170,7 +170,15 @@ def test_a_response_from_something_else_does_not_lose_the_result(host, node, res
 def test_output_that_a_firewall_rejects_does_not_hold_back_the_result(host, node):
     node.before["output"] = (403, "blocked")
     assert node.offer("quick").wait()["exit_code"] == 0
-    assert "run.output_dropped" in host.log()
+    host.wait_for_log("run.output_dropped")
+
+
+def test_output_waits_while_the_database_is_full(host, node):
+    node.before["output"] = (507, {"code": "store_full"})
+    run = node.offer("quick")
+    wait_until(lambda: run.result or node.actions.count("output") > 5, "the runner keeps trying")
+    node.before.clear()
+    assert (run.wait()["exit_code"], bool(run.output)) == (0, True)
 
 
 def test_a_running_command_reports_with_a_rotated_key(host, node):

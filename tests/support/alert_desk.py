@@ -141,8 +141,8 @@ class AlertDesk:
     async def monitor(self, name: str, **fields: Any) -> Monitor:
         now = self.clock.now()
         made = monitor(name, created_at=now, updated_at=now, **fields)
-        watched = MonitorWithState(monitor=made, watch=initial_state(made.spec, now))
-        await self.store.add_monitor(watched, most=1_000_000)
+        watched = MonitorWithState(monitor=made, state=initial_state(made.spec, now))
+        await self.store.add_monitor(watched, limit=1_000_000)
         self.known[name] = made
         return made
 
@@ -187,7 +187,7 @@ class AlertDesk:
     async def pause(self, name: str) -> None:
         now = self.clock.now()
         await self.change(
-            name, lambda one: (one.monitor, pause(one.monitor, one.watch, now, until=None))
+            name, lambda one: (one.monitor, pause(one.monitor, one.state, now, until=None))
         )
 
     async def revise(self, name: str, **fields: Any) -> None:
@@ -196,7 +196,7 @@ class AlertDesk:
 
         def decide(one: MonitorWithState) -> Any:
             after = replace(one.monitor, spec=replace(one.monitor.spec, **fields))
-            return after, apply_edit(after, one.monitor.spec, one.watch, now)
+            return after, apply_edit(after, one.monitor.spec, one.state, now)
 
         await self.change(name, decide)
 
@@ -235,7 +235,7 @@ class AlertDesk:
             waiting = [
                 await self.store.next_monitor_check(),
                 await self.store.next_alert_due(now),
-                None if self.outbox_sleeps else await self.store.next_due(),
+                None if self.outbox_sleeps else await self.store.next_message_due(),
             ]
             following = min((one for one in waiting if one is not None), default=until + 1)
             if now >= until and following > now:

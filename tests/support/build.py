@@ -108,7 +108,7 @@ def execution(of: Job, fire_time: Millis = NOW, *, salt: str = "", **fields: Any
         "state": State.PENDING,
         "available_at": fire_time,
         "lane": of.spec.lane,
-        "exact": of.spec.exact,
+        "exact": of.spec.claim_when_due,
         **fields,
     }
     return Execution(job_id=of.id, fire_time=fire_time, **fields)
@@ -163,7 +163,7 @@ def _settled(claim: Claim, make: Any, now: Millis, fields: dict[str, Any]) -> Ex
 
 def window(now: Millis = NOW, *, ahead: Millis = 0, room: int = 1_000_000) -> ClaimWindow:
     """What a claim at an instant looks at."""
-    return ClaimWindow(now=now, until=now + ahead, owner="inc-a", room=room)
+    return ClaimWindow(now=now, until=now + ahead, owner="inc-a", capacity=room)
 
 
 def node(incarnation: str = "inc-a", *, now: Millis = NOW, ttl: Millis = 5_000) -> Node:

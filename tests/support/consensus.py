@@ -37,7 +37,7 @@ class MemoryConsensus:
     def trim(self, revision: int) -> None:
         self.trimmed = max(self.trimmed, revision)
 
-    async def change(
+    async def compare_and_set(
         self,
         put: Mapping[str, bytes],
         *,

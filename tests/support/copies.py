@@ -45,7 +45,7 @@ def first_copy() -> bytes:
 
 async def found(consensus: MemoryConsensus) -> None:
     """Make it that of the cluster of ``first_copy``."""
-    await consensus.change({CLUSTER: encode_record(IDENTITY)}, when={})
+    await consensus.compare_and_set({CLUSTER: encode_record(IDENTITY)}, when={})
 
 
 def rows_in(driver: sqlite3.Connection) -> Rows:
@@ -79,5 +79,5 @@ def rebuilt(consensus: MemoryConsensus, folder: Path) -> Rows:
         reads = entries(consensus)
         while copy.apply(reads):
             pass
-        with copy._connected() as conn:
+        with copy._connection() as conn:
             return rows_in(raw_connection(conn))

@@ -129,7 +129,7 @@ async def record(
     store: Store, *results: Execution, now: Millis = NOW, incarnation: str = "inc-a"
 ) -> RecordResult:
     """Record with the real decision on what is void."""
-    return await store.record(incarnation, results, now=now, void=cancellation_reason)
+    return await store.record(incarnation, results, now=now, cancel_check=cancellation_reason)
 
 
 async def trigger(

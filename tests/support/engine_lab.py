@@ -200,11 +200,11 @@ class Bench:
 
     def begin(self) -> None:
         """Get a lease that lasts."""
-        self.lease.begin(INCARNATION, self.clock.monotonic())
+        self.lease.mark_acquired(INCARNATION, self.clock.monotonic())
 
     async def hold(self, *claims: Claim) -> None:
         """Hold claims and let what may start do so."""
-        self.dispatcher.hold(claims)
+        self.dispatcher.add_claims(claims)
         await turns()
 
     @property
@@ -221,12 +221,12 @@ class Bench:
         """Whether nothing is left in the dispatcher's memory."""
         inside = self.dispatcher
         return not (
-            inside.buffered
+            inside.buffered_count
             or inside.in_flight
             or inside._calls.in_progress
             or inside._lanes._ready
             or inside._lanes._calling
-            or inside._lanes._in_turns
+            or inside._lanes._ranks
             or inside._claims._by_job
             or inside._claims._by_lane
         )

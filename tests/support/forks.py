@@ -6,6 +6,7 @@ variables, and the command line that ``ps`` shows.
 """
 
 import atexit
+import ctypes
 import gc
 import importlib
 import os
@@ -49,9 +50,19 @@ class ForkServer:
         atexit.register(process.wait)
         atexit.register(self._pipe.close)
 
-    def start(self, argv: Sequence[str], env: Mapping[str, str], cwd: Path, log: Path) -> "Fork":
-        """Run a command line of ``tocsin``; both of its streams are appended to ``log``."""
-        return Fork(self, self.ask("start", list(argv), dict(env), cwd, log))
+    def start(
+        self,
+        argv: Sequence[str],
+        env: Mapping[str, str],
+        cwd: Path,
+        log: Path,
+        network: Path | None = None,
+    ) -> "Fork":
+        """Run a command line of ``tocsin``; both of its streams are appended to ``log``.
+
+        ``network`` is the file of a network namespace to enter.
+        """
+        return Fork(self, self.ask("start", list(argv), dict(env), cwd, log, network))
 
     def ask(self, *request: Any) -> Any:
         with self._lock:
@@ -115,7 +126,11 @@ def _main() -> None:
     gc.freeze()
     gc.enable()
     with Connection(int(sys.argv[1])) as pipe:
-        sys.argv, env, cwd, log = _serve(pipe)
+        sys.argv, env, cwd, log, network = _serve(pipe)
+    if network:
+        with network.open() as file:
+            if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0):
+                raise OSError(ctypes.get_errno(), "cannot enter the network namespace")
     with log.open("ab") as file:
         os.dup2(file.fileno(), 1)
         os.dup2(file.fileno(), 2)

@@ -42,8 +42,8 @@ from tocsin.domain.errors import (
     Conflict,
     FieldProblem,
     InvalidInput,
+    LeaseRevoked,
     NotFound,
-    Revoked,
 )
 from tocsin.domain.execution import Attempt, Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.instant import DAY, MAX_INSTANT, MINUTE, Millis
@@ -65,25 +65,25 @@ from tocsin.store.port import (
     Cursor,
     ExecutionQuery,
     IdempotentRequest,
+    JobBatch,
     JobQuery,
     JobSort,
     JobView,
     KeyCount,
     NewJob,
-    NewJobs,
     Node,
     Page,
     Planner,
     RecordResult,
     Rescuer,
-    Rewinder,
+    RewindPlanner,
     RewindResult,
     ScheduledJobList,
     Stats,
     StorageLimits,
     StorageUsage,
     StoredSecret,
-    newest_share,
+    newest_work_quota,
 )
 from tocsin.store.port.maintenance import PendingWork, UpcomingFire
 
@@ -237,29 +237,29 @@ class MemoryStore(Unwatched):
         async with self._transaction("ping"):
             pass
 
-    async def get_fact(self, name: str) -> str | None:
-        async with self._transaction("get_fact") as state:
+    async def get_metadata(self, name: str) -> str | None:
+        async with self._transaction("get_metadata") as state:
             return state.facts.get(name)
 
-    async def set_fact(self, name: str, value: str, *, if_value: str | None) -> bool:
-        async with self._transaction("set_fact") as state:
+    async def set_metadata(self, name: str, value: str, *, if_value: str | None) -> bool:
+        async with self._transaction("set_metadata") as state:
             if state.facts.get(name) != if_value:
                 return False
             state.put(state.facts, name, value)
             return True
 
-    async def plan_anew(
+    async def replan_timers(
         self,
         moves: Sequence[tuple[Timer, Millis]],
         *,
-        fact: str,
+        key: str,
         value: str,
         if_value: str | None,
     ) -> bool:
-        async with self._transaction("plan_anew") as state:
-            if state.facts.get(fact) != if_value:
+        async with self._transaction("replan_timers") as state:
+            if state.facts.get(key) != if_value:
                 return False
-            state.put(state.facts, fact, value)
+            state.put(state.facts, key, value)
             for timer, fire_at in moves:
                 old = state.timers.get(timer.job_id)
                 if old is not None and old.fire_at == fire_at:
@@ -307,7 +307,7 @@ class MemoryStore(Unwatched):
             return None
 
     async def create_job_batches(
-        self, sets: Sequence[NewJobs], *, limits: StorageLimits
+        self, sets: Sequence[JobBatch], *, limits: StorageLimits
     ) -> Sequence[CreateOutcome]:
         outcomes: list[CreateOutcome] = []
         for one in sets:
@@ -431,12 +431,12 @@ class MemoryStore(Unwatched):
             state.note(audit)
             return ended
 
-    async def last_planned(self, job_id: str, *, until: Millis = MAX_INSTANT) -> Millis | None:
-        async with self._transaction("last_planned") as state:
+    async def last_planned_fire(self, job_id: str, *, until: Millis = MAX_INSTANT) -> Millis | None:
+        async with self._transaction("last_planned_fire") as state:
             return _last_planned(state, job_id, until)
 
-    async def usage(self) -> StorageUsage:
-        async with self._transaction("usage") as state:
+    async def storage_usage(self) -> StorageUsage:
+        async with self._transaction("storage_usage") as state:
             return _usage(state)
 
     # --- executions
@@ -476,8 +476,8 @@ class MemoryStore(Unwatched):
                 state.note(audit)
             return found
 
-    async def credential_users(self, namespace: str, name: str, *, limit: int) -> list[str]:
-        async with self._transaction("credential_users") as state:
+    async def jobs_using_credential(self, namespace: str, name: str, *, limit: int) -> list[str]:
+        async with self._transaction("jobs_using_credential") as state:
             return sorted(
                 job.name
                 for job in state.jobs.values()
@@ -486,8 +486,8 @@ class MemoryStore(Unwatched):
                 and getattr(job.spec.target.credential_use(), "name", None) == name
             )[:limit]
 
-    async def secret_uses(self, namespace: str) -> dict[str, int]:
-        async with self._transaction("secret_uses") as state:
+    async def count_secret_uses(self, namespace: str) -> dict[str, int]:
+        async with self._transaction("count_secret_uses") as state:
             uses: Counter[str] = Counter()
             for job in state.jobs.values():
                 if job.namespace == namespace and job.status is not JobStatus.DELETED:
@@ -561,7 +561,7 @@ class MemoryStore(Unwatched):
     async def jobs_with_executions(
         self, job_ids: Sequence[str], *, since: Millis, until: Millis, state: State | None = None
     ) -> set[str]:
-        found = await self.count_by_bucket(job_ids, [since], until=until, most=1, state=state)
+        found = await self.count_by_bucket(job_ids, [since], until=until, limit=1, state=state)
         return {one.job_id for one in found}
 
     async def count_by_bucket(
@@ -570,7 +570,7 @@ class MemoryStore(Unwatched):
         starts: Sequence[Millis],
         *,
         until: Millis,
-        most: int,
+        limit: int,
         state: State | None = None,
     ) -> Sequence[BucketCount]:
         async with self._transaction("count_by_bucket") as rows:
@@ -580,7 +580,7 @@ class MemoryStore(Unwatched):
                 if place and one.fire_time < until and state in {None, one.state}:
                     ids.setdefault((one.job_id, starts[place - 1]), []).append(one.id)
             return [
-                BucketCount(job_id=job_id, start=start, count=min(most, len(of)), first_id=min(of))
+                BucketCount(job_id=job_id, start=start, count=min(limit, len(of)), first_id=min(of))
                 for (job_id, start), of in ids.items()
                 if job_id in job_ids
             ]
@@ -647,8 +647,8 @@ class MemoryStore(Unwatched):
         async with self._transaction("nodes") as state:
             return sorted(state.nodes.values(), key=lambda node: (node.name, node.started_at))
 
-    async def revoke_lapsed(self, *, now: Millis, by: str) -> Sequence[Node]:
-        async with self._transaction("revoke_lapsed") as state:
+    async def revoke_expired_leases(self, *, now: Millis, by: str) -> Sequence[Node]:
+        async with self._transaction("revoke_expired_leases") as state:
             now = self._own(now)
             lapsed = [
                 node
@@ -663,11 +663,12 @@ class MemoryStore(Unwatched):
         self, *, after: Millis, until: Millis, skip_lanes: frozenset[int], per_lane: int, limit: int
     ) -> Sequence[UpcomingFire]:
         async with self._transaction("upcoming_fires") as state:
-            places: dict[int, int] = {}
+            instants: dict[int, dict[Millis, int]] = {}
             ranked = []
             for timer in sorted(state.timers.values(), key=lambda one: one.due_at):
                 if after < timer.due_at <= until and timer.lane not in skip_lanes:
-                    place = places[timer.lane] = places.get(timer.lane, 0) + 1
+                    of_lane = instants.setdefault(timer.lane, {})
+                    place = of_lane[timer.due_at] = of_lane.get(timer.due_at, len(of_lane)) + 1
                     if place <= per_lane:
                         ranked.append((place, timer))
             chosen = [timer for _, timer in sorted(ranked, key=lambda one: one[0])[:limit]]
@@ -678,14 +679,14 @@ class MemoryStore(Unwatched):
                 for one in sorted(chosen, key=lambda one: one.due_at)
             ]
 
-    async def pending_work(self, now: Millis, *, fact: str) -> PendingWork:
+    async def pending_work(self, now: Millis, *, key: str) -> PendingWork:
         async with self._transaction("pending_work") as state:
             owners = {one.owner for one in state.all_live() if one.state is State.CLAIMED}
             return PendingWork(
-                lapse_at=min((one.lease_until for one in state.nodes.values()), default=None),
+                lease_end_at=min((one.lease_until for one in state.nodes.values()), default=None),
                 orphans=not owners <= set(state.nodes),
                 secrets=sum(one.updated_at + one.version for one in state.secrets.values()),
-                fact=state.facts.get(fact),
+                metadata=state.facts.get(key),
             )
 
     async def rescue(
@@ -711,12 +712,12 @@ class MemoryStore(Unwatched):
             _require_node(state, request.incarnation)
             return _Claiming(state, request, plan).run()
 
-    async def owned_versions(self, incarnation: str) -> dict[str, int]:
-        async with self._transaction("owned_versions") as state:
+    async def owned_job_versions(self, incarnation: str) -> dict[str, int]:
+        async with self._transaction("owned_job_versions") as state:
             return {
                 execution.id: state.jobs[execution.job_id].version
                 for execution in state.all_live()
-                if _is_owned(execution, incarnation)
+                if _owned_conditions(execution, incarnation)
             }
 
     async def owned_claims(
@@ -726,24 +727,30 @@ class MemoryStore(Unwatched):
             return [
                 Claim(execution=execution, job=state.jobs[execution.job_id])
                 for execution in state.all_live()
-                if _is_owned(execution, incarnation) and (ids is None or execution.id in ids)
+                if _owned_conditions(execution, incarnation)
+                and (ids is None or execution.id in ids)
             ]
 
     async def still_owned(self, incarnation: str, ids: Sequence[str]) -> set[str]:
         async with self._transaction("still_owned") as state:
-            return {one for one in ids if _is_owned(state.executions.get(one), incarnation)}
+            return {one for one in ids if _owned_conditions(state.executions.get(one), incarnation)}
 
-    async def give_back(self, incarnation: str, ids: Sequence[str], *, now: Millis) -> None:
-        async with self._transaction("give_back") as state:
+    async def release_claims(self, incarnation: str, ids: Sequence[str], *, now: Millis) -> None:
+        async with self._transaction("release_claims") as state:
             for one in ids:
                 execution = state.executions.get(one)
-                if execution is not None and _is_owned(execution, incarnation):
+                if execution is not None and _owned_conditions(execution, incarnation):
                     available_at = execution.available_at
                     assert available_at is not None, "a claimed execution keeps its available_at"
                     state.put_execution(mark_pending(execution, available_at))
 
     async def record(
-        self, incarnation: str, results: Sequence[Execution], *, now: Millis, void: CancelCheck
+        self,
+        incarnation: str,
+        results: Sequence[Execution],
+        *,
+        now: Millis,
+        cancel_check: CancelCheck,
     ) -> RecordResult:
         async with self._transaction("record") as state:
             _require_node(state, incarnation)
@@ -751,10 +758,14 @@ class MemoryStore(Unwatched):
             rejected: list[str] = []
             for result in results:
                 row = state.executions.get(result.id)
-                if row is not None and _is_owned(row, incarnation) and _extends(row, result):
+                if (
+                    row is not None
+                    and _owned_conditions(row, incarnation)
+                    and _extends(row, result)
+                ):
                     after = result
                     if result.state is State.PENDING:
-                        reason = void(result, state.jobs.get(result.job_id))
+                        reason = cancel_check(result, state.jobs.get(result.job_id))
                         if reason is not None:
                             after = close_execution(result, State.CANCELLED, reason, now)
                     if after.live:
@@ -776,7 +787,7 @@ class MemoryStore(Unwatched):
             return RecordResult(stored=stored, rejected=rejected)
 
     async def rewind(
-        self, *, now: Millis, decide: Rewinder, after: Cursor | None = None, limit: int = 500
+        self, *, now: Millis, decide: RewindPlanner, after: Cursor | None = None, limit: int = 500
     ) -> RewindResult:
         async with self._transaction("rewind") as state:
             if after is None:
@@ -863,7 +874,7 @@ class MemoryStore(Unwatched):
                 jobs=_usage(state, namespace).by_status,
                 pending=pending,
                 claimed=len(live) - pending,
-                tally=whole,
+                totals=whole,
                 minutes=list(minutes.items()),
                 next_fires=[
                     (state.jobs[job_id], due_at) for due_at, job_id in upcoming[:next_fires]
@@ -897,10 +908,10 @@ class MemoryStore(Unwatched):
     async def count_keys(self, now: Millis) -> KeyCount:
         async with self._transaction("count_keys") as state:
             ended = sum(one.status(now) is not KeyStatus.ACTIVE for one in state.keys.values())
-            return KeyCount(working=len(state.keys) - ended, ended=ended)
+            return KeyCount(valid=len(state.keys) - ended, invalid=ended)
 
-    async def delete_ended_keys(self, now: Millis, *, keep: int) -> int:
-        async with self._transaction("delete_ended_keys") as state:
+    async def delete_invalid_keys(self, now: Millis, *, keep: int) -> int:
+        async with self._transaction("delete_invalid_keys") as state:
             ended = [one for one in state.keys.values() if one.status(now) is not KeyStatus.ACTIVE]
             ended.sort(key=lambda one: (one.created_at, one.id), reverse=True)
             for one in ended[keep:]:
@@ -912,14 +923,14 @@ class MemoryStore(Unwatched):
         key: ApiKey,
         *,
         if_hash: str,
-        if_another: bool = False,
+        if_other_admin: bool = False,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
         async with self._transaction("replace_key") as state:
             others = [
                 one for one in state.keys.values() if one.is_permanent_admin and one.id != key.id
             ]
-            if if_another and not others:
+            if if_other_admin and not others:
                 return False
             old = state.keys.get(key.id)
             if old is None or old.hash != if_hash or old.revoked_at is not None:
@@ -928,8 +939,8 @@ class MemoryStore(Unwatched):
             state.note(audit)
             return True
 
-    async def note_key_use(self, used: Mapping[str, Millis]) -> None:
-        async with self._transaction("note_key_use") as state:
+    async def record_key_use(self, used: Mapping[str, Millis]) -> None:
+        async with self._transaction("record_key_use") as state:
             for key_id, at in used.items():
                 key = state.keys.get(key_id)
                 if key is not None and (key.last_used_at is None or key.last_used_at < at):
@@ -1014,7 +1025,7 @@ class _Claiming:
     def _claimable(self, job_id: str) -> bool:
         job = self._state.jobs.get(job_id)
         gone = job is None or job.status is JobStatus.DELETED
-        capable = gone or job.spec.target.capability in {None, *self._request.capabilities}
+        capable = gone or job.spec.target.required_capability in {None, *self._request.capabilities}
         return capable and job_id not in self._request.busy_jobs
 
     def run(self) -> ClaimResult:
@@ -1042,8 +1053,8 @@ class _Claiming:
         newest = []
         for exact, limit in self._left.items():
             alike = [item for item in due if item[2] == exact]
-            if len(alike) > limit and newest_share(limit):
-                newest += alike[-newest_share(limit) :]
+            if len(alike) > limit and newest_work_quota(limit):
+                newest += alike[-newest_work_quota(limit) :]
         newest.sort(key=lambda item: item[:2], reverse=True)
         for item in (*newest, *(one for one in due if one not in newest)):
             item[3](item[1])
@@ -1080,7 +1091,7 @@ class _Claiming:
         owner, room = self._request.incarnation, self._left[timer.exact]
         try:
             plan = self._plan(
-                job, timer, live, ClaimWindow(now=now, until=until, owner=owner, room=room)
+                job, timer, live, ClaimWindow(now=now, until=until, owner=owner, capacity=room)
             )
         except Exception:
             log.exception("job.not_planned", job_id=job.id, job=job.name)
@@ -1392,10 +1403,10 @@ def _planned(state: MemoryState, timer: Timer, now: Millis) -> frozenset[Millis]
 
 def _require_node(state: MemoryState, incarnation: str) -> None:
     if incarnation not in state.nodes:
-        raise Revoked(f"incarnation {incarnation} has no lease")
+        raise LeaseRevoked(f"incarnation {incarnation} has no lease")
 
 
-def _is_owned(execution: Execution | None, incarnation: str) -> bool:
+def _owned_conditions(execution: Execution | None, incarnation: str) -> bool:
     return (
         execution is not None
         and execution.state is State.CLAIMED

@@ -58,7 +58,7 @@ class Watching:
         self, schedule: Schedule | None = None, *, at: Millis = NOW, **fields: Any
     ) -> None:
         self.monitor = monitor(None, schedule, created_at=at, **fields)
-        self.watch = initial_state(self.monitor.spec, at)
+        self.state = initial_state(self.monitor.spec, at)
         self.transitions: list[Transition] = []
         self.signals: list[Signal] = []
 
@@ -66,7 +66,7 @@ class Watching:
 
     def hear(self, said: ReportStatus, at: Millis, **fields: Any) -> "Watching":
         """A report comes."""
-        return self.take(apply_report(self.monitor, self.watch, report(said, at, **fields)))
+        return self.take(apply_report(self.monitor, self.state, report(said, at, **fields)))
 
     def start(self, at: Millis, run: str = "", **fields: Any) -> "Watching":
         return self.hear(ReportStatus.STARTED, at, run=run, **fields)
@@ -82,34 +82,34 @@ class Watching:
 
     def look(self, now: Millis, *outages: Outage) -> "Watching":
         """Time passes, without a report."""
-        self.take(check_deadlines(self.monitor, self.watch, now, outages))
-        assert self.watch.check_at is None or self.watch.check_at > now
+        self.take(check_deadlines(self.monitor, self.state, now, outages))
+        assert self.state.check_at is None or self.state.check_at > now
         return self
 
     def pause(self, now: Millis, until: Millis | None = None) -> "Watching":
-        return self.take(pause(self.monitor, self.watch, now, until=until))
+        return self.take(pause(self.monitor, self.state, now, until=until))
 
     def resume(self, now: Millis) -> "Watching":
-        return self.take(resume(self.monitor, self.watch, now))
+        return self.take(resume(self.monitor, self.state, now))
 
     def cancel(self, now: Millis, run: str | None = None) -> "Watching":
-        step = cancel_runs(self.monitor, self.watch, now, run)
+        step = cancel_runs(self.monitor, self.state, now, run)
         return self if step is None else self.take(step)
 
     def revise(self, now: Millis, **fields: Any) -> "Watching":
         """Its definition is changed."""
         before = self.monitor.spec
         self.monitor = replace(self.monitor, spec=replace(before, **fields))
-        return self.take(apply_edit(self.monitor, before, self.watch, now))
+        return self.take(apply_edit(self.monitor, before, self.state, now))
 
     def set_back(self, now: Millis) -> "Watching":
         """The clock was ahead, and is right again: the history begins anew."""
-        step = apply_clock_reset(self.monitor, self.watch, now)
+        step = apply_clock_reset(self.monitor, self.state, now)
         if step is None:
             return self
         self.transitions = [
             Transition(
-                at=min(self.watch.since, now - 1), before=Health.NEW, health=self.watch.health
+                at=min(self.state.since, now - 1), before=Health.NEW, health=self.state.health
             )
         ]
         return self.take(step)
@@ -118,7 +118,7 @@ class Watching:
 
     @property
     def health(self) -> Health:
-        return self.watch.health
+        return self.state.health
 
     @property
     def signs(self) -> Sequence[SignalKind]:
@@ -139,11 +139,11 @@ class Watching:
             was = change
         self.transitions += step.transitions
         self.signals += step.signals
-        self.watch = step.watch
-        assert self.watch.health is (was.health if was is not None else Health.NEW)
-        assert was is None or self.watch.since == was.at
+        self.state = step.state
+        assert self.state.health is (was.health if was is not None else Health.NEW)
+        assert was is None or self.state.since == was.at
         told = bool(self.signals) and self.signals[-1].sign is SignalKind.DOWN
-        assert self.watch.alerting is told, "who was told that it is down is told of the end"
+        assert self.state.alerting is told, "who was told that it is down is told of the end"
         return self
 
 

@@ -11,6 +11,8 @@ import subprocess
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from tests.support.process import _fork_server
+
 NETWORK = "10.73.80"
 HUB = f"{NETWORK}.254"
 """Where the hosts reach the test."""
@@ -54,6 +56,7 @@ class Host:
 @contextlib.contextmanager
 def hosts(count: int) -> Iterator[dict[str, Host]]:
     """So many by their addresses, from ``NETWORK``.1 on; this thread is at ``HUB`` meanwhile."""
+    _fork_server()  # It outlives the namespaces, so it must start outside of them.
     with contextlib.ExitStack() as stack:
         hub = Host(stack)
         # Without an address of its own a bridge changes it as ports are added.

@@ -25,7 +25,8 @@ class _Begun:
     async def read(self, work: Callable[[Connection], T]) -> T:
         return work(self._conn)
 
-    write = write_first = write_at_once = renew = read
+    async def write(self, work: Callable[[Connection], T], kind: str = "user") -> T:
+        return work(self._conn)
 
 
 class Within:

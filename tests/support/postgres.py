@@ -71,6 +71,11 @@ class PostgresServer:
         assert self._process is not None, "it does not run"
         return self._process.pid
 
+    def children(self) -> list[int]:
+        """The ids of its other processes."""
+        listed = Path(f"/proc/{self.pid}/task/{self.pid}/children").read_text()
+        return [int(one) for one in listed.split()]
+
     def url(self, database: str = "postgres", *, port: int | None = None) -> str:
         """Where a database of this server is, perhaps through a proxy on another port."""
         return f"postgresql://postgres@127.0.0.1:{port or self.port}/{database}"
@@ -109,14 +114,13 @@ class PostgresServer:
     def kill(self) -> None:
         """Kill all of it with SIGKILL, as a crash of the machine would."""
         assert self._process is not None
-        pid = self._process.pid
         # Each of its children leads a group of its own. It must start no others meanwhile.
         self._process.send_signal(signal.SIGSTOP)
-        children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        children = self.children()
         self._process.kill()
         for child in children:
             with contextlib.suppress(ProcessLookupError):
-                os.kill(int(child), signal.SIGKILL)
+                os.kill(child, signal.SIGKILL)
         self._process.wait()
         self._process = None
         wait_until(lambda: not any(map(_runs, children)), "all of its processes are gone")
@@ -134,10 +138,15 @@ class PostgresServer:
             self.kill()
         shutil.rmtree(self._base, ignore_errors=True)
 
-    def create(self, *, template: str = "template1") -> str:
-        """A new database, by its URL."""
+    def create(self, *, template: str = "template1", disk: Path | None = None) -> str:
+        """A new database, by its URL. With ``disk``, its tables are in that empty folder."""
         name = f"t{os.getpid()}_{next(_numbers)}"
-        self.execute(f'CREATE DATABASE "{name}" TEMPLATE "{template}"')
+        statement = f'CREATE DATABASE "{name}" TEMPLATE "{template}"'
+        if disk:
+            os.chown(disk, self._data.stat().st_uid, -1)
+            self.execute(f"CREATE TABLESPACE {name} LOCATION '{disk}'")
+            statement += f" TABLESPACE {name}"
+        self.execute(statement)
         return self.url(name)
 
     def drop(self, url: str) -> None:
@@ -226,7 +235,7 @@ def _binaries(version: int) -> Path:
     return found
 
 
-def _runs(pid: str) -> bool:
+def _runs(pid: int) -> bool:
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
     except OSError:

@@ -35,7 +35,7 @@ class PrinterTarget(Target, frozen=True):
         return {**data, "page": "(redacted)"}
 
     @property
-    def capability(self):
+    def required_capability(self):
         return f"printer:{self.printer}"
 
     def is_retryable(self, attempt, policy):

@@ -133,6 +133,12 @@ class Tocsin:
     forked = False
     """Whether it starts from the fork server where it can; true in tests without `cold_start`."""
 
+    program: Path | None = None
+    """The `tocsin` of another version, to run instead of this one."""
+
+    network: Path | None = None
+    """The file of the network namespace to run in. Unlike a ``prefix``, it allows a fork."""
+
     def __init__(
         self,
         home: Path,
@@ -169,10 +175,13 @@ class Tocsin:
         command = [*self.prefix, *self.command()]
         with self.log_path.open("ab") as log:
             if self._may_fork(command):
-                self.process = _fork_server().start(command, env, self.home, self.log_path)
+                self.process = _fork_server().start(
+                    command, env, self.home, self.log_path, self.network
+                )
             else:
+                enter = ["nsenter", f"--net={self.network}"] if self.network else []
                 self.process = subprocess.Popen(
-                    [*die_together(), *command],
+                    [*die_together(), *enter, *command],
                     stdin=subprocess.DEVNULL,
                     stdout=log,
                     stderr=log,
@@ -191,7 +200,7 @@ class Tocsin:
     def command(self) -> list[str]:
         """The command line."""
         return [
-            *tocsin_command(),
+            *([str(self.program)] if self.program else tocsin_command()),
             "serve",
             "--database",
             self.database_url(),

@@ -22,10 +22,10 @@ RETRANSMIT = 0.2
 
 
 class Proxy:
-    """Forwards connections to a local port, in a thread; ends with ``close``."""
+    """Forwards connections to a port, in a thread; ends with ``close``."""
 
-    def __init__(self, target: int, *, seed: int = 0) -> None:
-        self._target = target
+    def __init__(self, target: int, *, host: str = "127.0.0.1", seed: int = 0) -> None:
+        self._host, self.target = host, target
         self._dice = random.Random(seed)
         self._delay = 0.0
         self._jitter = 0.0
@@ -94,10 +94,10 @@ class Proxy:
 
     async def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.connections += 1
-        await self._open.wait()
         try:
-            far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self._target)
-        except OSError:
+            await self._open.wait()
+            far_reader, far_writer = await asyncio.open_connection(self._host, self.target)
+        except (OSError, asyncio.CancelledError):
             writer.close()
             return
         link = _Link(writer, far_writer)

@@ -8,7 +8,7 @@ The path says how a request is answered:
 
 =================== ==============================================================================
 ``/ok``             200 at once; ``?bytes=N`` makes the answer N bytes long
-``/status?code=C``  that status
+``/status?code=C``  that status; ``&body=TEXT`` sets the body
 ``/fail?n=N``       503 (or ``&status=C``) to the first N arrivals of each execution, then 200
 ``/slow?ms=N``      200 after N milliseconds
 ``/hang``           no answer, ever
@@ -189,7 +189,8 @@ class Exchange(asyncio.Protocol):
                     float(query.get("ms", "100")) / 1_000, self._write, _OK
                 )
             case "/status":
-                self._write(_answer(int(query.get("code", "200")), b"as asked"))
+                body = query.get("body", "as asked").encode()
+                self._write(_answer(int(query.get("code", "200")), body))
             case "/fail":
                 seen = self._failures.get(self._values[0], 0)
                 if seen < int(query.get("n", "1")):

@@ -43,7 +43,7 @@ class ComparedStore(ReplicatedStore):
     async def open(self) -> None:
         await found(self._consensus)
         await super().open()
-        await self._status.wait_until(lambda: self._status.leads)
+        await self._status.wait_until(lambda: self._status.is_leader)
 
     async def close(self) -> None:
         with self._held:
@@ -51,10 +51,15 @@ class ComparedStore(ReplicatedStore):
             if self._path.exists():
                 assert rebuilt(self._consensus, self._path.parent) == rows_of(self._path)
 
-    async def record(self, *given: Any, now: int, void: Any) -> Any:
+    async def record(self, *given: Any, now: int, cancel_check: Any) -> Any:
         """Only the engine's ``void`` can be passed on."""
-        kind = ReplicatedStore if void is settle.cancellation_reason else SqlStore
-        return await kind.record(self, *given, now=now, void=void)
+        kind = ReplicatedStore if cancel_check is settle.cancellation_reason else SqlStore
+        return await kind.record(self, *given, now=now, cancel_check=cancel_check)
+
+    async def defer_attempts(self, incarnation: str, attempts: Any, requests: Any = ()) -> Any:
+        """Only a leader has requests of runners."""
+        kind = SqlStore if requests else ReplicatedStore
+        return await kind.defer_attempts(self, incarnation, attempts, requests)
 
     async def _run_on_leader(
         self, here: Any, what: str, given: Any, read: Any = lambda said: said

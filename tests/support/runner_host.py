@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import shutil
 import signal
 import subprocess
 from pathlib import Path
@@ -88,6 +89,15 @@ class Host:
     def command_pids(self):
         return _pids_with(f"HOST_FOLDER={self.folder}")
 
+    def sleepers(self):
+        """The processes of commands that run ``sleep 600``."""
+        found = []
+        for pid in self.command_pids():
+            with contextlib.suppress(OSError):
+                if Path(f"/proc/{pid}/cmdline").read_bytes() == b"sleep\x00600\x00":
+                    found.append(pid)
+        return found
+
     def supervisor_pids(self):
         return _pids_with(f"RUNNER_FOLDER={self.folder}") - {self.process.pid}
 
@@ -139,3 +149,19 @@ def fill(disk):
     with (disk / "filler").open("ab", buffering=0) as filler, contextlib.suppress(OSError):
         while filler.write(b"x" * 4_096):
             pass
+
+
+@contextlib.contextmanager
+def no_space(disk):
+    """Shrink a ``small_disk`` to what is in use, which costs less than filling a large one."""
+
+    def resize(size):
+        line = ["mount", "-o", f"remount,size={size}", disk]
+        return subprocess.run(line, capture_output=True, check=False).returncode == 0
+
+    total = shutil.disk_usage(disk).total
+    wait_until(lambda: resize(shutil.disk_usage(disk).used), "nothing was written meanwhile")
+    try:
+        yield
+    finally:
+        assert resize(total)

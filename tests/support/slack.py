@@ -305,7 +305,7 @@ def fake_slack() -> Iterator[FakeSlack]:
 async def reaching(slack: FakeSlack) -> AsyncIterator[Transport]:
     """Calls by the real client, which reaches this Slack and nothing else."""
     client = HttpClient(
-        guard=EgressGuard(EgressRules.read(allow=f"127.0.0.1:{slack.port}", deny="*")),
+        guard=EgressGuard(EgressRules.parse(allow=f"127.0.0.1:{slack.port}", deny="*")),
         tls_context=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT),  # the system's takes 0.1 s to load
     )
 

@@ -28,7 +28,7 @@ def recovered(**changes: Any) -> Incident:
 
 def made(slack: FakeSlack, transport: Transport, **changes: Any) -> Channel:
     settings = {"token": TOKEN, "channel": "#ops", "api_url": slack.url, **changes}
-    assert Slack().check(settings) == []
+    assert Slack().validate(settings) == []
     return Slack().make(settings, transport)
 
 

@@ -5,13 +5,13 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from tocsin.domain.codes import CodeRule
 from tocsin.domain.duration import MAX_DURATION
 from tocsin.domain.execution import Attempt, ErrorKind, RedirectStep, ResponseExcerpt, Timings
 from tocsin.domain.instant import DAY, HOUR, MAX_INSTANT, MINUTE, SECOND
 from tocsin.domain.job import DeliveryMode, JobSpec, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.retry import NETWORK_KINDS, RetryPolicy
 from tocsin.domain.schedule import At, Cron, Every, Schedule
+from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.http import BodyKind, HttpTarget
 from tocsin.domain.targets.log import LogTarget
@@ -108,7 +108,7 @@ specs = st.builds(
     misfire=misfires,
     overlap=st.sampled_from(Overlap),
     delivery=st.sampled_from(DeliveryMode),
-    success=st.lists(code_tokens, max_size=4).map(CodeRule),
+    success=st.lists(code_tokens, max_size=4).map(StatusCodeSet),
     description=texts,
     tags=st.lists(names, max_size=4, unique=True).map(tuple),
     metadata=st.dictionaries(texts, json_values, max_size=3),

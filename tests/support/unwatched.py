@@ -19,13 +19,13 @@ class Unwatched:
     async def record_overruns(self, found):
         return None
 
-    async def sweep(self, now, *, full):
+    async def reconcile_alerts(self, now, *, full):
         return None
 
     async def next_alert_due(self, now):
         return None
 
-    async def next_due(self):
+    async def next_message_due(self):
         return None
 
     async def purge_reports(self, *, after, now, keep, limit=1_000):
@@ -34,7 +34,7 @@ class Unwatched:
     async def purge_incidents(self, *, before, limit=1_000):
         return 0
 
-    async def check_runs(self, *, now, limit):
+    async def check_run_timeouts(self, *, now, limit):
         return []
 
     async def delete_run_history(self, *, before, limit):
@@ -50,6 +50,9 @@ class Unwatched:
         return False
 
     async def roll_up_uptime(self, *, now, keep):
+        return False
+
+    async def roll_up_weeks(self, *, before):
         return False
 
     async def expire_rollups(self, *, before):

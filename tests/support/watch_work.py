@@ -13,7 +13,7 @@ from tocsin.services.common.ids import Uuid7
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT, MonitorWithState
 from tocsin.store.sql import sweep
-from tocsin.store.sql.facts import swap_fact
+from tocsin.store.sql.metadata_keys import swap_metadata
 
 MONITORS = [monitor(f"watched-{number}", every(HOUR), grace=0) for number in range(3)]
 
@@ -22,7 +22,7 @@ def prepare(store: Any) -> None:
     """Monitors, and a channel."""
     for one in MONITORS:
         store.add_monitor(
-            MonitorWithState(monitor=one, watch=initial_state(one.spec, NOW)), most=100
+            MonitorWithState(monitor=one, state=initial_state(one.spec, NOW)), limit=100
         )
     ops = Document(
         kind=DocumentKind.CHANNEL,
@@ -37,7 +37,7 @@ def prepare(store: Any) -> None:
 
 def find_unreported(conn):
     """Run every query of an idle node's sweep."""
-    swap_fact(conn, LAST_AVAILABLE_AT, str(NOW))
+    swap_metadata(conn, LAST_AVAILABLE_AT, str(NOW))
     for name, find in vars(sweep).items():
         if name.startswith("find_"):
             find(conn, NOW)
@@ -53,8 +53,8 @@ def work(store: Any) -> None:
     assert store.next_monitor_check() == now
     store.check_monitors(check_deadlines, now=now)
     assert store.next_alert_due(now) <= now
-    assert store.next_due() == NOW
-    assert store.pending_work(now, fact="none").notice_at == NOW
+    assert store.next_message_due() == NOW
+    assert store.pending_work(now, key="none").outbox_at == NOW
     for _ in MONITORS:
         (message,) = store.claim_messages(new_id(), now=now, until=now + MINUTE, limit=10)
         store.renew_message(message, until=now + HOUR)
@@ -64,3 +64,10 @@ def work(store: Any) -> None:
         [(one.id, report(ReportStatus.SUCCEEDED, now)) for one in MONITORS], apply_report
     )
     store.process_alerts(now=now)
+    now += HOUR
+    while True:  # Alerts go first, and the database may hold some from earlier tests.
+        (message,) = store.claim_messages(new_id(), now=now, until=now + MINUTE, limit=10)
+        if message.parts and not message.parts[0].view.state.open:
+            return
+        store.record_attempt(message, delivered(message, now))
+        now += MINUTE

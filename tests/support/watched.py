@@ -27,10 +27,10 @@ async def fill(store: Store, watched: Sequence[MonitorWithState]) -> None:
             {
                 "monitor_id": one.monitor.id,
                 "reports": 0,
-                "health": one.watch.health.value,
-                "due_at": one.watch.due_at,
-                "look_at": one.watch.check_at,
-                "data": MONITOR_STATE.dump(one.watch),
+                "health": one.state.health.value,
+                "due_at": one.state.due_at,
+                "look_at": one.state.check_at,
+                "data": MONITOR_STATE.dump(one.state),
             }
             for one in part
         ]

@@ -95,4 +95,4 @@ def proxy_url(server: HostileServer, credentials: str = "") -> str:
 
 def through(server: HostileServer, *, login: str = LOGIN, no_proxy: str = "") -> ProxyRules:
     """The rules of a client that goes through a proxy."""
-    return ProxyRules.read(proxy_url(server, login), no_proxy)
+    return ProxyRules.parse(proxy_url(server, login), no_proxy)

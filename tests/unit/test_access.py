@@ -32,7 +32,7 @@ def test_what_a_grant_allows(grant: Grant) -> None:
             grant.actions is None or action in grant.actions
         )
         assert grant.allows(action) is expected
-        assert (action in grant.allowed) is expected
+        assert (action in grant.allowed_actions) is expected
     assert grant.allows_namespace("a") is (grant.namespace in {"a", ALL_NAMESPACES})
     assert grant.allows_tags(["x", "a"]) is (grant.tags is None or "a" in grant.tags)
     assert grant.allows_tags([]) is (grant.tags is None)

@@ -3,13 +3,17 @@
 from collections.abc import AsyncIterator
 
 import pytest
+from tests.support import build, drive
 from tests.support.alert_desk import AlertDesk
-from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, every
+from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
 from tests.support.stores import InMemory
 
+from tocsin.channels.texts import body_text
 from tocsin.domain.alerts.incident import Closing, Severity, SubjectKind, Trouble
 from tocsin.domain.alerts.lifecycle import close_manually
 from tocsin.domain.alerts.policy import SubjectSelector
+from tocsin.domain.execution import ResponseExcerpt
+from tocsin.domain.retry import RetryPolicy
 
 
 @pytest.fixture
@@ -247,3 +251,42 @@ async def test_a_monitor_says_when_its_incident_is_reopened(desk: AlertDesk) -> 
     await desk.wait(20 * MINUTE)
     await desk.fail("import")
     assert desk.news() == ["ops opened import", "ops closed", "ops reopened import"]
+
+
+async def test_a_monitor_whose_only_channel_is_disabled_uses_the_default(desk):
+    await desk.channel("team", default=False, enabled=False)
+    await desk.monitor("import", channels=("team",))
+    await desk.fail("import")
+    assert desk.news() == ["ops opened import"]
+
+
+async def test_the_first_channel_receives_the_incidents_that_are_open():
+    store = InMemory()
+    desk = AlertDesk(store, channels=())
+    await desk.fail("import")
+    await desk.wait(HOUR)
+    await desk.channel("ops")
+    await desk.wait(SECOND)
+    assert desk.news() == ["ops opened import"]
+    await store.close()
+
+
+async def test_the_alert_of_a_job_has_its_host_and_masked_response(desk):
+    job = await desk.job("sync", schedule=every(MINUTE), retry=RetryPolicy(max_attempts=1))
+    await drive.join(desk.store)
+    (claim,) = await drive.claim_all(desk.store, NOW)
+    response = ResponseExcerpt(excerpt="postgres://app:hunter2@db: pool exhausted", truncated=False)
+    await drive.record(desk.store, build.fail(claim, NOW, response=response), now=NOW)
+    await desk.wait(SECOND)
+    text = body_text(desk.channels.news[0].notice)
+    assert f"Host: {job.spec.target.host}" in text
+    assert "postgres://app:***@db: pool exhausted" in text
+
+
+async def test_the_alert_after_successes_hours_off_schedule_suggests_the_time_zone(desk):
+    await desk.monitor("import", schedule=cron("0 12 * * *"))
+    await desk.wait(14 * HOUR)
+    for _ in range(2):
+        await desk.succeed("import")
+        await desk.wait(DAY - SECOND)
+    assert "2 h late. Check that the machine uses" in body_text(desk.channels.news[-1].notice)

@@ -224,3 +224,18 @@ async def test_a_channel_that_hangs_is_left_to_its_node_and_holds_up_no_other(
     assert [len(one.digest) for one in slow] == [0, 7]
     keys = [one.notice.key for one in desk.channels.news]
     assert len(keys) == len(set(keys)) == 10
+
+
+async def test_a_join_is_reported_within_a_minute_on_a_channel_too_busy_for_edits(desk):
+    for name in ("first", "second"):
+        await desk.job(name)
+    for number in range(22):
+        await desk.fail(f"other-{number}")
+        if name := {10: "first", 11: "second"}.get(number):
+            await desk.job_ends(name, cause="5xx", count=1)
+        await desk.wait(5 * SECOND)
+    first, second = (
+        next(one.at for one in desk.channels.news if name in str(one.notice.incident.down))
+        for name in ("first", "second")
+    )
+    assert second - first == MINUTE

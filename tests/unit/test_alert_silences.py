@@ -164,7 +164,7 @@ async def test_escalations_count_from_when_people_were_told(desk: AlertDesk) -> 
 )
 def test_quiet_hours_recur(hour: int, until: int | None) -> None:
     quiet = Silence(name="quiet", recurring=cron("0 22 * * *"), duration=8 * HOUR)
-    ends = quiet.until(NOW + hour * HOUR)
+    ends = quiet.active_until(NOW + hour * HOUR)
     assert ends == (None if until is None else NOW + until * HOUR)
 
 
@@ -177,7 +177,7 @@ def test_quiet_hours_begin_and_end_for_good_where_they_say_so() -> None:
         ends_at=NOW + 2 * DAY,
     )
     hours = (23, 23 + 24, 23 + 48)
-    assert [quiet.until(NOW + hour * HOUR) for hour in hours] == [None, NOW + 2 * DAY, None]
+    assert [quiet.active_until(NOW + hour * HOUR) for hour in hours] == [None, NOW + 2 * DAY, None]
 
 
 @pytest.mark.parametrize(

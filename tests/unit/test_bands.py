@@ -6,10 +6,10 @@ from tests.support.build import DAY, HOUR, NOW, job
 
 from tocsin.domain.alerts.policy import Silence
 from tocsin.domain.audit import Actor, AuditEntry, AuditSubject
-from tocsin.domain.bands import MAX_RECURRENCES, job_pause_bands, silence_bands
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.schedule import parse_schedule
+from tocsin.domain.timeline_periods import MAX_RECURRENCES, job_pause_periods, silence_periods
 
 MIDNIGHT = NOW - NOW % DAY
 
@@ -22,7 +22,7 @@ def noted(action: str, of: Job, at: Millis, by: str = "ana") -> AuditEntry:
 
 
 def told(*entries: AuditEntry, of: Job) -> list[tuple[Millis, Millis | None, str | None]]:
-    return [(one.since, one.until, one.by) for one in job_pause_bands(entries, {of.id: of})]
+    return [(one.since, one.until, one.by) for one in job_pause_periods(entries, {of.id: of})]
 
 
 class TestPauses:
@@ -51,7 +51,7 @@ class TestPauses:
 def held(
     silence: Silence, since: Millis, until: Millis, *, created_at: Millis = 0
 ) -> list[tuple[Millis, Millis | None]]:
-    return [(one.since, one.until) for one in silence_bands(silence, created_at, since, until)]
+    return [(one.since, one.until) for one in silence_periods(silence, created_at, since, until)]
 
 
 class TestSilences:

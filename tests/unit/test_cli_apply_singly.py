@@ -179,7 +179,7 @@ def test_few_jobs_are_not_looked_for_among_a_million_others(
     api: FakeApi, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(apply_singly, "LIST_THRESHOLD", 2)
-    monkeypatch.setattr(apply_singly, "LISTED_AT_MOST", 3)
+    monkeypatch.setattr(apply_singly, "MAX_LISTED_PER_JOB", 3)
     jobs = Jobs(api, ["a", "b"])
     jobs.jobs = {f"x-{n}": {"name": f"x-{n}"} for n in range(9)}
     assert api.tocsin("jobs", "apply", "-f", file_of(tmp_path, *map(definition, "ab"))) == 0

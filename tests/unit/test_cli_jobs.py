@@ -244,7 +244,7 @@ def test_a_local_time_is_read_in_the_zone_of_the_job(api: FakeApi) -> None:
     [
         ("--cron x --every 1m --log x", "--cron and --every exclude each other"),
         ("--at yesterday --log x", "--at: 'yesterday' is not an instant"),
-        ("--at 12:00 --timezone Mars --log x", "--timezone: 'Mars' is not a time zone"),
+        ("--at 12:00 --timezone Mars --log x", "--timezone: 'Mars' is an unknown time zone"),
         ("--every 1m --url x --body {oops", "--body is not JSON"),
         ("--every 1m --url x --body [1,]", "no comma before ]; remove it"),
         ("""--every 1m --url x --body {"a":1,"a":2}""", "'a' is given twice"),

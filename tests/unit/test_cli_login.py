@@ -83,7 +83,7 @@ def test_a_key_of_one_command_line_is_not_that_of_the_next(api: FakeApi) -> None
 def test_the_first_key_of_a_container_is_used_on_its_own_machine_only(
     api: FakeApi, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from tocsin.cli.remote.key_choice import find_key_candidates
+    from tocsin.cli.remote.key_lookup import find_key_candidates
 
     monkeypatch.setenv("TOCSIN_BOOTSTRAP_KEY", "first")
     assert [key.secret for key in find_key_candidates(api.url)] == ["first"]

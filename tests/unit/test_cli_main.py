@@ -9,7 +9,7 @@ import pytest
 from fake_api import Answer, FakeApi, an_execution, api_fixture, nowhere_fixture, problem
 
 from tocsin.cli.main import run
-from tocsin.domain.schedule.rules import local_rules
+from tocsin.domain.schedule.zone_rules import local_rules
 
 api = api_fixture
 nowhere = nowhere_fixture

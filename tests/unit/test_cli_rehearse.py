@@ -11,7 +11,7 @@ from tocsin.cli.main import run
 from tocsin.cli.rehearse import jobs as rehearse_jobs
 from tocsin.cli.rehearse import times as rehearse_times
 from tocsin.cli.rehearse.report import escape_markdown
-from tocsin.cli.rehearse.times import read_outage
+from tocsin.cli.rehearse.times import parse_outage
 from tocsin.domain.instant import format_instant, parse_instant
 
 api = api_fixture
@@ -67,19 +67,19 @@ def test_it_prints_what_people_want_to_know_first_within_80_columns(
     assert run(["rehearse", new, "--against", old]) == 0
     shown = capsys.readouterr()
     assert shown.out == (
-        "5 jobs: 1 new, 1 gone, 2 with other fires and 1 as before\n"
-        "430 fires from 18 December 2026 to 18 December 2027, 356 fewer than before\n"
+        "5 jobs: 1 new, 1 gone, 2 rescheduled and 1 unchanged\n"
+        "430 runs from 18 December 2026 to 18 December 2027, 356 fewer than before\n"
         "\n"
-        "gone     sweep is removed, with 365 fires: at 00:00 every day, Europe/Berlin\n"
-        "removed  payout loses 3 fires: 06:00 on 24, 25 and 31 December (Europe/Berlin)\n"
-        "moved    report moves every Monday from 09:00 to 10:00: 52 fires (Europe/Berlin)\n"
-        "new      fresh is new, with 12 fires: at 00:00 on the 1st of the month,\n"
+        "gone     sweep is removed, with 365 runs: at 00:00 every day, Europe/Berlin\n"
+        "removed  payout loses 3 runs: 06:00 on 24, 25 and 31 December (Europe/Berlin)\n"
+        "moved    report moves every Monday from 09:00 to 10:00: 52 runs (Europe/Berlin)\n"
+        "new      fresh is new, with 12 runs: at 00:00 on the 1st of the month,\n"
         "         Europe/Berlin\n"
         "\n"
         "With or without the change:\n"
         "clocks   billing moves from 02:30 to 03:00 on 28 March, when the clocks go\n"
         "         forward (Europe/Berlin)\n"
-        "clocks   billing fires once, at the first 02:30, on 31 October, when the clocks\n"
+        "clocks   billing runs once, at the first 02:30, on 31 October, when the clocks\n"
         "         go back (Europe/Berlin)\n"
     )
     assert max(map(len, shown.out.splitlines())) <= 80
@@ -118,10 +118,10 @@ def test_markdown_shows_the_first_things_and_folds_the_others(
     new, old = files
     assert run(["rehearse", new, "--against", old, "--format", "markdown"]) == 0
     shown = capsys.readouterr().out
-    assert shown.startswith("**5 jobs: 1 new, 1 gone, 2 with other fires and 1 as before.** 430 fi")
+    assert shown.startswith("**5 jobs: 1 new, 1 gone, 2 rescheduled and 1 unchanged.** 430 ru")
     first, _, folded = shown.partition("<details>")
     assert first.count("\n- ") == 4
-    assert "- **removed** `payout` loses 3 fires: 06:00 on 24, 25 and 31 December" in first
+    assert "- **removed** `payout` loses 3 runs: 06:00 on 24, 25 and 31 December" in first
     assert folded.startswith("<summary>2 that happen with or without it</summary>\n\n- **clocks**")
     assert escape_markdown("a_b *c* <d> `e`") == r"a\_b \*c\* \<d\> \`e\`"
 
@@ -135,7 +135,7 @@ def test_json_is_what_the_api_answers(files: tuple[str, str], capsys: Captured) 
     assert told["jobs"] == {"new": 1, "gone": 1, "changed": 1, "unchanged": 2}
     assert told["findings"][1] == {
         "kind": "moved",
-        "text": "report moves every Monday from 09:00 to 10:00: 5 fires (Europe/Berlin)",
+        "text": "report moves every Monday from 09:00 to 10:00: 5 runs (Europe/Berlin)",
         "jobs": ["report"],
         "job_count": 1,
         "fires": 5,
@@ -180,10 +180,10 @@ def test_files_are_compared_with_what_the_server_has(
     )
     assert api.tocsin("rehearse", new, "--fail-on", "overlap") == 1
     shown = capsys.readouterr().out
-    assert shown.startswith("3 jobs: 1 new and 2 with other fires\n")
+    assert shown.startswith("3 jobs: 1 new and 2 rescheduled\n")
     # On that day the clocks skip 02:00, so that it fires at 03:00 already.
     assert "moved    billing moves every day except 28 March from 02:00 to 03:00: 364" in shown
-    assert "overlap  import took 20 minutes, and the next fire may come after 10 minutes" in shown
+    assert "overlap  import took 20 minutes, and the next run may start after 10 minutes" in shown
     assert "unrelated" not in shown
     assert api.calls() == ["POST /jobs:compare", "GET /jobs"]
 
@@ -206,7 +206,7 @@ def test_an_outage_is_replayed_with_the_jobs_of_a_server(api: FakeApi, capsys: C
     span = "2026-12-01T00:30:00Z/3h"
     assert api.tocsin("rehearse", "--outage", span, "--misfire", "all") == 0
     shown = capsys.readouterr().out.splitlines()
-    assert shown[0].endswith(": 5 fires due")
+    assert shown[0].endswith(": 5 runs due")
     assert shown[1:3] == [
         "With misfire all: 5 late, 0 never",
         "As defined: 3 late, 2 never",
@@ -229,13 +229,13 @@ def test_an_outage_is_replayed_with_the_jobs_of_a_server(api: FakeApi, capsys: C
 )
 def test_an_outage_ends_at_an_instant_or_after_a_time(text: str, since: str, until: str) -> None:
     assert [f"2026-{one}" for one in (since, until)] == [
-        format_instant(one) for one in read_outage(text)
+        format_instant(one) for one in parse_outage(text)
     ]
 
 
 def test_a_time_of_the_day_ends_an_outage_that_day_or_the_next() -> None:
     for text, hours in (("2026-12-01T02:00/05:30", 3.5), ("2026-12-01T22:00/05:30", 7.5)):
-        since, until = read_outage(text)
+        since, until = parse_outage(text)
         assert until - since == hours * 3_600_000
 
 

@@ -55,14 +55,13 @@ def app(monkeypatch: pytest.MonkeyPatch) -> Iterator[App]:
 
 
 def test_every_setting_is_an_option(capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("COLUMNS", "200")
-    monkeypatch.setenv("TERMINAL_WIDTH", "200")
-    assert run(["serve", "--help"]) == 0
-    shown = re.sub(r"[│\s]+", " ", capsys.readouterr().out)
+    monkeypatch.setenv("COLUMNS", "80")
+    assert run(["serve", "-h"]) == 0
+    shown = re.sub(r"\s+", " ", capsys.readouterr().out)
     for setting in settings_catalogue():
         assert f" {setting.option} " in shown
         assert setting.variable in shown
-        assert f"─ {setting.group} ─" in shown
+        assert f" {setting.group}: " in shown
     assert "default 8080 · 0 to 65535 · TOCSIN_PORT" in shown
 
 

@@ -9,10 +9,10 @@ from tocsin.cli.common.times import (
     format_elapsed,
     format_in_zone,
     format_relative_time,
-    format_span,
+    format_time_span,
+    load_zone,
     now_ms,
-    read_instant,
-    read_zone,
+    parse_user_time,
 )
 from tocsin.cli.jobs.definition import parse_past_time_option
 from tocsin.domain.instant import format_instant, parse_instant
@@ -40,7 +40,7 @@ BERLIN = ZoneInfo("Europe/Berlin")
     ],
 )
 def test_an_instant_is_read_as_people_write_it(text: str, instant: str) -> None:
-    assert format_instant(read_instant(text, now=NOW, zone=BERLIN)) == instant
+    assert format_instant(parse_user_time(text, now=NOW, zone=BERLIN)) == instant
 
 
 @pytest.mark.parametrize(
@@ -49,7 +49,7 @@ def test_an_instant_is_read_as_people_write_it(text: str, instant: str) -> None:
         ("tomorrow", "is not an instant such as"),
         ("25:00", "no such date or time"),
         ("2026-02-30", "no such date or time"),
-        ("in a while", "is not a duration"),
+        ("in a while", "expected a duration"),
         ("2027-03-28 02:30", "does not exist in Europe/Berlin: the clocks go forward"),
         ("2027-10-31 02:30", "happens twice in Europe/Berlin: add an offset"),
         ("", "is not an instant such as"),
@@ -57,16 +57,16 @@ def test_an_instant_is_read_as_people_write_it(text: str, instant: str) -> None:
 )
 def test_what_is_no_instant_is_refused_with_the_reason(text: str, reason: str) -> None:
     with pytest.raises(ValueError, match=reason):
-        read_instant(text, now=NOW, zone=BERLIN)
+        parse_user_time(text, now=NOW, zone=BERLIN)
 
 
 def test_a_time_zone_that_does_not_exist_is_refused() -> None:
-    assert read_zone(None) is None
+    assert load_zone(None) is None
     for name in ("Europe/Atlantis", "../etc/passwd", "", "Europe"):
-        with pytest.raises(ValueError, match="is not a time zone"):
-            read_zone(name)
+        with pytest.raises(ValueError, match="is an unknown time zone"):
+            load_zone(name)
     with pytest.raises(ValueError, match="Always 2 h ahead of UTC is Etc/GMT-2"):
-        read_zone("GMT+2")
+        load_zone("GMT+2")
 
 
 def test_a_duration_is_counted_back_where_the_past_is_asked_for() -> None:
@@ -95,7 +95,7 @@ def test_a_duration_is_counted_back_where_the_past_is_asked_for() -> None:
     ],
 )
 def test_a_span_is_short(ms: int, text: str) -> None:
-    assert format_span(ms) == text
+    assert format_time_span(ms) == text
 
 
 def test_distances() -> None:

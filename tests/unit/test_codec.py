@@ -19,10 +19,10 @@ from tocsin.domain.codec import (
     spec_text,
     spec_to_json,
 )
-from tocsin.domain.codes import CodeRule
 from tocsin.domain.execution import Attempt, ErrorKind, RedirectStep, ResponseExcerpt, Timings
 from tocsin.domain.job import JobSpec, Misfire, MisfirePolicy
 from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.http import BodyKind, HttpTarget
 from tocsin.domain.targets.log import LogTarget
 from tocsin.store.sql.rows import load_json
@@ -156,7 +156,7 @@ def test_a_definition_that_was_read_back_decides_the_same() -> None:
     definition = spec(
         every(7_000, jitter=500),
         retry=RetryPolicy(on=("tls", "404")),
-        success=CodeRule(["2xx", "304"]),
+        success=StatusCodeSet(["2xx", "304"]),
     )
     read = spec_from_json(spec_to_json(definition))
     assert read.schedule.next_after(NOW) == definition.schedule.next_after(NOW)

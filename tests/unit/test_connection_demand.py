@@ -7,11 +7,11 @@ from typing import Any, cast
 from tests.support.build import NOW, SECOND, job
 from tests.support.engine_lab import ManualClock
 
-from tocsin.delivery.demand import FEW, ConnectionDemand
-from tocsin.delivery.http.preconnect import Demand
+from tocsin.delivery.demand import SMALL_BURST, ConnectionDemand
+from tocsin.delivery.http.preconnect import ConnectionRequest
 from tocsin.domain.job import DeliveryMode, Job, Overlap
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.engine.maintenance.forecast import Forecast
+from tocsin.engine.maintenance.forecast import FireForecaster
 from tocsin.engine.options import EngineOptions
 from tocsin.store.port.maintenance import PendingWork, UpcomingFire
 
@@ -20,7 +20,7 @@ class Requested:
     """Stands for the preconnector."""
 
     def __init__(self, **limits: int) -> None:
-        self.demands: list[Demand] = []
+        self.demands: list[ConnectionRequest] = []
         self.expect = self.demands.append
         self.source = ConnectionDemand(
             cast("Any", self),
@@ -29,7 +29,7 @@ class Requested:
             **{"lead": 10_000, "horizon": 1_000, "per_origin": 250, "per_instant": 900, **limits},
         )
 
-    def forecast(self, demands: Iterable[Demand]) -> None:
+    def forecast(self, demands: Iterable[ConnectionRequest]) -> None:
         self.demands[:] = demands
 
     def by_host(self) -> dict[str, int]:
@@ -42,7 +42,7 @@ def calling(url: str, credential: str | None = None, **fields: Any) -> Job:
 
 def fire(of: Job, seconds: int = 5) -> UpcomingFire:
     return UpcomingFire(
-        job=of, due_at=NOW + seconds * SECOND, lane=of.spec.lane, exact=of.spec.exact
+        job=of, due_at=NOW + seconds * SECOND, lane=of.spec.lane, exact=of.spec.claim_when_due
     )
 
 
@@ -56,18 +56,18 @@ def test_only_https_with_the_default_trust_is_connected_ahead() -> None:
         calling("http://plain/"),
         calling("https://{{ secret.HOST }}/"),
     ):
-        asked.source.claimed(one, NOW + SECOND)
-    asked.source.claimed(calling("https://too-early/"), NOW + 11 * SECOND)
-    asked.source.claimed(calling("https://too-late/"), NOW)
+        asked.source.preconnect_claimed(one, NOW + SECOND)
+    asked.source.preconnect_claimed(calling("https://too-early/"), NOW + 11 * SECOND)
+    asked.source.preconnect_claimed(calling("https://too-late/"), NOW)
     assert asked.by_host() == {"secure": 1, "upper": 1, "token": 1}
 
 
 def test_a_burst_asks_for_no_more_connections_than_calls_can_start() -> None:
     jobs = [calling("https://big/")] * 500 + [calling(f"https://h{n}/") for n in range(50)]
     forecast, claimed = Requested(per_instant=60), Requested(per_origin=10)
-    forecast.source.upcoming([fire(one) for one in jobs])
+    forecast.source.preconnect_upcoming([fire(one) for one in jobs])
     for one in jobs:
-        claimed.source.claimed(one, NOW + SECOND)
+        claimed.source.preconnect_claimed(one, NOW + SECOND)
     assert forecast.by_host() == claimed.by_host() == {"big": 10} | {f"h{n}": 1 for n in range(50)}
 
 
@@ -76,15 +76,15 @@ def test_past_instants_are_forgotten() -> None:
     clock = cast("Any", asked.source._clock)
     for minute in range(5):
         clock.now = lambda at=NOW + minute * 60 * SECOND: at
-        asked.source.claimed(calling("https://one/"), clock.now() + SECOND)
+        asked.source.preconnect_claimed(calling("https://one/"), clock.now() + SECOND)
     assert (len(asked.demands), len(asked.source._claimed)) == (5, 1)
 
 
 def test_a_few_fires_are_left_to_the_node_that_claims_them_unless_they_are_exact() -> None:
-    fires = [fire(calling(f"https://h{n}/")) for n in range(FEW - 1)]
+    fires = [fire(calling(f"https://h{n}/")) for n in range(SMALL_BURST - 1)]
     fires.append(fire(calling("https://exact/", overlap=Overlap.SKIP)))
     asked = Requested()
-    assert asked.source.upcoming([*fires, fire(calling("http://plain/"))]) == {
+    assert asked.source.preconnect_upcoming([*fires, fire(calling("http://plain/"))]) == {
         one.lane for one in fires
     }
     assert asked.by_host() == {"exact": 1}
@@ -94,7 +94,9 @@ def test_each_call_that_is_made_at_most_once_gets_a_connection_of_its_own() -> N
     once = calling("https://one/", delivery=DeliveryMode.AT_MOST_ONCE)
     shared = calling("https://one/", overlap=Overlap.SKIP)
     asked = Requested()
-    asked.source.upcoming([fire(once, 1), fire(once, 2), fire(shared, 3), fire(shared, 4)])
+    asked.source.preconnect_upcoming(
+        [fire(once, 1), fire(once, 2), fire(shared, 3), fire(shared, 4)]
+    )
     ranks = [(one.fresh, one.rank) for one in asked.demands]
     assert ranks == [(True, 1), (True, 2), (False, 1), (False, 1)]
 
@@ -108,9 +110,9 @@ async def test_the_store_is_asked_only_while_something_is_due_soon() -> None:
             skipped.append(asked["skip_lanes"])
             return [one for one in fires if one.lane not in asked["skip_lanes"]]
 
-    forecast = Forecast(
+    forecast = FireForecaster(
         store=cast("Any", Store()),
-        listener=Requested().source.upcoming,
+        listener=Requested().source.preconnect_upcoming,
         next_due=lambda: secure.due_at if fires else None,
         options=EngineOptions(node_name="a"),
     )

@@ -19,7 +19,13 @@ from tocsin.delivery.http.excerpt import decode_excerpt
 from tocsin.delivery.http.headers import parse_headers
 from tocsin.domain.secret_mask import Mask
 from tocsin.domain.targets.http import BasicAuth, BearerAuth, BodyKind, HttpTarget
-from tocsin.services.secrets.encryption import Cipher, DecryptionError, new_key, read_key, read_keys
+from tocsin.services.secrets.encryption import (
+    Cipher,
+    DecryptionError,
+    new_key,
+    parse_master_key,
+    parse_master_keys,
+)
 from tocsin.services.secrets.service import SecretService
 from tocsin.services.secrets.vault import Vault
 
@@ -47,13 +53,13 @@ def target(**fields: Any) -> HttpTarget:
 
 
 def test_most_targets_have_nothing_to_hide() -> None:
-    assert Credentials.of(target(headers=(("X", "{{ attempt }}"),))) is None
-    assert Credentials.of(target(signing="KEY")) is None
+    assert Credentials.from_target(target(headers=(("X", "{{ attempt }}"),))) is None
+    assert Credentials.from_target(target(signing="KEY")) is None
 
 
 async def test_values_come_from_the_vault() -> None:
     vault = await vault_with(A="value a", B="value b")
-    made = Credentials.of(
+    made = Credentials.from_target(
         target(
             url="https://example.com/?{{ secret.A }}",
             headers=(("X-Key", "{{ secret.B }}"), ("X-Plain", "x")),
@@ -74,8 +80,10 @@ async def test_values_come_from_the_vault() -> None:
 
 async def test_basic_and_bearer() -> None:
     values = {"secret.P": VALUE, "attempt": "2"}
-    basic = Credentials.of(target(auth=BasicAuth(username="me", password="{{ secret.P }}")))
-    bearer = Credentials.of(target(auth=BearerAuth(token="a{{ secret.P }}{{ attempt }}")))
+    basic = Credentials.from_target(
+        target(auth=BasicAuth(username="me", password="{{ secret.P }}"))
+    )
+    bearer = Credentials.from_target(target(auth=BearerAuth(token="a{{ secret.P }}{{ attempt }}")))
     assert basic is not None
     assert bearer is not None
     encoded = base64.b64encode(f"me:{VALUE}".encode()).decode()
@@ -186,7 +194,7 @@ async def test_a_body_with_a_secret_is_not_taken_to_another_origin() -> None:
     async with serving(holding(OK)) as other, calling() as client:
         async with serving(holding(to(other.url("/there")))) as server:
             sent = request(server.url(), confidential_body=True, redirects=1)
-            failed(await client.call(sent), "redirect", "holds a secret", written=True)
+            failed(await client.call(sent), "redirect", "contains a secret", written=True)
         assert other.seen == []
 
 
@@ -241,10 +249,10 @@ def test_the_first_key_seals_and_every_key_opens() -> None:
 def test_keys_are_read_as_people_write_them() -> None:
     key = new_key()
     raw = base64.b64decode(key)
-    assert read_key(f" {key}\n") == read_key(raw.hex()) == raw
-    assert read_key(base64.urlsafe_b64encode(raw).decode()) == raw
-    assert read_keys(f"# old\n{key},{raw.hex()}\n\n{key}") == (raw, raw, raw)
+    assert parse_master_key(f" {key}\n") == parse_master_key(raw.hex()) == raw
+    assert parse_master_key(base64.urlsafe_b64encode(raw).decode()) == raw
+    assert parse_master_keys(f"# old\n{key},{raw.hex()}\n\n{key}") == (raw, raw, raw)
     for bad in ("short", key[:-4], "x" * 64, "zz" * 32, key + key):
         with pytest.raises(ValueError, match="32 bytes") as caught:
-            read_key(bad)
+            parse_master_key(bad)
         assert bad not in str(caught.value)

@@ -86,7 +86,7 @@ async def delivering(
     secrets = SecretService(
         store=store, vault=vault, cipher=cipher, now=lambda: NOW, new_id=lambda: str(uuid4())
     )
-    await secrets.ensure_signing("default")
+    await secrets.ensure_signing_key("default")
     async with serving(answering(*answers)) as server, calling() as client:
         lab = Lab(server, client, None, secrets, ManualClock())  # type: ignore[arg-type]
         lab.deliver = HttpCaller(
@@ -194,7 +194,7 @@ async def test_both_ways_judge_alike() -> None:
             result = await way(lab.claim())
             assert (result.attempt.http_status, result.retry_after) == (503, 7_000)
             assert result.attempt.error_kind is ErrorKind.HTTP_STATUS
-            assert result.attempt.error == "answered 503 Service Unavailable; success is 2xx"
+            assert result.attempt.error == "HTTP 503 Service Unavailable (expected 2xx)"
 
 
 @on_both_loops
@@ -300,6 +300,18 @@ async def test_a_changed_job_is_called_as_it_is_now() -> None:
 
 
 @on_both_loops
+async def test_a_timestamp_is_at_most_three_seconds_old_and_never_ahead() -> None:
+    async with delivering() as lab:
+        await lab.long(lab.claim())  # Opens the connection.
+        for wait in (-2_000, 0, 1_000, 3_000, 4_000):
+            claim = lab.claim()
+            prepared = lab.deliver.prepare(claim, lab.clock.now() - wait)
+            await lab.short(claim, prepared)
+            age = lab.clock.now() // 1_000 - int(lab.server.seen[-1].header("webhook-timestamp"))
+            assert 0 <= age <= 3, wait
+
+
+@on_both_loops
 async def test_a_prepared_call_that_leaves_late_is_signed_anew() -> None:
     async with delivering() as lab:
         claim = lab.claim()
@@ -362,7 +374,7 @@ async def test_each_field_of_an_attempt_is_that_of_the_outcome() -> None:
         total_ms=6.5,
     )
     async with delivering() as lab:
-        result = lab.deliver.result(outcome, job(), 3, at(2))
+        result = lab.deliver.to_call_result(outcome, job(), 3, at(2))
     assert result.attempt == Attempt(
         number=3,
         started_at=at(2),

@@ -86,7 +86,7 @@ def read(path: Path) -> Any:
 def series() -> Series:
     """Every series: its name, its labels, their values; from the registry itself."""
     metrics = Metrics(version="1", node="tocsin-1")
-    metrics.claimed(claims=1, seconds=0.001)
+    metrics.record_claims(claims=1, seconds=0.001)
     job = build.job()
     ended = [
         build.execution(
@@ -98,18 +98,20 @@ def series() -> Series:
         for number, kind in enumerate(ErrorKind)
     ]
     ended.append(build.execution(job, state=State.SUCCEEDED, attempts=(build.attempt(),)))
-    metrics.recorded(ended, seconds=0.001)
-    metrics.closed([build.execution(job, state=State.SKIPPED, reason=why) for why in Reason])
-    metrics.closed([build.execution(job, state=State.CANCELLED)])
-    metrics.rejected("jobs")
-    metrics.store_failed(StoreUnavailable("away"))
-    metrics.set_store(
-        Stats(jobs={}, pending=1, claimed=1, tally=ExecutionCounters(), minutes=()),
+    metrics.record_results(ended, seconds=0.001)
+    metrics.count_ended_without_call(
+        [build.execution(job, state=State.SKIPPED, reason=why) for why in Reason]
+    )
+    metrics.count_ended_without_call([build.execution(job, state=State.CANCELLED)])
+    metrics.count_rejection("jobs")
+    metrics.count_store_error(StoreUnavailable("away"))
+    metrics.set_store_gauges(
+        Stats(jobs={}, pending=1, claimed=1, totals=ExecutionCounters(), minutes=()),
         StorageUsage(jobs=1, bytes=1, by_status={}),
         StorageLimits(max_jobs=1, max_bytes=1),
         nodes=1,
     )
-    metrics.set_alerts({}, open_incidents=1, undeliverable_incidents=1, failing_channels=1)
+    metrics.set_alert_gauges({}, open_incidents=1, undeliverable_incidents=1, failing_channels=1)
     metrics.bind_gauges(
         in_flight=lambda: 0,
         held=lambda: 0,

@@ -9,7 +9,7 @@ from pydantic import ValidationError
 
 from tocsin.node.first_key import STRONG_KEY_LENGTH
 from tocsin.node.settings import Settings
-from tocsin.services.secrets.encryption import read_keys
+from tocsin.services.secrets.encryption import parse_master_keys
 
 ROOT = Path(__file__).parents[2]
 
@@ -28,7 +28,7 @@ def check_keys(given: dict[str, str]) -> None:
     """The first admin has a key that nobody guesses, and secrets can be kept."""
     settings = Settings(bootstrap_key=given["TOCSIN_BOOTSTRAP_KEY"])
     assert len(settings.bootstrap_key or "") > STRONG_KEY_LENGTH
-    assert read_keys(given["TOCSIN_SECRET_KEY"])
+    assert parse_master_keys(given["TOCSIN_SECRET_KEY"])
 
 
 def test_the_compose_environment_has_all_that_nodes_need(tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ from tests.unit.test_deploy_docs import shell
 
 from tocsin.cli.host.catalogue import settings_catalogue
 from tocsin.cluster.addresses import Address
-from tocsin.cluster.discovery import Seeds
+from tocsin.cluster.discovery import PeerDiscovery
 from tocsin.node.settings import Settings
 
 FOLDER = DEPLOY / "kubernetes-replicated"
@@ -35,7 +35,7 @@ def test_a_node_of_compose_lists_all_and_keeps_its_data(name: str) -> None:
     own = {"TOCSIN_NODE_NAME": service["hostname"], "TOCSIN_BOOTSTRAP_KEY": None}
     settings = settings_of(service["environment"] | own)
     assert settings.node_name == name
-    assert Seeds.parse(settings.cluster).listed == {one: Address(one) for one in nodes()}
+    assert PeerDiscovery.parse(settings.cluster).listed == {one: Address(one) for one in nodes()}
     assert service["volumes"] == [f"{name}:/data", f"cluster-tls:{settings.cluster_tls}:ro"]
 
 
@@ -66,7 +66,7 @@ def test_pods_find_each_other_before_they_are_ready() -> None:
     del given["NAMESPACE"]
     settings, service = settings_of(given), read(FOLDER / "service.yaml")
     assert SET["serviceName"] == service["metadata"]["name"]
-    assert Seeds.parse(settings.cluster) == Seeds(
+    assert PeerDiscovery.parse(settings.cluster) == PeerDiscovery(
         provider="dns", query=f"{SET['serviceName']}.jobs.svc"
     )
     address = Address.parse(settings.cluster_address)
@@ -78,7 +78,7 @@ def test_pods_find_each_other_before_they_are_ready() -> None:
 
     [admitted] = read(FOLDER / "networkpolicy.yaml")["spec"]["ingress"]
     assert admitted["from"] == [{"podSelector": SET["selector"]}]
-    assert [one["port"] for one in admitted["ports"]] == [address.port, address.raft.port]
+    assert [one["port"] for one in admitted["ports"]] == [address.port, address.etcd_peer.port]
 
     mounted = {one["mountPath"]: one["name"] for one in NODE["volumeMounts"]}
     assert mounted["/data"] == SET["volumeClaimTemplates"][0]["metadata"]["name"]

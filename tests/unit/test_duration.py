@@ -75,8 +75,8 @@ def test_reads_durations(value: str | float, duration: int) -> None:
         ("P1M", "no fixed length"),
         ("P1Y2M3D", "no fixed length"),
         ("P1Y", "no fixed length"),
-        ("0.0001s", "finer than a millisecond"),
-        ("0.5ms", "finer than a millisecond"),
+        ("0.0001s", "whole number of milliseconds"),
+        ("0.5ms", "whole number of milliseconds"),
         (-1, "out of range"),
         (-0.5, "out of range"),
         ("36526d", "out of range"),
@@ -124,7 +124,7 @@ def test_writes_durations(duration: int, text: str) -> None:
 
 
 def test_a_negative_duration_is_not_written() -> None:
-    with pytest.raises(ValueError, match="never negative"):
+    with pytest.raises(ValueError, match="must not be negative"):
         format_duration(-1)
 
 

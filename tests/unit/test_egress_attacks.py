@@ -8,7 +8,7 @@ from tocsin.delivery.http import EgressGuard, SystemResolver
 from tocsin.domain.egress import EgressRules
 
 DEFAULT = EgressRules()
-NEIGHBOUR = EgressRules.read(allow="127.0.0.2")
+NEIGHBOUR = EgressRules.parse(allow="127.0.0.2")
 """Stands for a public address: what is there may be called, its neighbour 127.0.0.1 may not."""
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
@@ -181,7 +181,7 @@ async def test_a_call_that_is_begun_without_a_task_asks_the_guard_too() -> None:
         answered(await client.call(request(server.url())))
         guard.rules = DEFAULT
         begun = client.start(
-            client.head("POST", server.url(), []),
+            client.build_head("POST", server.url(), []),
             b"",
             b"",
             timeout=5.0,

@@ -56,7 +56,7 @@ def test_the_reason_names_what_opens_this_place_and_no_other(address: str, liter
     if named is None:
         assert requires_network_rule(parse_address(address))
         return
-    rules = EgressRules.read(allow=named[1])
+    rules = EgressRules.parse(allow=named[1])
     assert rules.why_forbidden(host, 3000, address) is None
     assert rules.why_forbidden(host, 3001, address) is not None
     assert rules.why_forbidden("other.internal", 3000, "10.9.8.7") is not None
@@ -71,7 +71,7 @@ def test_an_app_on_localhost_is_allowed_as_its_url_names_it() -> None:
     ):
         why = EgressRules().why_host_forbidden(host, 3000) or ""
         assert f"start the server with --egress-allow {place}, or add {place} to" in why
-        assert EgressRules.read(allow=place).why_host_forbidden(host, 3000) is None
+        assert EgressRules.parse(allow=place).why_host_forbidden(host, 3000) is None
 
 
 @pytest.mark.parametrize("address", PUBLIC)
@@ -139,7 +139,7 @@ def allowed(rules: EgressRules, host: str, port: int, address: str) -> bool:
 
 
 def test_a_network_is_allowed_in_each_of_its_wrappings() -> None:
-    rules = EgressRules.read(allow="10.0.0.0/8, ::1")
+    rules = EgressRules.parse(allow="10.0.0.0/8, ::1")
     for address in ("10.1.2.3", "::ffff:10.1.2.3", "64:ff9b::10.1.2.3", "::1"):
         assert allowed(rules, "any.example", 80, address)
     for address in ("127.0.0.1", "192.168.0.1", "::ffff:127.0.0.1"):
@@ -149,7 +149,7 @@ def test_a_network_is_allowed_in_each_of_its_wrappings() -> None:
 
 
 def test_an_address_that_can_be_read_in_two_ways_has_to_be_allowed_in_both() -> None:
-    rules = EgressRules.read(allow="10.0.0.0/8")
+    rules = EgressRules.parse(allow="10.0.0.0/8")
     assert allowed(rules, "any.example", 80, "64:ff9b:1::10.1.2.3")
     assert allowed(rules, "any.example", 80, "64:ff9b:1:a01:2:300::")
     for address in (
@@ -159,12 +159,12 @@ def test_an_address_that_can_be_read_in_two_ways_has_to_be_allowed_in_both() -> 
     ):
         assert not allowed(rules, "any.example", 80, address), address
     for network in ("192.168.0.0/16", "169.254.0.0/16"):
-        denied = EgressRules.read(allow="::/0", deny=network)
+        denied = EgressRules.parse(allow="::/0", deny=network)
         assert denied.why_forbidden("any.example", 80, "64:ff9b:1:c0a8:0:100:a9fe:1") is not None
 
 
 def test_one_port_of_an_address() -> None:
-    rules = EgressRules.read(allow="127.0.0.1:8080,[::1]:8081,db.internal:5000")
+    rules = EgressRules.parse(allow="127.0.0.1:8080,[::1]:8081,db.internal:5000")
     assert allowed(rules, "127.0.0.1", 8080, "127.0.0.1")
     assert not allowed(rules, "127.0.0.1", 8081, "127.0.0.1")
     assert not allowed(rules, "127.0.0.2", 8080, "127.0.0.2")
@@ -174,7 +174,7 @@ def test_one_port_of_an_address() -> None:
 
 
 def test_a_name_allows_its_private_addresses_but_never_those_with_credentials_behind() -> None:
-    rules = EgressRules.read(allow="hooks.internal,*.corp.example")
+    rules = EgressRules.parse(allow="hooks.internal,*.corp.example")
     assert allowed(rules, "hooks.internal", 80, "10.0.0.1")
     assert allowed(rules, "hooks.internal.", 80, "127.0.0.1")
     assert allowed(rules, "a.b.corp.example", 80, "192.168.0.1")
@@ -184,11 +184,11 @@ def test_a_name_allows_its_private_addresses_but_never_those_with_credentials_be
     for address in ("169.254.169.254", "::ffff:169.254.169.254", "fe80::1", "0.0.0.0", "::"):
         assert not allowed(rules, "hooks.internal", 80, address)
     for metadata in ("169.254.0.0/16", "169.254.169.254"):
-        assert allowed(EgressRules.read(allow=metadata), "x", 80, "169.254.169.254")
+        assert allowed(EgressRules.parse(allow=metadata), "x", 80, "169.254.169.254")
 
 
 def test_the_deny_list_wins() -> None:
-    rules = EgressRules.read(allow="10.0.0.0/8", deny="10.9.0.0/16,*.bad.example,8.8.8.8:53")
+    rules = EgressRules.parse(allow="10.0.0.0/8", deny="10.9.0.0/16,*.bad.example,8.8.8.8:53")
     assert allowed(rules, "x", 80, "10.1.0.1")
     assert not allowed(rules, "x", 80, "10.9.0.1")
     assert not allowed(rules, "x", 80, "::ffff:10.9.0.1")
@@ -201,23 +201,25 @@ def test_the_deny_list_wins() -> None:
 
 
 def test_a_star_denies_everything_that_is_not_allowed_by_name() -> None:
-    rules = EgressRules.read(allow="api.example.com,10.0.0.0/8", deny="*")
+    rules = EgressRules.parse(allow="api.example.com,10.0.0.0/8", deny="*")
     assert allowed(rules, "api.example.com", 443, "1.1.1.1")
     assert allowed(rules, "x", 443, "10.0.0.1")
     why = rules.why_forbidden("www.example.com", 443, "1.1.1.1")
     assert why is not None
-    assert why.startswith("only what is on the allow list may be called (TOCSIN_EGRESS_DENY has *)")
+    assert why.startswith(
+        "only addresses on the allow list may be called (TOCSIN_EGRESS_DENY has *)"
+    )
     assert "start the server with --egress-allow " in why
 
 
 def test_ports_can_be_limited() -> None:
-    rules = EgressRules.read(allow="10.0.0.0/8,10.0.0.7:9999", ports="443, 8000-8010")
+    rules = EgressRules.parse(allow="10.0.0.0/8,10.0.0.7:9999", ports="443, 8000-8010")
     assert allowed(rules, "x", 443, "1.1.1.1")
     assert allowed(rules, "x", 8005, "1.1.1.1")
     why = rules.why_forbidden("x", 22, "1.1.1.1")
     assert why == "port 22 is not among the ports of TOCSIN_EGRESS_PORTS"
     assert not allowed(rules, "x", 22, "10.0.0.1")
-    assert allowed(EgressRules.read(allow="10.0.0.7:9999", ports="443"), "x", 9999, "10.0.0.7")
+    assert allowed(EgressRules.parse(allow="10.0.0.7:9999", ports="443"), "x", 9999, "10.0.0.7")
 
 
 @pytest.mark.parametrize(
@@ -239,7 +241,7 @@ def test_ports_can_be_limited() -> None:
 )
 def test_rules_that_cannot_be_read_are_refused(given: dict[str, str], words: str) -> None:
     with pytest.raises(ValueError, match=words):
-        EgressRules.read(**given)
+        EgressRules.parse(**given)
 
 
 # --- through a proxy, which resolves the names
@@ -256,14 +258,14 @@ def test_what_a_proxy_is_asked_for_is_looked_at_by_its_spelling(host: str) -> No
 def test_names_that_a_proxy_resolves_are_held_to_the_lists() -> None:
     assert allowed(EgressRules(), "example.com", 443, "")
     assert allowed(EgressRules(), "8.8.8.8", 443, "")
-    assert not allowed(EgressRules.read(deny="*.bad.example"), "x.bad.example", 443, "")
-    only = EgressRules.read(allow="api.example.com,hooks.internal:8080", deny="*", ports="443")
+    assert not allowed(EgressRules.parse(deny="*.bad.example"), "x.bad.example", 443, "")
+    only = EgressRules.parse(allow="api.example.com,hooks.internal:8080", deny="*", ports="443")
     assert allowed(only, "api.example.com", 443, "")
     assert not allowed(only, "api.example.com", 80, "")
     assert allowed(only, "hooks.internal", 8080, "")
     assert not allowed(only, "hooks.internal", 8081, "")
     assert not allowed(only, "example.com", 443, "")
-    assert not allowed(EgressRules.read(ports="443"), "example.com", 22, "")
+    assert not allowed(EgressRules.parse(ports="443"), "example.com", 22, "")
 
 
 # --- the guard

@@ -22,7 +22,7 @@ from tocsin.domain.execution import ErrorKind, Reason, State, TriggerKind
 from tocsin.domain.job import DeliveryMode, JobStatus
 from tocsin.engine.buffer import ClaimStage
 from tocsin.engine.calls import START_BATCH
-from tocsin.engine.dispatch import PREPARE_BATCH
+from tocsin.engine.dispatch import OVERDUE, PREPARE_BATCH
 from tocsin.engine.lanes import EAGER_LIMIT, SLOW_CALL
 
 
@@ -105,9 +105,9 @@ def test_a_result_is_handed_on_and_the_claim_held_until_it_is_stored() -> None:
         await turns()
         (result,) = bench.results
         assert (result.state, len(result.attempts)) == (State.SUCCEEDED, 1)
-        assert bench.dispatcher.buffered == 1
+        assert bench.dispatcher.buffered_count == 1
         assert bench.dispatcher.in_flight == 0
-        bench.dispatcher.forget([one.execution.id])
+        bench.dispatcher.drop_claims([one.execution.id])
         assert bench.empty
 
     play(story)
@@ -137,7 +137,7 @@ def test_a_bug_in_making_the_call_ends_the_execution_and_frees_the_slot() -> Non
         await turns()
         (result,) = bench.results
         assert (result.state, kinds(result)) == (State.FAILED, [ErrorKind.PROTOCOL])
-        bench.dispatcher.forget([one.execution.id])
+        bench.dispatcher.drop_claims([one.execution.id])
         assert bench.empty
 
     play(story)
@@ -160,7 +160,7 @@ def test_a_bug_in_judging_a_call_costs_no_slot(monkeypatch: pytest.MonkeyPatch) 
         await turns()
         assert [result.state for result in bench.results] == [State.FAILED, State.SUCCEEDED]
         assert kinds(bench.results[0]) == [ErrorKind.PROTOCOL]
-        bench.dispatcher.forget([one.execution.id, other.execution.id])
+        bench.dispatcher.drop_claims([one.execution.id, other.execution.id])
         assert bench.empty
 
     play(story)
@@ -193,7 +193,7 @@ def test_a_claim_that_comes_back_before_its_result_is_known_to_be_stored_is_a_st
         await bench.hold(claim(JOB, attempts=(failed_attempt(),), available_at=NOW))
         assert strays == []
         room = bench.dispatcher.capacity.remaining
-        bench.dispatcher.forget([one.execution.id])
+        bench.dispatcher.drop_claims([one.execution.id])
         assert strays == [True]
         assert bench.dispatcher.capacity.remaining == room, "it is owned still, and comes back"
         assert len(bench.caller.ids) == 1
@@ -224,13 +224,13 @@ def test_a_lease_that_ends_between_the_slot_and_the_call_stops_the_call() -> Non
         bench = Bench(max_in_flight=1, max_per_lane=1, express=False)
         bench.begin()
         one = claim(JOB)
-        bench.dispatcher.hold([one])
+        bench.dispatcher.add_claims([one])
         assert stage(bench, one.execution.id) is ClaimStage.STARTING
         bench.clock.pass_by(10_000)
         await turns()
         assert bench.caller.ids == []
         assert stage(bench, one.execution.id) is ClaimStage.READY
-        bench.lease.renewed(bench.clock.monotonic())
+        bench.lease.mark_renewed(bench.clock.monotonic())
         bench.dispatcher.dispatch()
         await turns()
         assert bench.caller.ids == ids([one])
@@ -274,12 +274,35 @@ def test_a_burst_starts_in_slices_and_the_loop_goes_on_between() -> None:
                 asyncio.get_running_loop().call_soon(look)
 
         asyncio.get_running_loop().call_soon(look)
-        bench.dispatcher.hold(burst)
+        bench.dispatcher.add_claims(burst)
         await turns(100)
         assert seen[-1] == len(burst)
         steps = [later - earlier for earlier, later in pairwise(seen)]
         assert max(steps) <= START_BATCH
         assert sorted(bench.caller.ids) == sorted(ids(burst))
+
+    play(story)
+
+
+def test_slow_starts_come_in_smaller_batches_once_many_calls_run() -> None:
+    async def story() -> None:
+        bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=250)
+        bench.begin()
+        hosts = [target_job(f"job-{n}", f"http://host-{n}.example") for n in range(200)]
+        begin = bench.caller.begin
+
+        def begin_slowly(*args):
+            bench.clock.pass_by(1)
+            return begin(*args)
+
+        bench.caller.begin = begin_slowly
+        bench.dispatcher.add_claims([claim(host) for host in hosts])
+        running = [bench.dispatcher.in_flight]
+        while running[-1] < len(hosts):
+            await asyncio.sleep(0)
+            running.append(bench.dispatcher.in_flight)
+        assert running[0] == START_BATCH
+        assert max(later - earlier for earlier, later in pairwise(running)) == 16
 
     play(story)
 
@@ -292,7 +315,7 @@ def test_a_target_that_answers_at_once_gets_few_calls_at_a_time() -> None:
         bench.begin()
         await bench.hold(*many(JOB, 500))
         most = 0
-        while bench.dispatcher.buffered:
+        while bench.dispatcher.buffered_count:
             most = max(most, bench.dispatcher.in_flight)
             under_way = list(bench.caller._ends)
             assert under_way, "and yet somebody is always called"
@@ -300,7 +323,7 @@ def test_a_target_that_answers_at_once_gets_few_calls_at_a_time() -> None:
             for one in under_way:
                 bench.caller.succeed(one)
             await turns()
-            bench.dispatcher.forget([one.id for one in bench.results])
+            bench.dispatcher.drop_claims([one.id for one in bench.results])
             bench.results.clear()
         assert most == EAGER_LIMIT
         assert bench.empty
@@ -378,6 +401,24 @@ def test_a_lone_claim_does_not_wait_for_a_burst_of_another_lane() -> None:
     play(story)
 
 
+def test_a_due_call_starts_between_responses_that_keep_the_timer_waiting() -> None:
+    async def story() -> None:
+        bench = Bench()
+        bench.begin()
+        first, second, lone = *many(JOB, 2, NOW), claim(OTHER, NOW + 10)
+        await bench.hold(first, second, lone)
+        bench.clock.pass_by(9)
+        bench.caller.succeed(first.execution.id)
+        assert lone.execution.id not in bench.caller.ids
+        bench.clock.pass_by(1 + OVERDUE)
+        bench.caller.succeed(second.execution.id)
+        if not Bench.express:
+            await turns()
+        assert bench.caller.ids[2:] == ids([lone])
+
+    play(story)
+
+
 def test_a_call_that_connected_past_the_end_of_the_lease_waits_for_the_next_proof() -> None:
     async def story() -> None:
         bench = Bench(express=False)
@@ -394,7 +435,7 @@ def test_a_call_that_connected_past_the_end_of_the_lease_waits_for_the_next_proo
         bench.dispatcher.dispatch()
         await turns()
         assert bench.caller.ids == ids([one])
-        bench.lease.renewed(bench.clock.monotonic())
+        bench.lease.mark_renewed(bench.clock.monotonic())
         bench.dispatcher.dispatch()
         await turns()
         assert bench.caller.ids == ids([one, one])
@@ -418,7 +459,7 @@ def test_a_loop_that_starved_past_the_end_of_the_lease_starts_no_call() -> None:
         assert bench.caller.ids == ids(some[:1])
         assert [stage(bench, one) for one in ids(some[1:3])] == [ClaimStage.READY] * 2
         assert bench.dispatcher.in_flight == 1, "what is under way goes on"
-        bench.lease.renewed(bench.clock.monotonic())
+        bench.lease.mark_renewed(bench.clock.monotonic())
         bench.dispatcher.dispatch()
         await turns()
         assert bench.caller.ids == ids(some[:3])
@@ -433,11 +474,11 @@ def test_a_clock_that_is_corrected_sets_the_timer_anew() -> None:
         one, two = claim(JOB, NOW + 3_000, salt="1"), claim(JOB, NOW + 9_000, salt="2")
         await bench.hold(one, two)
         bench.clock.wall += 2_000
-        bench.dispatcher.clock_moved()
+        bench.dispatcher.on_clock_change()
         await asyncio.sleep(1.001)
         assert bench.caller.ids == ids([one])
         bench.clock.wall += 6_500
-        bench.dispatcher.clock_moved()
+        bench.dispatcher.on_clock_change()
         await turns()
         assert bench.caller.ids == ids([one, two])
 
@@ -450,11 +491,11 @@ def test_abandoning_drops_everything_without_a_result() -> None:
         bench.begin()
         calling = many(JOB, 1)
         await bench.hold(*calling)
-        bench.dispatcher.hold([*many(OTHER, 3), claim(JOB, NOW + 500)])
+        bench.dispatcher.add_claims([*many(OTHER, 3), claim(JOB, NOW + 500)])
         stages = {held.stage for held in bench.dispatcher._claims.all()}
         starting = set() if Bench.express else {ClaimStage.STARTING}
         assert stages == {ClaimStage.CALLING, ClaimStage.READY, ClaimStage.WAITING} | starting
-        bench.dispatcher.abandon()
+        bench.dispatcher.abort_all()
         await turns()
         assert bench.caller.aborted[:1] == ids(calling)
         assert bench.caller.aborted == bench.caller.ids
@@ -471,10 +512,10 @@ def test_abandoning_leaves_the_slot_of_a_call_that_was_stopped_before_it_began()
         bench = Bench()
         bench.begin()
         stopped, revised = claim(JOB), claim(OTHER)
-        bench.dispatcher.hold([stopped, revised])
+        bench.dispatcher.add_claims([stopped, revised])
         bench.dispatcher.abort(ids([stopped]))
-        bench.dispatcher.revise([with_version(OTHER, 2, status=JobStatus.PAUSED)])
-        bench.dispatcher.abandon()
+        bench.dispatcher.on_jobs_changed([with_version(OTHER, 2, status=JobStatus.PAUSED)])
+        bench.dispatcher.abort_all()
         await turns()
         assert bench.empty
         assert bench.dispatcher.capacity.free_slots == 10
@@ -492,9 +533,9 @@ def test_a_new_definition_goes_out() -> None:
         one = claim(JOB, NOW + 60_000)
         await bench.hold(one)
         newer = with_version(JOB, 2)
-        bench.dispatcher.revise([newer])
+        bench.dispatcher.on_jobs_changed([newer])
         bench.clock.pass_by(60_000)
-        bench.lease.renewed(bench.clock.monotonic())
+        bench.lease.mark_renewed(bench.clock.monotonic())
         bench.dispatcher.dispatch()
         await turns()
         assert bench.caller.calls[0].job is newer
@@ -507,8 +548,8 @@ def test_older_news_does_not_undo_newer() -> None:
         bench = Bench()
         await bench.hold(claim(JOB))
         newer = with_version(JOB, 3)
-        bench.dispatcher.revise([newer])
-        bench.dispatcher.revise([with_version(JOB, 2, status=JobStatus.PAUSED)])
+        bench.dispatcher.on_jobs_changed([newer])
+        bench.dispatcher.on_jobs_changed([with_version(JOB, 2, status=JobStatus.PAUSED)])
         (held,) = bench.dispatcher._claims.all()
         assert held.claim.job is newer
         assert bench.results == []
@@ -534,17 +575,17 @@ def test_what_is_no_longer_called_for_ends_cancelled_wherever_it_waits(
         if at is ClaimStage.STARTING:
             bench.begin()
         one = claim(JOB, NOW + 60_000 if at is ClaimStage.WAITING else NOW)
-        bench.dispatcher.hold([one])
+        bench.dispatcher.add_claims([one])
         assert stage(bench, one.execution.id) is at
-        bench.dispatcher.revise([with_version(JOB, 2, **change)])
+        bench.dispatcher.on_jobs_changed([with_version(JOB, 2, **change)])
         (result,) = bench.results
         assert (result.state, result.reason) == (State.CANCELLED, reason)
         bench.clock.pass_by(60_000)
-        bench.lease.begin("inc-a", bench.clock.monotonic())
+        bench.lease.mark_acquired("inc-a", bench.clock.monotonic())
         bench.dispatcher.dispatch()
         await turns()
         assert bench.caller.ids == []
-        bench.dispatcher.forget([one.execution.id])
+        bench.dispatcher.drop_claims([one.execution.id])
         assert bench.empty
 
     play(story)
@@ -556,7 +597,7 @@ def test_what_is_calling_is_left_alone_by_a_change() -> None:
         bench.begin()
         one = claim(JOB)
         await bench.hold(one)
-        bench.dispatcher.revise([with_version(JOB, 2, status=JobStatus.PAUSED)])
+        bench.dispatcher.on_jobs_changed([with_version(JOB, 2, status=JobStatus.PAUSED)])
         await turns()
         assert bench.caller.aborted == []
         assert bench.results == []
@@ -571,7 +612,7 @@ def test_retries_and_what_was_asked_for_by_hand_outlive_a_new_schedule() -> None
         by_hand = claim(JOB, NOW + 5, salt="x", trigger=TriggerKind.MANUAL)
         await bench.hold(retry, by_hand)
         other = replace(JOB.spec, schedule=every(7_000, anchor=NOW + 1))
-        bench.dispatcher.revise([with_version(JOB, 2, spec=other)])
+        bench.dispatcher.on_jobs_changed([with_version(JOB, 2, spec=other)])
         assert bench.results == []
 
     play(story)
@@ -597,7 +638,7 @@ def test_what_was_ended_elsewhere_is_dropped_or_aborted(at: ClaimStage) -> None:
         if at not in {ClaimStage.WAITING, ClaimStage.READY}:
             bench.begin()
         one = claim(JOB, NOW + 50 if at is ClaimStage.WAITING else NOW)
-        bench.dispatcher.hold([one])
+        bench.dispatcher.add_claims([one])
         if at in {ClaimStage.CALLING, ClaimStage.RECORDING}:
             await turns()
         if at is ClaimStage.RECORDING:
@@ -616,7 +657,7 @@ def test_what_was_ended_elsewhere_is_dropped_or_aborted(at: ClaimStage) -> None:
             case _:
                 assert bench.caller.ids == []
                 assert bench.results == []
-        bench.dispatcher.forget([one.execution.id])
+        bench.dispatcher.drop_claims([one.execution.id])
         assert bench.empty
         assert bench.dispatcher.capacity.free_slots == 1
 
@@ -629,11 +670,11 @@ def test_a_check_aborts_the_call_it_looked_at_and_not_the_next_one_of_its_execut
         bench.begin()
         one = claim(JOB)
         await bench.hold(one)
-        looked_at = bench.dispatcher.calling_since(bench.clock.monotonic())
+        looked_at = bench.dispatcher.calls_started_before(bench.clock.monotonic())
         assert len(looked_at) == 1
         bench.caller.fail(one.execution.id)
         await turns()
-        bench.dispatcher.forget([one.execution.id])
+        bench.dispatcher.drop_claims([one.execution.id])
         await bench.hold(claim(JOB, attempts=(failed_attempt(),), available_at=NOW))
         bench.dispatcher.abort_calls(looked_at)
         await turns()
@@ -650,8 +691,8 @@ def test_calls_are_long_from_their_start_not_from_their_claim() -> None:
         began = bench.clock.monotonic()
         bench.clock.pass_by(1_000)
         await bench.hold(claim(OTHER))
-        assert len(bench.dispatcher.calling_since(began)) == 1
-        assert len(bench.dispatcher.calling_since(began + 1)) == 2
+        assert len(bench.dispatcher.calls_started_before(began)) == 1
+        assert len(bench.dispatcher.calls_started_before(began + 1)) == 2
 
     play(story)
 
@@ -665,16 +706,16 @@ def test_news_that_overtakes_the_claims_is_applied_to_them() -> None:
         bench.begin()
         paused, ended, fine = claim(JOB), claim(OTHER), claim(OTHER, NOW + 1)
         with bench.dispatcher.capacity.track_fetch():
-            bench.dispatcher.revise([with_version(JOB, 2, status=JobStatus.PAUSED)])
+            bench.dispatcher.on_jobs_changed([with_version(JOB, 2, status=JobStatus.PAUSED)])
             bench.dispatcher.abort([ended.execution.id])
-            bench.dispatcher.hold([paused, ended, fine])
+            bench.dispatcher.add_claims([paused, ended, fine])
         await turns()
         assert bench.caller.ids == []
         assert [result.id for result in bench.results] == ids([paused])
-        assert not bench.dispatcher.holds(ended.execution.id)
-        assert bench.dispatcher.holds(fine.execution.id)
+        assert not bench.dispatcher.is_buffered(ended.execution.id)
+        assert bench.dispatcher.is_buffered(fine.execution.id)
         with bench.dispatcher.capacity.track_fetch():
-            bench.dispatcher.hold([ended])
+            bench.dispatcher.add_claims([ended])
         await turns()
         assert bench.caller.ids == ids([ended]), "old news is not kept"
 
@@ -690,20 +731,20 @@ def test_reading_all_that_is_owned_finds_strays_and_what_is_not_owned_any_more()
         newer = with_version(JOB, 2)
         with bench.dispatcher.capacity.track_fetch(all_owned=True) as taking:
             await bench.hold(came_and_went, came)
-            bench.dispatcher.forget([came_and_went.execution.id])
+            bench.dispatcher.drop_claims([came_and_went.execution.id])
             versions = {
                 one.execution.id: one.job.version
                 for one in (kept, stray, came_and_went, replace(changed, job=newer))
             }
-            assert sorted(bench.dispatcher.missing_or_stale(taking, versions)) == sorted(
+            assert sorted(bench.dispatcher.find_claims_to_reload(taking, versions)) == sorted(
                 ids([stray, changed])
             )
             strays = bench.dispatcher.reconcile(
                 taking, versions, [stray, replace(changed, job=newer)]
             )
         assert strays == [stray]
-        assert not bench.dispatcher.holds(lost.execution.id)
-        assert bench.dispatcher.holds(came.execution.id), "claimed after that was read"
+        assert not bench.dispatcher.is_buffered(lost.execution.id)
+        assert bench.dispatcher.is_buffered(came.execution.id), "claimed after that was read"
         held = bench.dispatcher._claims.get(changed.execution.id)
         assert held is not None
         assert held.claim.job is newer
@@ -716,11 +757,11 @@ def test_a_claim_that_found_no_slot_is_turned_away() -> None:
         bench = Bench(max_in_flight=10, max_per_lane=1)
         bench.begin()
         first, second = many(JOB, 2)
-        bench.dispatcher.hold([first, second])
+        bench.dispatcher.add_claims([first, second])
         assert bench.dispatcher.drop_excess([first, second]) == ids([second])
         await turns()
         assert bench.caller.ids == ids([first])
-        assert bench.dispatcher.buffered == 1
+        assert bench.dispatcher.buffered_count == 1
 
     play(story)
 
@@ -730,13 +771,13 @@ def test_requests_are_prepared_while_they_wait_some_at_a_time() -> None:
         bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=1_000)
         bench.begin()
         claims = many(JOB, PREPARE_BATCH + 1, NOW + 50)
-        bench.dispatcher.hold(claims)
+        bench.dispatcher.add_claims(claims)
         await turns(1)
         held = bench.dispatcher._claims.all()
         assert sum(one.prepared is not None for one in held) == PREPARE_BATCH
         await turns()
         bench.clock.pass_by(50)
-        bench.dispatcher.clock_moved()
+        bench.dispatcher.on_clock_change()
         await turns()
         assert bench.caller.prepared == [(one, NOW + 50) for one in claims]
         assert all(one.prepared is None for one in held)
@@ -774,7 +815,7 @@ def test_room_is_told_of_when_there_is_some_of_the_kind_that_was_missing(by_room
         hangs, quick = claim(JOB), claim(OTHER)
         await bench.hold(hangs, quick)
         dispatcher.capacity.notify_when_free(
-            tell, room=lambda: dispatcher.capacity.free_slots, by_capacity=by_room
+            tell, available=lambda: dispatcher.capacity.free_slots, by_capacity=by_room
         )
         await asyncio.sleep(0.1)
         assert told == []
@@ -783,7 +824,7 @@ def test_room_is_told_of_when_there_is_some_of_the_kind_that_was_missing(by_room
         # The lane of the other one was full as well: it is of use that it is not any more.
         assert len(told) == 1
         dispatcher.capacity.notify_when_free(
-            tell, room=lambda: dispatcher.capacity.free_slots, by_capacity=False
+            tell, available=lambda: dispatcher.capacity.free_slots, by_capacity=False
         )
         await bench.hold(claim(OTHER, NOW + 1))
         bench.caller.succeed(bench.caller.ids[-1])
@@ -800,7 +841,7 @@ def test_looking_for_room_costs_nothing_while_there_is_none() -> None:
         await bench.hold(claim(JOB))
         dispatcher = bench.dispatcher
         dispatcher.capacity.notify_when_free(
-            print, room=lambda: dispatcher.capacity.free_slots, by_capacity=True
+            print, available=lambda: dispatcher.capacity.free_slots, by_capacity=True
         )
         loop = asyncio.get_running_loop()
         await asyncio.sleep(0.1)
@@ -821,13 +862,13 @@ def test_what_has_not_started_is_given_back_wherever_it_waits() -> None:
         calling = claim(JOB)
         await bench.hold(calling)
         others = [*many(OTHER, 3), claim(JOB, NOW + 500)]
-        bench.dispatcher.hold(others)
-        assert bench.dispatcher.take_unstarted() == ids(others)
+        bench.dispatcher.add_claims(others)
+        assert bench.dispatcher.drop_unstarted_claims() == ids(others)
         await turns()
         assert bench.caller.ids == ids([calling])
         bench.caller.succeed(calling.execution.id)
-        await bench.dispatcher.finish(1_000)
-        bench.dispatcher.forget(ids([calling]))
+        await bench.dispatcher.finish_calls(1_000)
+        bench.dispatcher.drop_claims(ids([calling]))
         assert bench.empty
 
     play(story)
@@ -844,7 +885,7 @@ def test_calls_that_outlast_the_grace_end_as_lost() -> None:
         loop = asyncio.get_running_loop()
         loop.call_later(0.2, bench.caller.succeed, quick.execution.id)
         began = loop.time()
-        await bench.dispatcher.finish(500)
+        await bench.dispatcher.finish_calls(500)
         assert loop.time() - began == pytest.approx(0.5)
         results = {result.id: result for result in bench.results}
         assert results[quick.execution.id].state is State.SUCCEEDED
@@ -853,7 +894,7 @@ def test_calls_that_outlast_the_grace_end_as_lost() -> None:
         lost = results[once.execution.id]
         assert (lost.state, lost.reason) == (State.FAILED, Reason.LOST)
         assert sorted(bench.caller.aborted) == sorted(ids([slow, once]))
-        bench.dispatcher.forget(results)
+        bench.dispatcher.drop_claims(results)
         assert bench.empty
 
     play(story)

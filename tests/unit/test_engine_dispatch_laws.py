@@ -101,7 +101,7 @@ class _Chances:
                     self._count += 1
                     due = NOW + 5 * (number % 2)
                     claims.append(claim(self._jobs[which], due, salt=str(self._count)))
-                dispatcher.hold(claims)
+                dispatcher.add_claims(claims)
                 dispatcher.drop_excess([one for one in claims if one.execution.exact])
             case "succeed" if calls:
                 self.end(bench.caller.succeed, calls[chance % len(calls)])
@@ -121,19 +121,19 @@ class _Chances:
                     job = replace(job, spec=replace(job.spec, target=target))
                 self._jobs[which] = job
                 paused = JobStatus.PAUSED if move == "pause" else job.status
-                dispatcher.revise([replace(job, status=paused)])
+                dispatcher.on_jobs_changed([replace(job, status=paused)])
             case "turn":
                 await turns(1 + chance % 3)
             case "lapse":
                 bench.clock.pass_by(5_000)
             case "renew" | "wait":
                 bench.clock.pass_by(10 if move == "wait" else 0)
-                bench.lease.renewed(bench.clock.monotonic())
+                bench.lease.mark_renewed(bench.clock.monotonic())
                 dispatcher.dispatch()
             case "abandon":
-                dispatcher.abandon()
+                dispatcher.abort_all()
             case "store":
-                dispatcher.forget([one.id for one in bench.results])
+                dispatcher.drop_claims([one.id for one in bench.results])
                 bench.results.clear()
             case _:
                 pass

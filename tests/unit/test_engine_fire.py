@@ -9,18 +9,18 @@ from typing import Any
 import pytest
 from tests.support.build import NO_LIMITS, NOW, at, changed, every, new_job, node, triggered
 from tests.support.engine_lab import INCARNATION, Bench, play, target_job, turns
+from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import ExecutionsChanged, JobsChanged
-from tocsin.domain.errors import Revoked, StoreUnavailable
+from tocsin.domain.errors import LeaseRevoked, StoreUnavailable
 from tocsin.domain.execution import Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.planning import apply_overlap_policy
-from tocsin.engine.adopt import ClaimReconciler
-from tocsin.engine.claim_loops import BATCH, SMALL_BATCH, AheadLoop, ExactLoop
+from tocsin.engine.claim_loops import BATCH, SMALL_BATCH, DueClaimLoop, PrefetchLoop
 from tocsin.engine.claiming import BUFFER_BATCH, Claimer, ClaimOutcome
-from tocsin.engine.meter import NoMeter
+from tocsin.engine.reconciler import ClaimReconciler
 from tocsin.store.port import ClaimRequest, ClaimResult, Planner
 
 ALLOW = {"overlap": Overlap.ALLOW}
@@ -66,13 +66,13 @@ class FireBench(Bench):
             lease=self.lease,
             clock=self.clock,
             bus=self.bus,
-            meter=NoMeter(),
+            meter=NoMetrics(),
             horizon=horizon,
         )
-        self.exact = ExactLoop(claiming=claiming, poll=poll)
-        self.ahead = AheadLoop(claiming=claiming, poll=poll, exact=self.exact)
+        self.exact = DueClaimLoop(claimer=claiming, poll=poll)
+        self.ahead = PrefetchLoop(claimer=claiming, poll=poll, exact=self.exact)
         self.adoption = ClaimReconciler(
-            store=self.store, claiming=claiming, interval=10_000, poll=poll
+            store=self.store, claimer=claiming, interval=10_000, poll=poll
         )
         claiming.on_unconfirmed = self.dispatcher.on_stray = self.adoption.wake
 
@@ -140,19 +140,19 @@ def test_a_large_claim_is_taken_over_in_parts_and_ends_with_the_lease() -> None:
         held: list[int] = []
 
         def look() -> None:
-            held.append(bench.dispatcher.buffered)
+            held.append(bench.dispatcher.buffered_count)
             if revoked_after is not None and held[-1] >= revoked_after:
-                bench.lease.lost()
-                bench.dispatcher.abandon()
+                bench.lease.mark_lost()
+                bench.dispatcher.abort_all()
             elif held[-1] < BATCH:
                 asyncio.get_running_loop().call_soon(look)
 
         asyncio.get_running_loop().call_soon(look)
         if revoked_after is None:
             await bench.step()
-            assert bench.dispatcher.buffered == BATCH
+            assert bench.dispatcher.buffered_count == BATCH
         else:
-            with pytest.raises(Revoked):
+            with pytest.raises(LeaseRevoked):
                 await bench.step()
             assert bench.empty
         steps = [later - earlier for earlier, later in pairwise(held)]
@@ -201,7 +201,7 @@ def test_claims_of_both_kinds_fit_into_the_room_together() -> None:
         await bench.join(*jobs_at(NOW + 500, 40), *jobs_at(NOW, 40, "http://two.example", **SKIP))
         for _ in range(50):
             await bench.step()
-            assert bench.dispatcher.buffered <= 20
+            assert bench.dispatcher.buffered_count <= 20
         assert bench.dispatcher.in_flight == 10
 
     play(story)
@@ -251,9 +251,9 @@ def test_more_than_one_batch_is_claimed_without_a_pause() -> None:
         bench = FireBench(max_held=100_000, max_in_flight=5_000, max_per_lane=5_000)
         await bench.join(*jobs_at(NOW + 900, BATCH + 1))
         assert await bench.step() == 0
-        assert bench.dispatcher.buffered == BATCH
+        assert bench.dispatcher.buffered_count == BATCH
         assert await bench.step() > 0
-        assert bench.dispatcher.buffered == BATCH + 1
+        assert bench.dispatcher.buffered_count == BATCH + 1
 
     play(story)
 
@@ -266,7 +266,7 @@ def test_a_claim_ahead_is_small_while_others_are_expected_at_their_instant() -> 
         asked = bench.store.requests
         for passes, limit in ((0, BATCH), (3_100, SMALL_BATCH), (900, SMALL_BATCH)):
             bench.clock.pass_by(passes)
-            bench.lease.renewed(bench.clock.monotonic())
+            bench.lease.mark_renewed(bench.clock.monotonic())
             await bench.step()
             assert asked[-1].ahead_limit == limit
         assert len(bench.caller.ids) == 1
@@ -287,7 +287,7 @@ def test_a_burst_that_may_be_claimed_ahead_hurries_nobody() -> None:
         assert not bench.exact.expects_claims()
         await bench.step()
         assert bench.store.requests[-1].ahead_limit == BATCH
-        assert bench.dispatcher.buffered == BATCH
+        assert bench.dispatcher.buffered_count == BATCH
         bench.clock.pass_by(7_050)
         assert bench.exact.expects_claims()
 
@@ -305,7 +305,7 @@ def test_an_idle_node_looks_once_per_poll_for_both_kinds() -> None:
         asked = bench.store.requests[before:]
         assert len(asked) <= 7
         assert all(one.ahead_limit and one.exact_limit for one in asked[:-1])
-        bench.lease.renewed(bench.clock.monotonic())
+        bench.lease.mark_renewed(bench.clock.monotonic())
         await asyncio.sleep(1.2)
         (call,) = bench.caller.calls
         assert call.execution.exact
@@ -328,7 +328,7 @@ def test_what_was_heard_of_during_a_claim_for_both_kinds_is_not_slept_through() 
         bench.store.slow["claim"] = asyncio.Event()
         await asyncio.sleep(0.1)  # The next claim has looked at the store, and is on its way.
         await bench.add(*jobs_at(NOW + 950, 1, **SKIP))
-        bench.exact.nudge(NOW + 950)
+        bench.exact.notify_due(NOW + 950)
         bench.store.slow.pop("claim").set()
         await asyncio.sleep(0.41)
         assert len(bench.caller.calls) == 1
@@ -373,7 +373,7 @@ def test_claims_ahead_leave_room_for_what_comes_at_its_instant() -> None:
         await bench.join()
         while await bench.step() == 0:
             pass
-        assert bench.dispatcher.buffered == 38
+        assert bench.dispatcher.buffered_count == 38
         await bench.add(*jobs_at(NOW, 3, "http://new.example", **SKIP))
         await bench.exact.step(NOW)
         await turns()
@@ -396,7 +396,7 @@ def test_two_claims_at_once_do_not_take_the_same_room() -> None:
         assert bench.dispatcher.capacity.remaining == 8
         bench.store.slow["claim"].set()
         await asyncio.gather(*both)
-        assert (bench.dispatcher.buffered, bench.dispatcher.capacity.remaining) == (12, 8)
+        assert (bench.dispatcher.buffered_count, bench.dispatcher.capacity.remaining) == (12, 8)
 
     play(story)
 
@@ -434,7 +434,7 @@ def test_one_that_finds_no_slot_in_its_lane_is_given_back_at_once() -> None:
         await bench.join(*jobs_at(NOW, 2, **SKIP))
         await bench.step()
         assert sorted(row.state for row in bench.rows()) == [State.CLAIMED, State.PENDING]
-        assert bench.dispatcher.buffered == 1
+        assert bench.dispatcher.buffered_count == 1
 
     play(story)
 
@@ -487,7 +487,7 @@ def test_a_claim_whose_answer_was_lost_is_adopted() -> None:
         bench.store.loses["claim"] = StoreUnavailable("lost")
         with pytest.raises(StoreUnavailable):
             await bench.ahead.step(NOW)
-        assert bench.dispatcher.buffered == 0
+        assert bench.dispatcher.buffered_count == 0
         assert await bench.adoption.step() == 2
         await turns()
         assert len(bench.caller.ids) == 2
@@ -503,9 +503,9 @@ def test_room_is_kept_for_a_claim_whose_answer_was_lost() -> None:
         bench.store.loses["claim"] = StoreUnavailable("lost")
         with pytest.raises(StoreUnavailable):
             await bench.ahead.step(NOW)
-        assert (bench.dispatcher.buffered, bench.dispatcher.capacity.remaining) == (0, 3)
+        assert (bench.dispatcher.buffered_count, bench.dispatcher.capacity.remaining) == (0, 3)
         await bench.adoption.step()
-        assert (bench.dispatcher.buffered, bench.dispatcher.capacity.remaining) == (1, 3)
+        assert (bench.dispatcher.buffered_count, bench.dispatcher.capacity.remaining) == (1, 3)
 
     play(story)
 
@@ -522,7 +522,7 @@ def test_what_a_claim_brings_while_the_owned_are_read_is_no_stray() -> None:
         adopting = asyncio.create_task(bench.adoption.step())
         await turns()
         assert not adopting.done()
-        assert bench.dispatcher.buffered == 0
+        assert bench.dispatcher.buffered_count == 0
         bench.store.slow["claim"].set()
         await claiming
         assert await adopting == 0
@@ -537,7 +537,7 @@ def test_adopting_does_not_read_again_what_a_claim_has_completed() -> None:
         bench = FireBench()
         await bench.join(*jobs_at(NOW + 500, 5))
         await bench.step()
-        assert bench.dispatcher.buffered == 5
+        assert bench.dispatcher.buffered_count == 5
         await bench.adoption.step()
         assert "owned_claims" not in bench.store.methods
 
@@ -556,9 +556,9 @@ def test_what_ends_while_the_owned_are_read_is_not_adopted() -> None:
         bench.caller.succeed(one)
         await turns()
         await bench.store.record(
-            INCARNATION, bench.results, now=NOW, void=lambda _execution, _job: None
+            INCARNATION, bench.results, now=NOW, cancel_check=lambda _execution, _job: None
         )
-        bench.dispatcher.forget([one])
+        bench.dispatcher.drop_claims([one])
         bench.store.slow["owned_claims"].set()
         assert await adopting == 0
         assert bench.caller.ids == [one]
@@ -595,13 +595,13 @@ def test_claims_that_come_after_the_lease_was_lost_are_not_held() -> None:
         bench.store.slow["claim"] = asyncio.Event()
         stepping = asyncio.create_task(bench.ahead.step(NOW))
         await turns()
-        bench.lease.lost()
-        bench.lease.begin("inc-b", bench.clock.monotonic())
+        bench.lease.mark_lost()
+        bench.lease.mark_acquired("inc-b", bench.clock.monotonic())
         bench.store.slow["claim"].set()
-        with pytest.raises(Revoked) as caught:
+        with pytest.raises(LeaseRevoked) as caught:
             await stepping
         assert caught.value.incarnation == INCARNATION, "and not the new one"
-        assert bench.dispatcher.buffered == 0
+        assert bench.dispatcher.buffered_count == 0
 
     play(story)
 
@@ -611,8 +611,8 @@ def test_a_revoked_node_hears_of_it_by_its_claim() -> None:
         bench = FireBench(follows=True)
         told: list[str] = []
         bench.exact.on_revoked = bench.ahead.on_revoked = told.append
-        bench.lease.begin("never-registered", bench.clock.monotonic())
-        bench.store.fails["claim"] = Revoked("never-registered")
+        bench.lease.mark_acquired("never-registered", bench.clock.monotonic())
+        bench.store.fails["claim"] = LeaseRevoked("never-registered")
         bench.run()
         await asyncio.sleep(0.1)
         await bench.stop()
@@ -647,10 +647,10 @@ def test_a_nudge_for_something_soon_makes_it_look_at_once(horizon: int, poll: in
         await asyncio.sleep(0.1)
         await bench.add(*jobs_at(NOW + 150, 1))
         asked = len(bench.store.requests)
-        bench.ahead.nudge(NOW + 3_600_000)
+        bench.ahead.notify_due(NOW + 3_600_000)
         await asyncio.sleep(0.01)
         assert len(bench.store.requests) == asked, "not for what is far away"
-        bench.ahead.nudge(NOW + 150)
+        bench.ahead.notify_due(NOW + 150)
         await asyncio.sleep(0.06)
         assert len(bench.caller.ids) == 1
         await bench.stop()
@@ -667,7 +667,7 @@ def test_a_clock_that_is_set_back_does_not_put_it_to_sleep() -> None:
         # Between the claim and the computing of the pause.
         bench.clock.wall -= 3_600_000
         asked = len(bench.store.requests)
-        bench.lease.renewed(bench.clock.monotonic())
+        bench.lease.mark_renewed(bench.clock.monotonic())
         await asyncio.sleep(2)
         assert len(bench.store.requests) >= asked + 3
         await bench.stop()
@@ -683,10 +683,10 @@ def test_an_error_is_followed_by_adopting_and_does_not_end_the_loop() -> None:
         await asyncio.sleep(0.1)
         await bench.add(*jobs_at(NOW + 300, 1))
         bench.store.loses["claim"] = StoreUnavailable("lost")
-        bench.ahead.nudge(NOW + 300)
+        bench.ahead.notify_due(NOW + 300)
         await asyncio.sleep(0.3)
         assert len(bench.caller.ids) == 1
-        assert bench.store.methods.count("owned_versions") == 2
+        assert bench.store.methods.count("owned_job_versions") == 2
         await bench.stop()
 
     play(story)
@@ -705,7 +705,7 @@ def test_stopping_lets_the_claim_under_way_come_in() -> None:
         bench.store.slow["claim"].set()
         await asyncio.sleep(0.01)
         assert stopping.done()
-        assert bench.dispatcher.buffered == 1
+        assert bench.dispatcher.buffered_count == 1
 
     play(story)
 

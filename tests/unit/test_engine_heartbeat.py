@@ -7,12 +7,12 @@ from tests.support.build import NO_LIMITS, NOW, claim_request, new_job, node
 from tests.support.engine_lab import Bench, play, target_job, turns
 from tests.support.stores import InMemory
 
-from tocsin.domain.errors import Revoked, StoreUnavailable
+from tocsin.domain.errors import LeaseRevoked, StoreUnavailable
 from tocsin.domain.execution import Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.planning import plan_fires
+from tocsin.engine.maintenance.clock_sync import ClockSync
 from tocsin.engine.maintenance.heartbeat import Heartbeat
-from tocsin.engine.maintenance.timekeeper import Timekeeper
 from tocsin.store.port import Claim, Node
 
 TTL = 5_000
@@ -32,8 +32,8 @@ class Beating(Bench):
             lease=self.lease,
             dispatcher=self.dispatcher,
             clock=self.clock,
-            timekeeper=Timekeeper(
-                store=self.store, clock=self.clock, on_moved=self.dispatcher.clock_moved
+            clock_sync=ClockSync(
+                store=self.store, clock=self.clock, on_moved=self.dispatcher.on_clock_change
             ),
             ttl=TTL,
             interval=1_000,
@@ -94,7 +94,7 @@ def test_a_revoked_lease_is_reported_with_its_incarnation() -> None:
         bench = Beating()
         await bench.beat()
         await bench.store.leave("inc-1")
-        with pytest.raises(Revoked) as caught:
+        with pytest.raises(LeaseRevoked) as caught:
             await bench.beat()
         assert caught.value.incarnation == "inc-1"
 
@@ -146,7 +146,7 @@ def test_a_slow_renewal_does_not_revive_a_lease_that_was_lost_meanwhile() -> Non
         bench.gates["renew"] = asyncio.Event()
         beating = asyncio.create_task(bench.beat())
         await turns()
-        bench.lease.lost()
+        bench.lease.mark_lost()
         bench.gates["renew"].set()
         await beating
         assert not bench.lease.held

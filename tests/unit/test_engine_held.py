@@ -17,10 +17,10 @@ def test_claims_leave_at_their_instants_earliest_first() -> None:
     late, early = claim(JOB, NOW + 20), claim(JOB, NOW + 10)
     for one in (late, early):
         assert claims.add(one)
-    assert claims.next_instant() == NOW + 10
+    assert claims.next_due_time() == NOW + 10
     assert leave(claims, NOW + 9) == []
     assert leave(claims, NOW + 20) == ids([early, late])
-    assert claims.next_instant() is None
+    assert claims.next_due_time() is None
 
 
 def test_a_burst_at_one_instant_leaves_in_the_order_in_which_it_came() -> None:
@@ -82,9 +82,9 @@ def test_claims_are_found_by_job() -> None:
     other = target_job("other")
     for one in (claim(JOB, NOW), claim(JOB, NOW + 1), claim(other)):
         claims.add(one)
-    found: list[BufferedClaim] = list(claims.of_job(JOB.id))
+    found: list[BufferedClaim] = list(claims.claims_of_job(JOB.id))
     assert [held.claim.job.name for held in found] == ["one", "one"]
-    assert list(claims.of_job("nobody")) == []
+    assert list(claims.claims_of_job("nobody")) == []
 
 
 def test_a_lane_is_crowded_from_its_share_on() -> None:

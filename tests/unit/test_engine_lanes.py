@@ -11,7 +11,7 @@ from tests.support.scale import examples
 
 from tocsin.domain.job import DeliveryMode, Job
 from tocsin.engine.buffer import BufferedClaim
-from tocsin.engine.lanes import Lanes
+from tocsin.engine.lanes import LaneScheduler
 
 ONE, TWO, THREE = (target_job(name, f"http://{name}.example") for name in ("one", "two", "three"))
 SAME_HOST = target_job("lone", "http://one.example")
@@ -23,19 +23,19 @@ EXACT, EXACT_TWO = (
 ALL = (ONE, TWO, THREE, SAME_HOST, EXACT, EXACT_TWO, MOVED)
 
 
-def held(lanes: Lanes, of: object, count: int = 1) -> list[BufferedClaim]:
+def held(lanes: LaneScheduler, of: object, count: int = 1) -> list[BufferedClaim]:
     added = [BufferedClaim(one) for one in many(of, count)]  # type: ignore[arg-type]
     for one in added:
         lanes.add(one.lane, [one])
     return added
 
 
-def take(lanes: Lanes) -> list[str]:
-    return [one.claim.job.name for one in lanes.take()]
+def take(lanes: LaneScheduler) -> list[str]:
+    return [one.claim.job.name for one in lanes.take_startable()]
 
 
 def test_lanes_take_turns() -> None:
-    lanes = Lanes(max_in_flight=6, max_per_lane=6, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=6, max_per_lane=6, max_per_job=100)
     held(lanes, ONE, 100)
     held(lanes, TWO, 2)
     held(lanes, THREE, 2)
@@ -43,35 +43,53 @@ def test_lanes_take_turns() -> None:
 
 
 def test_a_free_slot_stays_with_the_origin_that_has_an_idle_connection() -> None:
-    lanes = Lanes(max_in_flight=6, max_per_lane=6, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=6, max_per_lane=6, max_per_job=100)
     for job in (ONE, TWO, THREE):
         held(lanes, job, 50)
     take(lanes)
     for job in (THREE, THREE, ONE, TWO, ONE):
-        lanes.release(BufferedClaim(claim(job)))
+        lanes.release_slot(BufferedClaim(claim(job)))
         assert take(lanes) == [job.name]
 
 
 def test_a_free_slot_goes_to_the_origin_with_the_fewest_calls() -> None:
-    lanes = Lanes(max_in_flight=6, max_per_lane=6, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=6, max_per_lane=6, max_per_job=100)
     held(lanes, ONE, 50)
     take(lanes)
     held(lanes, TWO, 50)
     started = []
     for _ in range(4):
-        lanes.release(BufferedClaim(claim(ONE)))
+        lanes.release_slot(BufferedClaim(claim(ONE)))
         started += take(lanes)
     assert started == ["two", "two", "two", "one"]
 
 
 def test_a_lone_call_precedes_the_backlogs_of_others() -> None:
-    lanes = Lanes(max_in_flight=2, max_per_lane=6, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=2, max_per_lane=6, max_per_job=100)
     held(lanes, ONE, 50)
     held(lanes, TWO, 50)
-    for one in list(lanes.take()):
-        lanes.release(one)
+    for one in list(lanes.take_startable()):
+        lanes.release_slot(one)
     held(lanes, THREE)
     assert take(lanes) == ["three", "one"]
+
+
+def test_a_lone_call_waits_neither_for_a_burst_to_start_nor_for_its_slots() -> None:
+    def lone(number: int) -> list[BufferedClaim]:
+        return held(lanes, target_job("lone", f"http://lone-{number}.example"))
+
+    lanes = LaneScheduler(max_in_flight=64, max_per_lane=64, max_per_job=100)
+    for job in (ONE, TWO, THREE):
+        burst = [BufferedClaim(one) for one in many(job, 50)]
+        lanes.add(burst[0].lane, burst)
+    lone(0)
+    started = take(lanes)
+    assert (started[0], len(started)) == ("lone", 60)
+    for number in range(1, 5):
+        lone(number)
+    assert take(lanes) == ["lone"] * 2
+    held(lanes, EXACT, 3)
+    assert take(lanes) == ["exact-one"] * 2
 
 
 def test_an_origin_does_not_wait_for_another_that_shares_its_lane_in_the_store() -> None:
@@ -79,36 +97,36 @@ def test_an_origin_does_not_wait_for_another_that_shares_its_lane_in_the_store()
     twin = next(
         job for one in origins if (job := target_job("twin", one)).spec.lane == ONE.spec.lane
     )
-    lanes = Lanes(max_in_flight=10, max_per_lane=2, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=10, max_per_lane=2, max_per_job=100)
     held(lanes, ONE, 5)
     held(lanes, twin)
     assert take(lanes) == ["one", "twin", "one"]
-    assert lanes.full() == {ONE.spec.lane}
+    assert lanes.full_lanes() == {ONE.spec.lane}
 
 
 def test_a_full_lane_is_passed_over_until_one_of_its_calls_ends() -> None:
-    lanes = Lanes(max_in_flight=10, max_per_lane=2, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=10, max_per_lane=2, max_per_job=100)
     held(lanes, ONE, 5)
     held(lanes, TWO, 1)
     assert Counter(take(lanes)) == {"one": 2, "two": 1}
     assert take(lanes) == []
-    lanes.release(BufferedClaim(claim(ONE)))
+    lanes.release_slot(BufferedClaim(claim(ONE)))
     assert take(lanes) == ["one"]
 
 
 def test_no_more_than_max_in_flight_are_under_way() -> None:
-    lanes = Lanes(max_in_flight=3, max_per_lane=3, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=3, max_per_lane=3, max_per_job=100)
     held(lanes, ONE, 2)
     held(lanes, TWO, 2)
     assert len(take(lanes)) == 3
     assert lanes.in_flight == 3
     assert take(lanes) == []
-    lanes.release(BufferedClaim(claim(TWO)))
+    lanes.release_slot(BufferedClaim(claim(TWO)))
     assert len(take(lanes)) == 1
 
 
 def test_what_waits_in_a_full_lane_takes_no_free_slot_from_the_others() -> None:
-    lanes = Lanes(max_in_flight=10, max_per_lane=2, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=10, max_per_lane=2, max_per_job=100)
     held(lanes, ONE, 50)
     take(lanes)
     assert lanes.free_slots() == 8
@@ -117,34 +135,34 @@ def test_what_waits_in_a_full_lane_takes_no_free_slot_from_the_others() -> None:
 
 
 def test_a_lane_is_full_with_what_is_ready_and_saturated_with_a_refill_on_top() -> None:
-    lanes = Lanes(max_in_flight=10, max_per_lane=2, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=10, max_per_lane=2, max_per_job=100)
     held(lanes, ONE, 1)
-    assert lanes.full() == frozenset()
+    assert lanes.full_lanes() == frozenset()
     held(lanes, ONE, 1)
-    assert lanes.full() == {ONE.spec.lane}
+    assert lanes.full_lanes() == {ONE.spec.lane}
     take(lanes)
     held(lanes, ONE, 1)
-    assert lanes.saturated() == frozenset()
+    assert lanes.saturated_lanes() == frozenset()
     held(lanes, ONE, 1)
-    assert lanes.saturated() == {ONE.spec.lane}
+    assert lanes.saturated_lanes() == {ONE.spec.lane}
 
 
 def test_one_that_is_taken_out_is_not_taken() -> None:
-    lanes = Lanes(max_in_flight=10, max_per_lane=5, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=10, max_per_lane=5, max_per_job=100)
     first, second = held(lanes, ONE, 2)
     lanes.remove(first)
     lanes.remove(first)
-    assert list(lanes.take()) == [second]
+    assert list(lanes.take_startable()) == [second]
     lanes.remove(BufferedClaim(claim(TWO)))
 
 
 def test_nothing_is_left_when_all_have_ended() -> None:
-    lanes = Lanes(max_in_flight=10, max_per_lane=1, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=10, max_per_lane=1, max_per_job=100)
     gone = held(lanes, ONE, 3)
     for one in gone[1:]:
         lanes.remove(one)
     take(lanes)
-    lanes.release(BufferedClaim(claim(ONE)))
+    lanes.release_slot(BufferedClaim(claim(ONE)))
     assert nothing_left(lanes)
 
 
@@ -152,32 +170,32 @@ def test_nothing_is_left_when_all_have_ended() -> None:
 
 
 def test_a_lane_has_its_eager_calls_and_one_more_for_each_that_lasts_up_to_its_limit() -> None:
-    lanes = Lanes(max_in_flight=100, max_per_lane=5, max_per_job=100, eager=2)
+    lanes = LaneScheduler(max_in_flight=100, max_per_lane=5, max_per_job=100, eager=2)
     held(lanes, ONE, 20)
     held(lanes, TWO, 1)
-    first = list(lanes.take())
+    first = list(lanes.take_startable())
     assert Counter(one.claim.job.name for one in first) == {"one": 2, "two": 1}
     assert lanes.is_throttled
-    assert not lanes.startable
+    assert not lanes.can_start
     ones = [one for one in first if one.claim.job is ONE]
     lanes.mark_slow(ones[0])
     lanes.mark_slow(ones[0])
     assert take(lanes) == ["one"], "once for each"
     lanes.mark_slow(ones[1])
-    more = list(lanes.take())
+    more = list(lanes.take_startable())
     assert len(more) == 1
-    lanes.release(ones[0])
+    lanes.release_slot(ones[0])
     assert take(lanes) == [], "two that do not last are under way still"
-    lanes.release(more[0])
+    lanes.release_slot(more[0])
     assert take(lanes) == ["one"]
     for one in lanes._ready:
         assert lanes._calling[one] == 3
 
 
 def test_at_its_limit_a_lane_does_not_wait_for_calls_to_last() -> None:
-    lanes = Lanes(max_in_flight=100, max_per_lane=2, max_per_job=100, eager=8)
+    lanes = LaneScheduler(max_in_flight=100, max_per_lane=2, max_per_job=100, eager=8)
     held(lanes, ONE, 20)
-    first = list(lanes.take())
+    first = list(lanes.take_startable())
     assert len(first) == 2
     assert not lanes.is_throttled
     lanes.mark_slow(first[0])
@@ -185,21 +203,21 @@ def test_at_its_limit_a_lane_does_not_wait_for_calls_to_last() -> None:
 
 
 def test_a_lane_whose_ready_claims_are_gone_is_not_held_back() -> None:
-    lanes = Lanes(max_in_flight=100, max_per_lane=5, max_per_job=100, eager=1)
+    lanes = LaneScheduler(max_in_flight=100, max_per_lane=5, max_per_job=100, eager=1)
     ready = held(lanes, ONE, 2)
-    list(lanes.take())
+    list(lanes.take_startable())
     assert lanes.is_throttled
     lanes.remove(ready[1])
     assert not lanes.is_throttled
 
 
 def test_claims_at_their_instant_go_beside_the_eager_ones_and_those_behind_them_do_not() -> None:
-    lanes = Lanes(max_in_flight=100, max_per_lane=4, max_per_job=100, eager=1)
+    lanes = LaneScheduler(max_in_flight=100, max_per_lane=4, max_per_job=100, eager=1)
     held(lanes, ONE, 5)
     assert take(lanes) == ["one"]
     exact = held(lanes, EXACT, 2)
     lanes.remove(exact[0])
-    assert list(lanes.take()) == [exact[1]]
+    assert list(lanes.take_startable()) == [exact[1]]
     assert lanes.is_throttled
     lanes.remove(held(lanes, EXACT, 1)[0])
     assert take(lanes) == [], "nor when the one before them is taken away"
@@ -209,79 +227,79 @@ def test_claims_at_their_instant_go_beside_the_eager_ones_and_those_behind_them_
 
 
 def test_what_a_job_has_beyond_its_limit_waits_without_a_slot_and_without_its_lane() -> None:
-    lanes = Lanes(max_in_flight=20, max_per_lane=10, max_per_job=2)
+    lanes = LaneScheduler(max_in_flight=20, max_per_lane=10, max_per_job=2)
     first, second, third, fourth = held(lanes, ONE, 4)
     (lone,) = held(lanes, SAME_HOST)
-    assert list(lanes.take()) == [first, second, lone]
+    assert list(lanes.take_startable()) == [first, second, lone]
     assert lanes.free_slots() == 17, "what waits for its job takes no slot"
-    assert lanes.full() == frozenset(), "nor does it fill its lane"
-    lanes.release(first)
-    assert list(lanes.take()) == [third]
-    lanes.release(lone)
-    assert list(lanes.take()) == []
+    assert lanes.full_lanes() == frozenset(), "nor does it fill its lane"
+    lanes.release_slot(first)
+    assert list(lanes.take_startable()) == [third]
+    lanes.release_slot(lone)
+    assert list(lanes.take_startable()) == []
     lanes.remove(fourth)
-    lanes.release(second)
-    assert list(lanes.take()) == []
+    lanes.release_slot(second)
+    assert list(lanes.take_startable()) == []
 
 
 def test_a_slot_of_a_job_goes_to_the_claim_that_has_waited_longest() -> None:
-    lanes = Lanes(max_in_flight=20, max_per_lane=10, max_per_job=1)
+    lanes = LaneScheduler(max_in_flight=20, max_per_lane=10, max_per_job=1)
     first, second, third = held(lanes, ONE, 3)
-    assert list(lanes.take()) == [first]
+    assert list(lanes.take_startable()) == [first]
     (fourth,) = held(lanes, ONE)
     for one, then in ((first, second), (second, third), (third, fourth)):
-        lanes.release(one)
-        assert list(lanes.take()) == [then]
+        lanes.release_slot(one)
+        assert list(lanes.take_startable()) == [then]
 
 
 def test_those_that_were_set_aside_are_let_in_in_the_order_in_which_they_came() -> None:
-    lanes = Lanes(max_in_flight=20, max_per_lane=10, max_per_job=2)
+    lanes = LaneScheduler(max_in_flight=20, max_per_lane=10, max_per_job=2)
     first, second, third, fourth = held(lanes, ONE, 4)
-    assert list(lanes.take()) == [first, second]
-    lanes.release(first)
-    lanes.release(second)
-    assert list(lanes.take()) == [third, fourth]
+    assert list(lanes.take_startable()) == [first, second]
+    lanes.release_slot(first)
+    lanes.release_slot(second)
+    assert list(lanes.take_startable()) == [third, fourth]
 
 
 def test_a_claim_that_was_set_aside_goes_back_into_its_own_lane() -> None:
-    lanes = Lanes(max_in_flight=20, max_per_lane=10, max_per_job=1)
+    lanes = LaneScheduler(max_in_flight=20, max_per_lane=10, max_per_job=1)
     (before,) = held(lanes, ONE)
     after, gone = held(lanes, MOVED, 2)
-    assert list(lanes.take()) == [before]
-    lanes.release(before)
-    assert list(lanes.take()) == [after]
-    lanes.release(after)
+    assert list(lanes.take_startable()) == [before]
+    lanes.release_slot(before)
+    assert list(lanes.take_startable()) == [after]
+    lanes.release_slot(after)
     lanes.remove(gone)
-    assert list(lanes.take()) == []
+    assert list(lanes.take_startable()) == []
     assert nothing_left(lanes)
 
 
 def test_the_slot_of_one_that_is_taken_out_goes_to_the_next_of_its_job() -> None:
-    lanes = Lanes(max_in_flight=20, max_per_lane=10, max_per_job=1)
+    lanes = LaneScheduler(max_in_flight=20, max_per_lane=10, max_per_job=1)
     first, second, third = held(lanes, ONE, 3)
-    assert list(lanes.take()) == [first]
-    lanes.release(first)
+    assert list(lanes.take_startable()) == [first]
+    lanes.release_slot(first)
     lanes.remove(second)
-    assert list(lanes.take()) == [third]
+    assert list(lanes.take_startable()) == [third]
 
 
 # --- claims that come at their instant
 
 
 def test_a_burst_that_was_claimed_ahead_leaves_slots_for_what_comes_at_its_instant() -> None:
-    lanes = Lanes(max_in_flight=32, max_per_lane=32, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=32, max_per_lane=32, max_per_job=100)
     held(lanes, ONE, 100)
     assert take(lanes) == ["one"] * 30
     assert lanes.free_slots() == 2
     held(lanes, EXACT, 3)
-    assert lanes.startable
+    assert lanes.can_start
     assert take(lanes) == ["exact-one"] * 2
-    assert not lanes.startable
+    assert not lanes.can_start
     assert lanes.free_slots() == 0
 
 
 def test_what_comes_at_its_instant_goes_before_what_was_claimed_ahead() -> None:
-    lanes = Lanes(max_in_flight=3, max_per_lane=3, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=3, max_per_lane=3, max_per_job=100)
     held(lanes, ONE, 2)
     held(lanes, TWO, 2)
     held(lanes, EXACT, 2)
@@ -289,28 +307,28 @@ def test_what_comes_at_its_instant_goes_before_what_was_claimed_ahead() -> None:
 
 
 def test_a_lane_whose_claim_at_its_instant_is_gone_does_not_stand_before_those_of_others() -> None:
-    lanes = Lanes(max_in_flight=32, max_per_lane=32, max_per_job=100)
+    lanes = LaneScheduler(max_in_flight=32, max_per_lane=32, max_per_job=100)
     held(lanes, THREE, 30)
     assert len(take(lanes)) == 30
     held(lanes, TWO)
     (at_its_instant,) = held(lanes, EXACT)
     (gone,) = held(lanes, EXACT_TWO)
     lanes.remove(gone)
-    assert lanes.startable
-    assert list(lanes.take()) == [at_its_instant]
+    assert lanes.can_start
+    assert list(lanes.take_startable()) == [at_its_instant]
 
 
 def test_of_what_came_at_its_instant_that_is_turned_away_which_finds_no_slot() -> None:
-    lanes = Lanes(max_in_flight=32, max_per_lane=20, max_per_job=2)
+    lanes = LaneScheduler(max_in_flight=32, max_per_lane=20, max_per_job=2)
     held(lanes, ONE, 19)
     assert len(take(lanes)) == 2
     came = held(lanes, EXACT, 3)
     assert lanes.drop_excess(came) == [came[2]], "a job has its limit at its instant too"
-    assert list(lanes.take()) == came[:2]
+    assert list(lanes.take_startable()) == came[:2]
 
 
 def test_what_waits_for_its_lane_keeps_back_nothing_of_its_job_in_another() -> None:
-    lanes = Lanes(max_in_flight=3, max_per_lane=2, max_per_job=2)
+    lanes = LaneScheduler(max_in_flight=3, max_per_lane=2, max_per_job=2)
     (one,) = held(lanes, ONE)
     held(lanes, MOVED)
     assert len(take(lanes)) == 2
@@ -319,10 +337,10 @@ def test_what_waits_for_its_lane_keeps_back_nothing_of_its_job_in_another() -> N
     assert take(lanes) == [], "the job has its limit"
     held(lanes, TWO)
     assert take(lanes) == ["two"], "and now the lane of its new target too"
-    lanes.release(one)
-    assert list(lanes.take()) == [other]
-    lanes.release(other)
-    assert list(lanes.take()) == []
+    lanes.release_slot(one)
+    assert list(lanes.take_startable()) == [other]
+    lanes.release_slot(other)
+    assert list(lanes.take_startable()) == []
     lanes.remove(moved)
 
 
@@ -347,7 +365,7 @@ def test_limits_hold_and_no_slot_stays_free_while_somebody_may_have_it(
     jobs: list[Job],
     moves: list[tuple[str, int]],
 ) -> None:
-    lanes = Lanes(
+    lanes = LaneScheduler(
         max_in_flight=max_in_flight,
         max_per_lane=max_per_lane,
         max_per_job=max_per_job,
@@ -383,7 +401,7 @@ def test_limits_hold_and_no_slot_stays_free_while_somebody_may_have_it(
             case "+":
                 ready[which] += held(lanes, jobs[which])
             case "-" if calling[which]:
-                lanes.release(calling[which].pop())
+                lanes.release_slot(calling[which].pop())
             case "x" if ready[which]:
                 lanes.remove(ready[which].pop())
             case "y" if ready[which]:
@@ -391,7 +409,7 @@ def test_limits_hold_and_no_slot_stays_free_while_somebody_may_have_it(
             case "l" if calling[which]:
                 lanes.mark_slow(calling[which][0])
             case "t":
-                for one in lanes.take():
+                for one in lanes.take_startable():
                     number = jobs.index(one.claim.job)
                     in_order = one is ready[number][0]
                     assert in_order or not one_lane, "in order within a job"
@@ -410,7 +428,7 @@ def test_limits_hold_and_no_slot_stays_free_while_somebody_may_have_it(
                         assert lanes.is_throttled, "somebody looks after it"
                         could = False
                     assert not could or total() >= (max_in_flight if exact else ahead)
-                assert not lanes.startable
+                assert not lanes.can_start
             case _:
                 pass
         assert lanes.in_flight == total() <= max_in_flight
@@ -419,11 +437,11 @@ def test_limits_hold_and_no_slot_stays_free_while_somebody_may_have_it(
     for one in chain.from_iterable(ready.values()):
         lanes.remove(one)
     for one in chain.from_iterable(calling.values()):
-        lanes.release(one)
+        lanes.release_slot(one)
     assert nothing_left(lanes)
 
 
-def nothing_left(lanes: Lanes) -> bool:
+def nothing_left(lanes: LaneScheduler) -> bool:
     return not any(
         (
             lanes._ready,
@@ -432,7 +450,7 @@ def nothing_left(lanes: Lanes) -> bool:
             lanes._deferred,
             lanes._slow,
             lanes.is_throttled,
-            lanes._in_turns,
+            lanes._ranks,
             lanes.in_flight,
         )
     )
@@ -446,16 +464,16 @@ def test_to_admit_a_claim_is_to_add_it_and_to_take(
     limits: tuple[int, ...], moves: list[Job | None]
 ) -> None:
     names = ("max_in_flight", "max_per_lane", "max_per_job", "eager")
-    short, long = (Lanes(**dict(zip(names, limits, strict=True))) for _ in range(2))
+    short, long = (LaneScheduler(**dict(zip(names, limits, strict=True))) for _ in range(2))
     by_short: list[BufferedClaim] = []
     by_long: list[BufferedClaim] = []
     for job in moves:
         if job is not None:
             twin = BufferedClaim(held(long, job)[0].claim)
-            by_short += [twin] if short.admit(twin) else short.take()
+            by_short += [twin] if short.try_acquire_slot(twin) else short.take_startable()
         elif by_long:
-            long.release(by_long.pop(0))
-            short.release(by_short.pop(0))
-            by_short += short.take()
-        by_long += long.take()
+            long.release_slot(by_long.pop(0))
+            short.release_slot(by_short.pop(0))
+            by_short += short.take_startable()
+        by_long += long.take_startable()
         assert [id(one.claim) for one in by_short] == [id(one.claim) for one in by_long]

@@ -8,6 +8,7 @@ from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, MINUTE, NOW, SECOND, every
 from tests.support.engine_lab import HandCaller, ManualClock, play
 from tests.support.monitors import report
+from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import Bus
@@ -16,7 +17,6 @@ from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.domain.secrets import SIGNING
 from tocsin.engine.engine import Engine
-from tocsin.engine.meter import NoMeter
 from tocsin.engine.options import EngineOptions
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.secrets.encryption import Cipher
@@ -37,7 +37,7 @@ async def started(desk: AlertDesk) -> Engine:
         caller=HandCaller(desk.clock),
         clock=desk.clock,
         bus=Bus(),
-        meter=NoMeter(),
+        meter=NoMetrics(),
         new_id=new_id,
         new_entry_id=new_id,
         options=EngineOptions(node_name="node"),
@@ -82,12 +82,14 @@ def test_silence_is_told_within_two_seconds_of_its_grace(trouble: str) -> None:
         await desk.monitor("import", schedule=every(MINUTE), grace=10)
         engines = [await started(desk)]
         if trouble != "no hints":
-            desk.store.on_alerts(engines[0].poller.wake)
+            desk.store.set_alert_listener(engines[0].poller.wake)
         if trouble == "a node dies":
             await asyncio.sleep(0.5)
             engines.append(await started(desk))
             # It looks first, and dies between the commit and the message.
-            desk.store.on_alerts(lambda: [one.cancel() for one in engines[1]._tasks.values()])
+            desk.store.set_alert_listener(
+                lambda: [one.cancel() for one in engines[1]._tasks.values()]
+            )
         await asyncio.sleep(65)
         (told,) = desk.channels.news
         assert 0 <= told.at - (NOW + MINUTE + 10) < (1_300 if trouble == "none" else 2_000)
@@ -103,7 +105,7 @@ def test_a_reported_failure_does_not_wait_for_the_next_look() -> None:
         desk = await desk_on(InMemory())
         one = await desk.monitor("import")
         engine = await started(desk)
-        desk.store.on_alerts(engine.poller.wake)
+        desk.store.set_alert_listener(engine.poller.wake)
         await asyncio.sleep(1.3)
         await desk.store.ingest_reports(
             [(one.id, report(ReportStatus.FAILED, desk.clock.now()))], apply_report
@@ -121,10 +123,10 @@ def test_a_secret_from_another_node_is_known_after_the_next_look() -> None:
         desk = await desk_on(InMemory())
         shared = {"store": desk.store, "cipher": Cipher([b"k" * 32]), "now": desk.clock.now}
         own, engine = Vault(**shared), await started(desk)
-        keeping = asyncio.create_task(own.run(engine.poller.until))
+        keeping = asyncio.create_task(own.keep_refreshed(engine.poller.wait_for_work))
         await asyncio.sleep(3.3)
         other = SecretService(**shared, vault=Vault(**shared), new_id=Uuid7(desk.clock.now))
-        await other.ensure_signing("default")
+        await other.ensure_signing_key("default")
         assert own.get("default", SIGNING) is None
         await asyncio.sleep(1)
         assert own.get("default", SIGNING) is not None

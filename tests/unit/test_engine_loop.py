@@ -7,17 +7,17 @@ import pytest
 import structlog
 from structlog.testing import capture_logs
 from tests.support.engine_lab import play
+from tests.support.no_metrics import NoMetrics
 
-from tocsin.domain.errors import Revoked, StoreError, StoreUnavailable
+from tocsin.domain.errors import LeaseRevoked, StoreError, StoreUnavailable
 from tocsin.engine.loop import MAX_BACKOFF, LoopBackoff, run_periodically
-from tocsin.engine.meter import NoMeter
 
 
-class Counting(NoMeter):
+class Counting(NoMetrics):
     def __init__(self) -> None:
         self.failures: list[StoreError] = []
 
-    def store_failed(self, error: StoreError) -> None:
+    def count_store_error(self, error: StoreError) -> None:
         self.failures.append(error)
 
 
@@ -44,7 +44,7 @@ def run_steps(
     async def story() -> None:
         task = asyncio.create_task(
             run_periodically(
-                seconds, step, LoopBackoff("test", NoMeter()), on_revoked=revoked.append
+                seconds, step, LoopBackoff("test", NoMetrics()), on_revoked=revoked.append
             )
         )
         await asyncio.sleep(5.5)
@@ -67,7 +67,7 @@ def test_no_error_ends_the_loop_and_after_one_it_comes_back_sooner() -> None:
 
 
 def test_a_revoked_lease_is_reported_with_the_incarnation_that_lost_it() -> None:
-    _, revoked = run_steps([None, Revoked("inc-a")])
+    _, revoked = run_steps([None, LeaseRevoked("inc-a")])
     assert revoked == ["inc-a"]
 
 
@@ -75,9 +75,9 @@ def test_of_failures_in_a_row_the_first_and_the_recovery_are_logged() -> None:
     meter = Counting()
     troubles = LoopBackoff("fire", meter)
     with capture_logs() as logs:
-        pauses = [troubles.failed(StoreUnavailable("away")) for _ in range(20)]
-        troubles.succeeded()
-        troubles.succeeded()
+        pauses = [troubles.record_failure(StoreUnavailable("away")) for _ in range(20)]
+        troubles.record_success()
+        troubles.record_success()
     assert [entry["event"] for entry in logs] == ["store.failed", "store.recovered"]
     assert logs[1]["failures"] == 20
     assert pauses == sorted(pauses)
@@ -86,23 +86,23 @@ def test_of_failures_in_a_row_the_first_and_the_recovery_are_logged() -> None:
 
 
 def test_what_the_store_says_is_known_until_the_next_success() -> None:
-    troubles = LoopBackoff("fire", NoMeter())
+    troubles = LoopBackoff("fire", NoMetrics())
     with capture_logs():
         assert not troubles.last_error
-        troubles.failed(StoreUnavailable("the disk is full"))
+        troubles.record_failure(StoreUnavailable("the disk is full"))
         assert troubles.last_error == "the disk is full"
-        troubles.failed(ZeroDivisionError("a bug"))
+        troubles.record_failure(ZeroDivisionError("a bug"))
         assert not troubles.last_error, "of our own errors nobody is told but the log"
-        troubles.failed(StoreUnavailable("the disk is full"))
-        troubles.succeeded()
+        troubles.record_failure(StoreUnavailable("the disk is full"))
+        troubles.record_success()
         assert not troubles.last_error
 
 
 def test_a_bug_is_logged_each_time() -> None:
-    troubles = LoopBackoff("fire", NoMeter())
+    troubles = LoopBackoff("fire", NoMetrics())
     with capture_logs() as logs:
         for _ in range(2):
-            troubles.failed(ZeroDivisionError())
+            troubles.record_failure(ZeroDivisionError())
     assert [entry["event"] for entry in logs] == ["loop.failed"] * 2
 
 
@@ -115,7 +115,7 @@ def test_an_interval_that_varies_is_asked_for_after_each_step() -> None:
     async def story() -> None:
         task = asyncio.create_task(
             run_periodically(
-                lambda: float(len(times)), step, LoopBackoff("test", NoMeter()), on_revoked=print
+                lambda: float(len(times)), step, LoopBackoff("test", NoMetrics()), on_revoked=print
             )
         )
         await asyncio.sleep(7)

@@ -16,6 +16,7 @@ from tests.support.engine_lab import (
     turns,
     with_version,
 )
+from tests.support.no_metrics import NoMetrics
 from tests.support.printer_target import PrinterTarget
 from tests.support.stores import InMemory
 
@@ -24,7 +25,6 @@ from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.execution import Reason, State, close_execution
 from tocsin.domain.job import JobStatus
 from tocsin.engine.engine import Engine
-from tocsin.engine.meter import NoMeter
 from tocsin.engine.options import EngineOptions
 from tocsin.services.common.ids import Uuid7
 
@@ -45,7 +45,7 @@ class Whole:
             caller=self.caller,
             clock=self.clock,
             bus=self.bus,
-            meter=NoMeter(),
+            meter=NoMetrics(),
             new_id=lambda: f"inc-{next(numbers)}",
             new_entry_id=Uuid7(self.clock.now),
             options=EngineOptions(node_name="node-a", **options),
@@ -69,7 +69,7 @@ def test_a_revoked_node_drops_everything_and_joins_anew() -> None:
         await whole.store.leave(first)
         await whole.engine.recorder.step()
         assert whole.engine.lease.incarnation == ""
-        assert (whole.engine.dispatcher.buffered, whole.engine.recorder.waiting) == (0, 0)
+        assert (whole.engine.dispatcher.buffered_count, whole.engine.recorder.waiting) == (0, 0)
         assert await whole.join() != first
 
     play(story)
@@ -84,10 +84,10 @@ def test_late_news_of_a_revocation_does_not_hit_the_next_incarnation() -> None:
         await whole.store.leave(first)
         whole.engine._on_revoked(first)
         second = await whole.join()
-        whole.engine.dispatcher.hold(many(target_job("j"), 1, NOW + 500))
+        whole.engine.dispatcher.add_claims(many(target_job("j"), 1, NOW + 500))
         whole.engine._on_revoked(first)
         assert whole.engine.lease.incarnation == second
-        assert whole.engine.dispatcher.buffered == 1
+        assert whole.engine.dispatcher.buffered_count == 1
 
     play(story)
 
@@ -96,11 +96,11 @@ def test_what_others_ended_is_dropped_whoever_they_are() -> None:
     async def story() -> None:
         whole = Whole()
         one, two = many(target_job("j"), 2, NOW + 500)
-        whole.engine.dispatcher.hold([one, two])
+        whole.engine.dispatcher.add_claims([one, two])
         over = close_execution(one.execution, State.FAILED, Reason.LOST, NOW)
         whole.bus.publish(ExecutionsChanged(executions=[over]))
-        assert not whole.engine.dispatcher.holds(one.execution.id)
-        assert whole.engine.dispatcher.holds(two.execution.id)
+        assert not whole.engine.dispatcher.is_buffered(one.execution.id)
+        assert whole.engine.dispatcher.is_buffered(two.execution.id)
 
     play(story)
 
@@ -110,7 +110,7 @@ def test_changes_reach_what_is_held(change: str) -> None:
     async def story() -> None:
         whole = Whole()
         job = target_job("j")
-        whole.engine.dispatcher.hold(many(job, 1, NOW + 60_000))
+        whole.engine.dispatcher.add_claims(many(job, 1, NOW + 60_000))
         paused = with_version(job, 2, status=JobStatus.PAUSED)
         whole.bus.publish(JobsChanged(change=change, jobs=[paused]))
         assert whole.engine.recorder.waiting == 1
@@ -122,7 +122,7 @@ def test_that_the_last_fire_is_planned_changes_nothing_for_it() -> None:
     async def story() -> None:
         whole = Whole()
         job = target_job("j")
-        whole.engine.dispatcher.hold(many(job, 1, NOW + 60_000))
+        whole.engine.dispatcher.add_claims(many(job, 1, NOW + 60_000))
         done = with_version(job, 2, status=JobStatus.COMPLETED)
         whole.bus.publish(JobsChanged(change="completed", jobs=[done]))
         assert whole.engine.recorder.waiting == 0
@@ -149,7 +149,7 @@ def test_a_node_tells_with_each_heartbeat_what_it_has_on_hand() -> None:
         whole = Whole()
         incarnation = await whole.join()
         first, second, third = many(target_job("j"), 3, NOW)
-        whole.engine.dispatcher.hold([first, second, third])
+        whole.engine.dispatcher.add_claims([first, second, third])
         await turns()
         whole.caller.succeed(first.execution.id)
         await turns()
@@ -174,7 +174,7 @@ def test_a_node_that_was_stopped_hears_nothing_any_more() -> None:
         await whole.engine.stop()
         assert whole.store.table("nodes") == {}
         job = target_job("j")
-        whole.engine.dispatcher.hold(many(job, 1, NOW + 500))
+        whole.engine.dispatcher.add_claims(many(job, 1, NOW + 500))
         whole.bus.publish(
             JobsChanged(change="paused", jobs=[with_version(job, 2, status=JobStatus.PAUSED)])
         )
@@ -196,17 +196,17 @@ class Away(InMemory):
         if self.gone:
             raise StoreUnavailable("it is gone")
 
-    async def give_back(self, *args: Any, **kwargs: Any) -> None:
+    async def release_claims(self, *args: Any, **kwargs: Any) -> None:
         await self._answer()
-        await super().give_back(*args, **kwargs)
+        await super().release_claims(*args, **kwargs)
 
     async def record(self, *args: Any, **kwargs: Any) -> Any:
         await self._answer()
         return await super().record(*args, **kwargs)
 
-    async def owned_versions(self, *args: Any, **kwargs: Any) -> Any:
+    async def owned_job_versions(self, *args: Any, **kwargs: Any) -> Any:
         await self._answer()
-        return await super().owned_versions(*args, **kwargs)
+        return await super().owned_job_versions(*args, **kwargs)
 
     async def leave(self, *args: Any, **kwargs: Any) -> None:
         await self._answer()
@@ -221,9 +221,9 @@ def test_a_stop_ends_within_its_grace_though_the_store_is_gone(calls: int, silen
         whole = Whole(store=store, follows=True, shutdown_grace=10_000)
         await whole.join()
         dispatcher = whole.engine.dispatcher
-        dispatcher.hold(many(target_job("called"), calls, NOW))
-        dispatcher.hold(many(target_job("soon"), 1, NOW + 700))
-        dispatcher.hold(many(target_job("later"), 1, NOW + 900_000))
+        dispatcher.add_claims(many(target_job("called"), calls, NOW))
+        dispatcher.add_claims(many(target_job("soon"), 1, NOW + 700))
+        dispatcher.add_claims(many(target_job("later"), 1, NOW + 900_000))
         await turns()
         assert whole.engine.dispatcher.in_flight == calls
         store.gone, store.silent = True, silent
@@ -242,14 +242,14 @@ def test_a_claim_is_released_if_an_edit_needs_a_missing_capability(notified: boo
         old = build.job("j", build.at(NOW + 500))
         await drive.add(whole.store, old)
         await whole.engine.fire.step(NOW)
-        assert whole.engine.dispatcher.buffered == 1
+        assert whole.engine.dispatcher.buffered_count == 1
         new = await drive.change(whole.store, old, target=PrinterTarget("lobby"))
         if notified:
             whole.bus.publish(JobsChanged(change="updated", jobs=[new]))
         else:
-            await whole.engine.adoption.step()
-        assert whole.engine.dispatcher.buffered == 0
-        await whole.engine.adoption.step()
+            await whole.engine.reconciler.step()
+        assert whole.engine.dispatcher.buffered_count == 0
+        await whole.engine.reconciler.step()
         await whole.engine.fire.step(NOW)
         (execution,) = whole.store.executions.values()
         assert (execution.state, execution.attempts) == (State.PENDING, ())

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from tests.support.build import NO_LIMITS, NOW, claim_request, fail, new_job, node, succeed
 from tests.support.engine_lab import INCARNATION, ManualClock, play, target_job, turns
+from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
@@ -15,7 +16,6 @@ from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.execution import Execution, State
 from tocsin.domain.planning import plan_fires
 from tocsin.engine.lease import Lease
-from tocsin.engine.meter import NoMeter
 from tocsin.engine.recorder import (
     BATCH,
     EXTRA_LINGER,
@@ -52,7 +52,7 @@ class Picky(InMemory):
                 raise self.lost.pop(0)
 
     async def record(
-        self, incarnation: str, results: Sequence[Execution], *, now: int, void: CancelCheck
+        self, incarnation: str, results: Sequence[Execution], *, now: int, cancel_check: CancelCheck
     ) -> RecordResult:
         self.batches.append(len(results))
         bad = [
@@ -62,7 +62,7 @@ class Picky(InMemory):
             or (self.refuses_details and one.attempts and one.attempts[-1].error == "answered 503")
         ]
         good = [one for one in results if one.id not in bad]
-        recorded = await super().record(incarnation, good, now=now, void=void)
+        recorded = await super().record(incarnation, good, now=now, cancel_check=cancel_check)
         return RecordResult(stored=recorded.stored, rejected=[*recorded.rejected, *bad])
 
 
@@ -78,7 +78,7 @@ class Desk:
         self.forgotten: list[str] = []
         self.revoked: list[str] = []
         self.recorder = Recorder(
-            store=self.store, lease=self.lease, clock=self.clock, bus=self.bus, meter=NoMeter()
+            store=self.store, lease=self.lease, clock=self.clock, bus=self.bus, meter=NoMetrics()
         )
         self.recorder.forget = self.forgotten.extend
         self.recorder.on_revoked = self.revoked.append
@@ -91,7 +91,7 @@ class Desk:
 
     async def claims(self, count: int) -> Sequence[Claim]:
         await self.store.register(node(INCARNATION))
-        self.lease.begin(INCARNATION, self.clock.monotonic())
+        self.lease.mark_acquired(INCARNATION, self.clock.monotonic())
         jobs = [target_job(f"job-{number}") for number in range(count)]
         await self.store.create_jobs([new_job(one) for one in jobs], limits=NO_LIMITS)
         found: list[Claim] = []
@@ -263,9 +263,9 @@ def test_results_of_the_incarnation_before_are_not_mixed_up_with_new_ones() -> N
         desk.recorder.put(succeed(first, NOW))
         stepping = asyncio.create_task(desk.recorder.step())
         await turns()
-        desk.lease.lost()
+        desk.lease.mark_lost()
         desk.recorder.clear()
-        desk.lease.begin("inc-b", desk.clock.monotonic())
+        desk.lease.mark_acquired("inc-b", desk.clock.monotonic())
         desk.recorder.put(succeed(second, NOW))
         desk.store.gate.set()
         await stepping
@@ -279,7 +279,7 @@ def test_what_is_not_its_own_any_more_is_forgotten() -> None:
     async def story() -> None:
         desk = Desk()
         (one,) = await desk.claims(1)
-        await desk.store.give_back(INCARNATION, [one.execution.id], now=NOW)
+        await desk.store.release_claims(INCARNATION, [one.execution.id], now=NOW)
         desk.recorder.put(succeed(one, NOW))
         await desk.recorder.step()
         assert desk.forgotten == [one.execution.id]

@@ -23,12 +23,12 @@ from tocsin.cluster.bus import (
 from tocsin.cluster.messages import (
     MAX_ERROR,
     MAX_MESSAGE,
-    DueItem,
+    DroppedItem,
     ExecutionItem,
     Item,
-    JobItem,
-    LostItem,
+    JobChangedItem,
     SubscribeItem,
+    WorkDueItem,
     build_message,
     decode_message,
     encode_item,
@@ -71,10 +71,10 @@ def executions(draw: st.DrawFn) -> Execution:
 
 
 items = st.one_of(
-    st.builds(JobItem, st.sampled_from(["paused", "updated"]), texts, st.integers(1, 10**9)),
+    st.builds(JobChangedItem, st.sampled_from(["paused", "updated"]), texts, st.integers(1, 10**9)),
     st.builds(ExecutionItem, executions(), st.booleans()),
-    st.builds(DueItem, instants),
-    st.builds(LostItem, st.integers(1, 10**9)),
+    st.builds(WorkDueItem, instants),
+    st.builds(DroppedItem, st.integers(1, 10**9)),
     st.just(SubscribeItem()),
 )
 
@@ -116,7 +116,7 @@ def test_items_of_another_shape_are_refused(news: str) -> None:
 
 def test_kinds_of_a_later_version_are_passed_over() -> None:
     message = b'{"from":"x","n":1,"news":[["moon",1],["due",5]],"more":1}'
-    assert list(decode_message(message).items) == [DueItem(5)]
+    assert list(decode_message(message).items) == [WorkDueItem(5)]
 
 
 def test_half_a_surrogate_and_a_long_error_can_be_told() -> None:
@@ -217,7 +217,7 @@ async def test_all_is_told_while_somebody_reads_elsewhere() -> None:
     assert isinstance(first, ExecutionItem)
     assert isinstance(second, ExecutionItem)
     assert (first.started, second.started) == (True, False)
-    assert third == JobItem("created", JOB.id, JOB.version)
+    assert third == JobChangedItem("created", JOB.id, JOB.version)
 
 
 async def test_a_node_that_stood_still_knows_that_it_was_not_told_of_all() -> None:
@@ -243,11 +243,11 @@ async def test_important_news_goes_first_and_is_never_left_out() -> None:
     side.bus.publish(JobsChanged(change="paused", jobs=[JOB], due_at=5))
     messages = side.told()
     due, lost, cancelled, paused, *_ = messages[0]
-    assert due == DueItem(5)
-    assert lost == LostItem(50)
+    assert due == WorkDueItem(5)
+    assert lost == DroppedItem(50)
     assert isinstance(cancelled, ExecutionItem)
     assert cancelled.execution.id == others.id
-    assert paused == JobItem("paused", JOB.id, JOB.version)
+    assert paused == JobChangedItem("paused", JOB.id, JOB.version)
     assert sum(len(items) for items in messages) == MAX_WAITING + 4
     assert len(messages) > 10
 
@@ -260,14 +260,14 @@ async def test_pending_executions_are_one_hint_at_the_earliest() -> None:
         for n in range(10)
     ]
     side.bus.publish(ExecutionsChanged(executions=waiting))
-    assert side.told() == [[DueItem(build.NOW + 91)]]
+    assert side.told() == [[WorkDueItem(build.NOW + 91)]]
 
 
 async def test_what_is_given_back_is_a_hint() -> None:
     side = Side()
     side.unwanted()
     side.bus.publish(WorkDue(at=build.NOW + 5))
-    assert side.told() == [[DueItem(build.NOW + 5)]]
+    assert side.told() == [[WorkDueItem(build.NOW + 5)]]
 
 
 async def test_an_item_too_large_for_any_message_is_counted() -> None:
@@ -275,8 +275,8 @@ async def test_an_item_too_large_for_any_message_is_counted() -> None:
     side.bus.publish(JobsChanged(change="x" * MAX_MESSAGE, jobs=[JOB]))
     side.bus.publish(JobsChanged(change="paused", jobs=[JOB]))
     flat = [item for items in side.told() for item in items]
-    assert JobItem("paused", JOB.id, JOB.version) in flat
-    assert LostItem(1) in flat
+    assert JobChangedItem("paused", JOB.id, JOB.version) in flat
+    assert DroppedItem(1) in flat
 
 
 async def test_from_bus_to_bus_without_an_echo() -> None:
@@ -324,7 +324,7 @@ async def test_a_job_is_read_again_until_the_change_is_there(
     side = Side({old.id: old}, started=True)
     await side.relay.start()
     try:
-        told = encode_item(JobItem("updated", new.id, new.version))
+        told = encode_item(JobChangedItem("updated", new.id, new.version))
         side.relay.receive(build_message(encode_message_prefix("other", 1), [told]))
         await asyncio.sleep(0.005)
         assert side.heard == []
@@ -387,7 +387,7 @@ async def test_an_end_waits_for_the_message_under_way(monkeypatch: pytest.Monkey
     side.wire.is_open.set()
     await ending
     assert [list(decode_message(message).items) for message in side.wire.sent] == [
-        [DueItem(build.NOW)]
+        [WorkDueItem(build.NOW)]
     ]
 
 
@@ -412,7 +412,7 @@ async def test_where_nobody_reads_only_what_the_node_had_in_hands_is_taken() -> 
             encode_item(ExecutionItem(others, started=True)),
             encode_item(ExecutionItem(others, started=False)),
             encode_item(ExecutionItem(own, started=False)),
-            encode_item(DueItem(5)),
+            encode_item(WorkDueItem(5)),
         ],
     )
     side.relay.receive(message)
@@ -432,18 +432,18 @@ async def test_that_news_was_left_out_is_said_once_in_a_second() -> None:
     lost = []
     for _ in range(5):
         side.bus.publish(ExecutionsChanged(executions=crowd))
-        lost += [item.count for items in side.told() for item in items if type(item) is LostItem]
+        lost += [item.count for items in side.told() for item in items if type(item) is DroppedItem]
     assert lost == [10]
     side.now += relay_module.LOSS_REPORT_INTERVAL
-    assert side.told() == [[LostItem(40)]]
+    assert side.told() == [[DroppedItem(40)]]
 
 
 async def test_the_rate_is_bounded() -> None:
     side = Side(max_per_second=10)
-    pauses = [side.relay._pause() for _ in range(4)]
+    pauses = [side.relay._rate_limit_delay() for _ in range(4)]
     assert pauses == pytest.approx([0, 0.1, 0.2, 0.3])
     side.now += 1
-    assert side.relay._pause() == 0
+    assert side.relay._rate_limit_delay() == 0
 
 
 @pytest.mark.parametrize("alone", [False, True])

@@ -3,6 +3,7 @@
 import pytest
 from tests.support.build import NO_LIMITS, NOW, claim_request, new_job, node
 from tests.support.engine_lab import INCARNATION, ManualClock, kinds, play, target_job
+from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
@@ -11,7 +12,6 @@ from tocsin.domain.planning import plan_fires
 from tocsin.engine.lease import Lease
 from tocsin.engine.maintenance import rescue as rescue_module
 from tocsin.engine.maintenance.rescue import OrphanRescuer
-from tocsin.engine.meter import NoMeter
 
 
 class Ward:
@@ -33,7 +33,7 @@ class Ward:
             lease=self.lease,
             clock=self.clock,
             bus=self.bus,
-            meter=NoMeter(),
+            meter=NoMetrics(),
             interval=1_000,
         )
 
@@ -52,11 +52,11 @@ class Ward:
         """This node renews its lease every second for so long."""
         if not self.lease.incarnation:
             await self.store.register(node(INCARNATION, now=self.clock.now()))
-            self.lease.begin(INCARNATION, self.clock.monotonic())
+            self.lease.mark_acquired(INCARNATION, self.clock.monotonic())
         for _ in range(seconds):
             self.clock.pass_by(1_000)
             await self.store.renew(INCARNATION, now=self.clock.now(), ttl=5_000)
-            self.lease.renewed(self.clock.monotonic())
+            self.lease.mark_renewed(self.clock.monotonic())
 
     async def step(self) -> int:
         return await self.rescue.step(self.clock.now())
@@ -99,6 +99,22 @@ def test_what_a_revoked_node_left_is_rescued_by_any_node_at_once() -> None:
         await ward.store.leave("inc-dead")
         await ward.alive(1)
         assert await ward.step() == 1
+
+    play(story)
+
+
+@pytest.mark.parametrize("uptime", [1, 5], ids=["just started", "may revoke"])
+def test_a_lost_attempt_names_a_node_that_another_node_revoked(uptime: int) -> None:
+    async def story() -> None:
+        ward = Ward()
+        await ward.dead()
+        await ward.alive(uptime)
+        assert await ward.step() == 0
+        await ward.alive(1)
+        assert await ward.store.revoke_expired_leases(now=NOW + 5_001, by="inc-other")
+        assert await ward.step() == 1
+        (row,) = ward.store.executions.values()
+        assert row.attempts[0].node == "node of inc-dead"
 
     play(story)
 
@@ -156,21 +172,21 @@ def test_it_looks_again_when_the_next_lease_ends() -> None:
     async def story() -> None:
         ward = Ward()
         await ward.alive(1)
-        assert ward.rescue.pause == 0.25, "it may revoke soon"
+        assert ward.rescue.next_check_delay == 0.25, "it may revoke soon"
         await ward.alive(5)
         await ward.step()
-        assert ward.rescue.pause == 1.0, "there is nobody else"
+        assert ward.rescue.next_check_delay == 1.0, "there is nobody else"
         await ward.store.register(node("inc-other", now=ward.clock.now() - 3_500))
         await ward.step()
-        assert ward.rescue.pause == 1.0, "it ends later than that"
+        assert ward.rescue.next_check_delay == 1.0, "it ends later than that"
         ward.clock.pass_by(700)
-        assert ward.rescue.pause == pytest.approx(0.801)
+        assert ward.rescue.next_check_delay == pytest.approx(0.801)
         ward.clock.pass_by(790)
-        assert ward.rescue.pause == 0.1, "it does not spin"
+        assert ward.rescue.next_check_delay == 0.1, "it does not spin"
         ward.clock.pass_by(60)
-        ward.lease.renewed(ward.clock.monotonic())
+        ward.lease.mark_renewed(ward.clock.monotonic())
         await ward.step()
         assert "inc-other" not in ward.store.table("nodes")
-        assert ward.rescue.pause == 1.0
+        assert ward.rescue.next_check_delay == 1.0
 
     play(story)

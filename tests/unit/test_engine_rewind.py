@@ -36,13 +36,13 @@ class _Dispatcher:
     def reserve_unconfirmed(self, count: int) -> None:
         self.unconfirmed += count
 
-    def clock_moved(self) -> None:
+    def on_clock_change(self) -> None:
         self.moved += 1
 
-    def recording(self) -> set[object]:
+    def claims_being_recorded(self) -> set[object]:
         return set()
 
-    def take_unstarted(self, *, after: Millis) -> list[str]:
+    def drop_unstarted_claims(self, *, after: Millis) -> list[str]:
         taken, self.unstarted = self.unstarted, []
         return taken
 
@@ -56,7 +56,7 @@ class One:
         self.clock: ManualClock = clock or ManualClock()
         self.dispatcher = _Dispatcher()
         lease = Lease(clock=self.clock, ttl=10**9)
-        lease.begin(name, self.clock.monotonic())
+        lease.mark_acquired(name, self.clock.monotonic())
         self.claiming = Claimer(
             store=store,
             dispatcher=self.dispatcher,  # type: ignore[arg-type]  # as much of it as is needed
@@ -66,7 +66,7 @@ class One:
             meter=None,  # type: ignore[arg-type]
             horizon=1_000,
         )
-        self.rewind = ClockRewind(store=store, claiming=self.claiming)
+        self.rewind = ClockRewind(store=store, claimer=self.claiming)
 
     async def join(self) -> None:
         await self.store.register(node(self.name, now=self.clock.now()))
@@ -89,9 +89,9 @@ def test_a_clock_that_goes_on_costs_a_write_now_and_then() -> None:
         asked.clear()
         for _ in range(30):
             assert await one.step() == 0
-        assert 1 <= asked.count("set_fact") <= 3
-        assert set(asked) == {"get_fact", "set_fact"}
-        assert one.rewind.set_back == 0
+        assert 1 <= asked.count("set_metadata") <= 3
+        assert set(asked) == {"get_metadata", "set_metadata"}
+        assert one.rewind.last_backward_jump == 0
         assert one.dispatcher.moved == 0
 
     play(story)
@@ -116,9 +116,9 @@ def test_a_clock_that_was_ahead_is_told_once_and_timers_go_back(ahead: Millis) -
         assert [entry["event"] for entry in logs] == ["clock.set_back", "clock.taken_back"]
         assert abs(logs[0]["by_ms"] - ahead) <= SECOND
         assert one.store.table("timers")[minutely.id].fire_at == NOW + MINUTE
-        assert abs(one.rewind.set_back - ahead) <= SECOND
+        assert abs(one.rewind.last_backward_jump - ahead) <= SECOND
         one.clock.pass_by(HOUR)
-        assert one.rewind.set_back == 0
+        assert one.rewind.last_backward_jump == 0
         assert one.dispatcher.moved == 2, "forth and back"
 
     play(story)
@@ -202,17 +202,17 @@ def test_one_node_at_a_time_takes_back() -> None:
 def test_nothing_is_deleted_as_old_by_a_clock_that_has_jumped_ahead_by_days() -> None:
     async def story() -> None:
         one = One(InMemory())
-        assert not one.rewind.trusts(NOW), "it has not looked yet"
+        assert not one.rewind.is_plausible_time(NOW), "it has not looked yet"
         await one.join()
         await one.step()
-        assert one.rewind.trusts(one.clock.now())
+        assert one.rewind.is_plausible_time(one.clock.now())
         one.clock.wall += 3_653 * DAY
-        assert not one.rewind.trusts(one.clock.now())
+        assert not one.rewind.is_plausible_time(one.clock.now())
         await one.step(after=MAX_MARK_LAG)
-        assert not one.rewind.trusts(one.clock.now())
+        assert not one.rewind.is_plausible_time(one.clock.now())
         for _ in range(361):
             await one.step(after=MAX_MARK_LAG)
-        assert one.rewind.trusts(one.clock.now()), "it seems to be the time"
+        assert one.rewind.is_plausible_time(one.clock.now()), "it seems to be the time"
 
     play(story)
 
@@ -222,7 +222,7 @@ def test_what_waits_too_long_is_given_back_though_the_store_fails_once() -> None
         asked: list[str] = []
 
         async def fail_once(method: str) -> None:
-            if method == "give_back":
+            if method == "release_claims":
                 asked.append(method)
                 if len(asked) == 1:
                     raise StoreUnavailable("gone")
@@ -253,7 +253,7 @@ def test_nobody_adopts_what_is_on_its_way_back() -> None:
         answer = asyncio.Event()
 
         async def wait(method: str) -> None:
-            if method == "give_back":
+            if method == "release_claims":
                 await answer.wait()
 
         one = One(InMemory(before=wait))

@@ -12,7 +12,7 @@ from tests.support.memory_store import MemoryStore
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import SharedClock, SystemClock
-from tocsin.engine.maintenance.timekeeper import TRIES, Timekeeper, create_store_clock
+from tocsin.engine.maintenance.clock_sync import TRIES, ClockSync, create_store_clock
 
 
 @pytest.fixture(autouse=True)
@@ -35,7 +35,7 @@ class Watch:
         self.moved = 0
         self.error: Exception | None = None
         self.clock = SharedClock(self.local)
-        self.keeper = Timekeeper(
+        self.keeper = ClockSync(
             store=MemoryStore(clock=self._time, before=self._before),
             clock=self.clock,
             on_moved=self._on_moved,
@@ -70,11 +70,11 @@ def test_with_a_clock_that_needs_no_keeping_the_store_is_not_asked() -> None:
         def never() -> Millis:
             raise AssertionError("asked")
 
-        keeper = Timekeeper(
+        keeper = ClockSync(
             store=MemoryStore(clock=never), clock=ManualClock(), on_moved=lambda: None
         )
         assert await keeper.step(NOW + 7) == NOW + 7
-        assert (keeper.active, keeper.problem, keeper.load) == (False, None, {})
+        assert (keeper.is_needed, keeper.problem, keeper.heartbeat_fields) == (False, None, {})
 
     play(story)
 
@@ -84,7 +84,7 @@ def test_a_step_returns_the_instant_as_it_is_now_known() -> None:
         watch = Watch(skew=600_000)
         assert abs(await watch.step() - NOW) <= 1
         assert watch.moved == 1
-        assert watch.keeper.load == {"clock_offset_ms": -600_000, "round_trip_ms": 0.0}
+        assert watch.keeper.heartbeat_fields == {"clock_offset_ms": -600_000, "round_trip_ms": 0.0}
         await watch.step()
         assert (watch.asked, watch.moved) == (2, 1), "one sample each, and no needless news"
 

@@ -4,7 +4,7 @@ import asyncio
 
 from tests.support.virtual_loop import VirtualLoop
 
-from tocsin.engine.waker import BUSY_WAKES, Waker
+from tocsin.engine.wakeup_timer import BUSY_WAKES, WakeupTimer
 
 
 def lateness(instants: list[int]) -> list[int]:
@@ -18,7 +18,7 @@ def lateness(instants: list[int]) -> list[int]:
                 late.append(now - left.pop(0))
             waker.set(left[0] if left else None, now)
 
-        waker = Waker(wake)
+        waker = WakeupTimer(wake)
         wake()
         await asyncio.sleep(60)
         return late

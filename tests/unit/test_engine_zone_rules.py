@@ -13,15 +13,16 @@ from tocsin.domain.instant import Millis, parse_instant
 from tocsin.domain.job import Job
 from tocsin.domain.planning import Timer, first_timer
 from tocsin.domain.replan import activate_zone_rules
-from tocsin.domain.schedule.rules import ZoneRules, local_rules
+from tocsin.domain.schedule import parse_schedule
+from tocsin.domain.schedule.zone_rules import ZoneRules, local_rules
 from tocsin.domain.schedule.zones import active_rules
 from tocsin.engine.maintenance.zone_rules import RULES, SETTLED, ZoneRulesSync
 
 
 def edition(version: str, zone: str) -> ZoneRules:
     """Rules by which the clocks of Casablanca are those of another zone."""
-    files = {name: local_rules().read(name) for name in ("UTC", "Europe/Berlin")}
-    return ZoneRules(version, files={**files, "Africa/Casablanca": local_rules().read(zone)})
+    files = {name: local_rules().read_tzif(name) for name in ("UTC", "Europe/Berlin")}
+    return ZoneRules(version, files={**files, "Africa/Casablanca": local_rules().read_tzif(zone)})
 
 
 AHEAD = edition("2030a", "Etc/GMT-1")
@@ -80,11 +81,25 @@ def test_a_time_of_the_day_is_fired_once_a_day(
         store = InMemory()
         daily = casablanca("0 9 * * *")
         await planned(store, before, at(now), daily)
-        newer = ZoneRules("2031a", files={name: after.read(name) for name in after.names()})
+        newer = ZoneRules("2031a", files={name: after.read_tzif(name) for name in after.names()})
         activate_zone_rules(newer)
         assert await keeper_of(store).step(at(now)) == 1
         assert fire_at(store, daily) == expected
         assert store.table("facts")[RULES].value == f"2031a {before.version}"
+
+    play(story)
+
+
+@pytest.mark.parametrize("fields", [{"cron": "0 9 * * *"}, {"oncalendar": "09:00"}])
+def test_every_kind_with_local_times_follows_new_rules(fields: dict[str, str]) -> None:
+    async def story() -> None:
+        store, now = InMemory(), at("07:00:00")
+        schedule = parse_schedule(fields | {"timezone": "Africa/Casablanca"}, now=now)
+        await planned(store, AHEAD, now, daily := job("daily", schedule=schedule))
+        assert fire_at(store, daily) == at("08:00:00")
+        activate_zone_rules(LEVEL)
+        await keeper_of(store).step(now)
+        assert fire_at(store, daily) == at("09:00:00")
 
     play(story)
 

@@ -12,8 +12,8 @@ from tocsin.domain.execution import (
     ErrorKind,
     Reason,
     State,
-    attempts_towards_limit,
     close_execution,
+    count_attempts_used,
     count_consecutive_lost,
     execution_id,
     lost_attempt,
@@ -109,7 +109,7 @@ def test_how_many_attempts_count_and_how_many_were_lost_in_a_row(
     kinds: list[ErrorKind | None], counted: int, in_a_row: int
 ) -> None:
     attempts = tuple(attempt(n, error_kind=kind) for n, kind in enumerate(kinds, 1))
-    assert attempts_towards_limit(attempts) == counted
+    assert count_attempts_used(attempts) == counted
     assert count_consecutive_lost(attempts) == in_a_row
 
 

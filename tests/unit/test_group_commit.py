@@ -8,9 +8,9 @@ from tests.support.build import NO_LIMITS, job, new_job
 from tests.support.stores import InMemory
 
 from tocsin.domain.errors import InvalidInput, StoreUnavailable
-from tocsin.services.common.group_commit import GroupCommit
-from tocsin.services.jobs.creation import MAX_JOBS_PER_COMMIT, job_group_commit
-from tocsin.store.port import CreateOutcome, NewJobs, StorageLimits
+from tocsin.group_commit import GroupCommit
+from tocsin.services.jobs.creation import MAX_JOBS_PER_COMMIT, make_job_writer
+from tocsin.store.port import CreateOutcome, JobBatch, StorageLimits
 
 
 class Gate(InMemory):
@@ -24,7 +24,7 @@ class Gate(InMemory):
         self.error: Exception | None = None
 
     async def create_job_batches(
-        self, sets: Sequence[NewJobs], *, limits: StorageLimits
+        self, sets: Sequence[JobBatch], *, limits: StorageLimits
     ) -> Sequence[CreateOutcome]:
         self.groups.append(len(sets))
         self.arrived.set()
@@ -34,17 +34,17 @@ class Gate(InMemory):
         return await super().create_job_batches(sets, limits=limits)
 
 
-def one(name: str) -> NewJobs:
-    return NewJobs(jobs=[new_job(job(name, id=job().id))])
+def one(name: str) -> JobBatch:
+    return JobBatch(jobs=[new_job(job(name, id=job().id))])
 
 
 async def settled(*tasks: "asyncio.Task[object]") -> list[object]:
     return await asyncio.gather(*tasks, return_exceptions=True)
 
 
-async def begun(commit: GroupCommit, *sets: NewJobs) -> list["asyncio.Task[object]"]:
+async def begun(commit: GroupCommit, *sets: JobBatch) -> list["asyncio.Task[object]"]:
     """Callers that have come as far as they can."""
-    tasks: list[asyncio.Task[object]] = [asyncio.create_task(commit.store(new)) for new in sets]
+    tasks: list[asyncio.Task[object]] = [asyncio.create_task(commit.submit(new)) for new in sets]
     for _ in range(5):
         await asyncio.sleep(0)
     return tasks
@@ -52,7 +52,7 @@ async def begun(commit: GroupCommit, *sets: NewJobs) -> list["asyncio.Task[objec
 
 async def test_who_comes_during_a_commit_shares_the_next() -> None:
     store = Gate()
-    commit = job_group_commit(store, NO_LIMITS)
+    commit = make_job_writer(store, NO_LIMITS)
     tasks = await begun(commit, one("a"))
     tasks += await begun(commit, one("b"), one("c"))
     tasks += await begun(commit, one("d"))
@@ -64,7 +64,7 @@ async def test_who_comes_during_a_commit_shares_the_next() -> None:
 
 async def test_nobody_is_answered_before_the_commit() -> None:
     store = Gate()
-    tasks = await begun(job_group_commit(store, NO_LIMITS), one("a"), one("b"))
+    tasks = await begun(make_job_writer(store, NO_LIMITS), one("a"), one("b"))
     await store.arrived.wait()
     assert not any(task.done() for task in tasks)
     store.open_.set()
@@ -74,7 +74,7 @@ async def test_nobody_is_answered_before_the_commit() -> None:
 async def test_what_is_wrong_with_one_is_not_told_to_the_others() -> None:
     store = Gate()
     store.open_.set()
-    tasks = await begun(job_group_commit(store, NO_LIMITS), one("a"), one("a"), one("b"))
+    tasks = await begun(make_job_writer(store, NO_LIMITS), one("a"), one("a"), one("b"))
     first, second, third = await settled(*tasks)
     assert (first, third) == (None, None)
     assert isinstance(second, InvalidInput)
@@ -82,7 +82,7 @@ async def test_what_is_wrong_with_one_is_not_told_to_the_others() -> None:
 
 async def test_a_store_that_fails_fails_all_of_a_group_and_no_later_one() -> None:
     store = Gate()
-    commit = job_group_commit(store, NO_LIMITS)
+    commit = make_job_writer(store, NO_LIMITS)
     store.error = StoreUnavailable("gone")
     tasks = await begun(commit, one("a"), one("b"))
     store.open_.set()
@@ -93,7 +93,7 @@ async def test_a_store_that_fails_fails_all_of_a_group_and_no_later_one() -> Non
 
 async def test_a_caller_that_leaves_takes_nothing_from_the_others() -> None:
     store = Gate()
-    commit = job_group_commit(store, NO_LIMITS)
+    commit = make_job_writer(store, NO_LIMITS)
     first, second = await begun(commit, one("a"), one("b"))
     first.cancel()
     store.open_.set()
@@ -105,10 +105,10 @@ async def test_a_caller_that_leaves_takes_nothing_from_the_others() -> None:
 
 async def test_a_group_is_bounded() -> None:
     store = Gate()
-    commit = job_group_commit(store, NO_LIMITS)
+    commit = make_job_writer(store, NO_LIMITS)
     tasks = await begun(commit, one("first"))
     many = [
-        NewJobs(
+        JobBatch(
             jobs=[
                 new_job(job(f"{number}-{n}", id=job().id)) for n in range(MAX_JOBS_PER_COMMIT // 2)
             ]
@@ -125,8 +125,8 @@ async def test_a_group_is_bounded() -> None:
 async def test_a_caller_that_brings_more_goes_alone(size: int) -> None:
     store = Gate()
     store.open_.set()
-    big = NewJobs(jobs=[new_job(job(f"big-{n}", id=job().id)) for n in range(size)])
-    tasks = await begun(job_group_commit(store, NO_LIMITS), big, one("a"))
+    big = JobBatch(jobs=[new_job(job(f"big-{n}", id=job().id)) for n in range(size)])
+    tasks = await begun(make_job_writer(store, NO_LIMITS), big, one("a"))
     assert await settled(*tasks) == [None, None]
     assert store.groups == [1, 1]
 
@@ -146,8 +146,8 @@ async def test_busy_callers_stop_taking_turns() -> None:
         if number % 2:
             await began.wait()
         for _ in range(3):
-            assert await commit.store(number) == number
+            assert await commit.submit(number) == number
 
-    commit = GroupCommit(write, most=100)
+    commit = GroupCommit(write, max_size=100)
     await asyncio.gather(*map(caller, range(16)))
     assert max(groups) == 16

@@ -14,15 +14,15 @@ async def test_some_failures_are_free_then_one_at_a_time() -> None:
     watch = Watch()
     guesses = AuthFailureLimiter(monotonic=watch)
     tries = 0
-    while not await guesses.wait("a"):
-        await guesses.failed("a")
+    while not await guesses.retry_after("a"):
+        await guesses.record_failure("a")
         tries += 1
     assert tries == FREE_FAILURES
     for _ in range(3):
         watch.now += REFILL_INTERVAL
-        assert await guesses.wait("a") == 0
-        await guesses.failed("a")
-        assert await guesses.wait("a") == REFILL_INTERVAL
+        assert await guesses.retry_after("a") == 0
+        await guesses.record_failure("a")
+        assert await guesses.retry_after("a") == REFILL_INTERVAL
 
 
 async def test_an_hour_of_guessing_is_600_keys_and_a_pause_forgives() -> None:
@@ -30,33 +30,33 @@ async def test_an_hour_of_guessing_is_600_keys_and_a_pause_forgives() -> None:
     guesses = AuthFailureLimiter(monotonic=watch)
     tries = 0
     while watch.now < 3_600:
-        if await guesses.wait("a") == 0:
-            await guesses.failed("a")
+        if await guesses.retry_after("a") == 0:
+            await guesses.record_failure("a")
             tries += 1
         else:
             watch.now += 1
     assert tries <= FREE_FAILURES + 3_600 / REFILL_INTERVAL
     watch.now += FREE_FAILURES * REFILL_INTERVAL
     for _ in range(FREE_FAILURES):
-        assert await guesses.wait("a") == 0
-        await guesses.failed("a")
-    assert await guesses.wait("a") > 0
+        assert await guesses.retry_after("a") == 0
+        await guesses.record_failure("a")
+    assert await guesses.retry_after("a") > 0
 
 
 async def test_addresses_are_counted_apart_and_networks_of_ipv6_as_one() -> None:
     guesses = AuthFailureLimiter(monotonic=Watch())
     for number in range(FREE_FAILURES):
-        await guesses.failed(f"2001:db8::{number:x}")
-        await guesses.failed("::ffff:192.0.2.1")
-    assert await guesses.wait("2001:db8::ffff") > 0
-    assert await guesses.wait("2001:db8:0:1::1") == 0
-    assert await guesses.wait("192.0.2.1") > 0
-    assert await guesses.wait("192.0.2.2") == 0
-    assert await guesses.wait("no address: at all") == 0
+        await guesses.record_failure(f"2001:db8::{number:x}")
+        await guesses.record_failure("::ffff:192.0.2.1")
+    assert await guesses.retry_after("2001:db8::ffff") > 0
+    assert await guesses.retry_after("2001:db8:0:1::1") == 0
+    assert await guesses.retry_after("192.0.2.1") > 0
+    assert await guesses.retry_after("192.0.2.2") == 0
+    assert await guesses.retry_after("no address: at all") == 0
 
 
 async def test_memory_is_bounded() -> None:
     guesses = AuthFailureLimiter(monotonic=Watch())
     for number in range(MAX_ADDRESSES + 10):
-        await guesses.failed(f"host-{number}")
+        await guesses.record_failure(f"host-{number}")
     assert len(guesses._full_until) == MAX_ADDRESSES

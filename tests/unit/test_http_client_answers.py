@@ -358,7 +358,7 @@ async def test_a_drip_of_a_body_does_not_move_the_deadline() -> None:
         outcome = await timed_out(
             lambda seconds: client.call(request(server.url(), timeout=seconds)),
             "no response",
-            "answer 200 began",
+            "response 200 started",
             written=True,
         )
         assert outcome.status == 200

@@ -209,7 +209,7 @@ async def test_a_name_server_that_never_answers() -> None:
     [
         (b"", "connected, request sent, waiting for the first byte", None),
         (b"HTTP/1.1 200 OK\r\nX: ", "header section began but did not end", None),
-        (b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nabc", "answer 200 began, 3 bytes", 200),
+        (b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nabc", "response 200 started, 3 bytes", 200),
     ],
 )
 @on_both_loops
@@ -239,7 +239,7 @@ async def test_a_peer_that_does_not_take_the_request() -> None:
             lambda seconds: client.call(
                 request(server.url(), timeout=seconds, body=b"x" * 50_000_000)
             ),
-            "not yet taken by the peer",
+            "not yet read by the server",
             written=True,
         )
         ended.set()

@@ -4,7 +4,7 @@ import asyncio
 
 from tests.support.virtual_loop import VirtualLoop
 
-from tocsin.delivery.http.deadline import Deadlines
+from tocsin.delivery.http.deadline import DeadlineTimers
 
 
 class Call:
@@ -16,7 +16,7 @@ class Call:
 
 def test_calls_that_are_answered_leave_no_timers_and_one_that_hangs_expires() -> None:
     async def main() -> list[int]:
-        deadlines, calls = Deadlines(), [Call() for _ in range(200)]
+        deadlines, calls = DeadlineTimers(), [Call() for _ in range(200)]
         for number, call in enumerate(calls):
             due = deadlines.add(asyncio.get_running_loop().time() + 30, call)
             await asyncio.sleep(0.01)

@@ -25,7 +25,7 @@ from hostile_server import (
 )
 
 from tocsin.delivery.http import HttpClient, HttpOutcome, NotSent
-from tocsin.delivery.http.deadline import Deadlines
+from tocsin.delivery.http.deadline import DeadlineTimers
 
 HEAD = b"HTTP/1.1 200 OK\r\n"
 
@@ -45,7 +45,7 @@ class Started:
         self.outcomes: list[HttpOutcome] = []
         self._ended = asyncio.Event()
         self.call = client.start(
-            client.head("POST", url, [("X-Team", "ops")]),
+            client.build_head("POST", url, [("X-Team", "ops")]),
             b"Tocsin-Attempt: 1\r\n",
             body,
             timeout=timeout,
@@ -132,7 +132,7 @@ async def test_an_answer_that_is_none(
     [
         (b"", "waiting for the first byte"),
         (HEAD + b"X: ", "header section began but did not end"),
-        (HEAD + b"Content-Length: 9\r\n\r\nabc", "answer 200 began, 3 bytes"),
+        (HEAD + b"Content-Length: 9\r\n\r\nabc", "response 200 started, 3 bytes"),
     ],
 )
 @on_both_loops
@@ -253,7 +253,7 @@ async def test_a_bug_in_taking_the_end_harms_no_connection() -> None:
             heard.append(outcome)
             raise ZeroDivisionError
 
-        head = client.head("POST", server.url("/broken"), [])
+        head = client.build_head("POST", server.url("/broken"), [])
         assert client.start(
             head, b"", b"", timeout=5.0, max_body=9, excerpt=9, may_send=lambda: True, ended=broken
         )
@@ -306,7 +306,7 @@ async def test_a_bug_in_writing_the_request_costs_no_place(monkeypatch: pytest.M
     async with serving() as server, calling(max_connections_per_origin=1) as client:
         await warm(client, server)
         with monkeypatch.context() as patched:
-            patched.setattr(Deadlines, "add", broken)
+            patched.setattr(DeadlineTimers, "add", broken)
             with pytest.raises(ZeroDivisionError):
                 Started(client, server.url())
         await server.closed.wait()

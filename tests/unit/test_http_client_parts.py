@@ -19,7 +19,7 @@ from tocsin.delivery.http.response import (
     HeaderCache,
     ResponseReader,
 )
-from tocsin.delivery.http.trace import ConnectTimings, Trace
+from tocsin.delivery.http.trace import CallTrace, ConnectTimings
 from tocsin.delivery.http.url import parse_url
 from tocsin.delivery.http.wire import RESERVED, RequestWriter, encode_final_headers
 
@@ -305,7 +305,7 @@ def test_an_answer_reads_the_same_however_it_is_cut(
         (b"HTTP/1.1 000 OK\r\nContent-Length: 0\r\n\r\n", "status 0"),
         (b"HTTP/1.1 9999 OK\r\n\r\n", "not valid HTTP"),
         (HEAD + b"Content-Length: 1\r\nContent-Length: 2\r\n\r\n", "not valid HTTP"),
-        (HEAD + b"Content-Length: 1, 2\r\n\r\n", "contradict each other"),
+        (HEAD + b"Content-Length: 1, 2\r\n\r\n", "headers conflict"),
         (HEAD + b"Content-Length: -1\r\n\r\n", "not valid HTTP"),
         (HEAD + b"Content-Length: one\r\n\r\n", "not valid HTTP"),
         (HEAD + b"Transfer-Encoding: chunked\r\n\r\nzz\r\n", "not valid HTTP"),
@@ -611,7 +611,7 @@ def test_a_redirect_never_leaves_tls() -> None:
 
 
 def test_an_outcome_tells_each_phase_in_milliseconds_to_the_microsecond() -> None:
-    trace = Trace()
+    trace = CallTrace()
     opening = trace.opening = ConnectTimings()
     opening.dns, opening.connect, opening.proxy, opening.tls = 0.0011111, 0.0022226, 0.003, 0.0
     reader = reading(excerpt=2)
@@ -630,7 +630,7 @@ def test_an_outcome_tells_each_phase_in_milliseconds_to_the_microsecond() -> Non
 
 
 def test_an_outcome_without_an_answer_tells_why() -> None:
-    outcome = build_outcome(Trace(), "dns", "no such name")
+    outcome = build_outcome(CallTrace(), "dns", "no such name")
     assert (outcome.status, outcome.excerpt, outcome.truncated) == (None, "", False)
     assert (outcome.error_kind, outcome.error) == ("dns", "no such name")
     assert not outcome.request_written

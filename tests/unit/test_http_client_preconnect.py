@@ -14,6 +14,7 @@ from hostile_server import (
     OK,
     Peer,
     answered,
+    authority,
     calling,
     certified,
     failed,
@@ -24,8 +25,9 @@ from hostile_server import (
 )
 
 from tocsin.delivery.http import HttpClient, HttpOutcome, preconnect, tls_stream
-from tocsin.delivery.http.preconnect import Demand
-from tocsin.delivery.http.url import fresh_url, parse_url
+from tocsin.delivery.http.preconnect import ConnectionRequest
+from tocsin.delivery.http.tls import ResumingContext
+from tocsin.delivery.http.url import parse_url, single_use_url
 
 HOUR = 3_600.0
 
@@ -37,10 +39,12 @@ def unhurried(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(preconnect, name, HOUR)
 
 
-def demands(url: str, count: int = 1, *, fresh: bool = False, ahead: float = 600) -> list[Demand]:
-    parsed = fresh_url(parse_url(url)) if fresh else parse_url(url)
+def demands(
+    url: str, count: int = 1, *, fresh: bool = False, ahead: float = 600
+) -> list[ConnectionRequest]:
+    parsed = single_use_url(parse_url(url)) if fresh else parse_url(url)
     at = monotonic() + ahead
-    return [Demand(parsed, at, rank, fresh) for rank in range(1, count + 1)]
+    return [ConnectionRequest(parsed, at, rank, fresh) for rank in range(1, count + 1)]
 
 
 async def until(condition: Callable[[], object]) -> None:
@@ -54,7 +58,7 @@ async def settled(client: HttpClient) -> None:
     await until(lambda: not any(ahead._queues.values()) and not ahead._opening)
 
 
-async def prepared(client: HttpClient, wanted: list[Demand]) -> None:
+async def prepared(client: HttpClient, wanted: list[ConnectionRequest]) -> None:
     client.preconnector.forecast(wanted)
     await settled(client)
 
@@ -63,7 +67,7 @@ async def started(client: HttpClient, url: str) -> HttpOutcome:
     """Call as a job does: on the fast path if there is a connection."""
     ended: asyncio.Future[HttpOutcome] = asyncio.get_running_loop().create_future()
     call = client.start(
-        client.head("POST", url, ()),
+        client.build_head("POST", url, ()),
         b"",
         b"{}",
         timeout=30,
@@ -125,6 +129,16 @@ async def test_a_distant_call_waits_and_a_new_forecast_withdraws_it() -> None:
 
 
 @on_both_loops
+async def test_a_burst_that_begins_early_does_not_age_the_connection_of_an_earlier_call() -> None:
+    async with serving(tls=tls()) as lone, serving(tls=tls()) as crowd, calling() as client:
+        burst = demands(crowd.url(), 50, ahead=4 * HOUR)
+        client.preconnector.forecast([*demands(lone.url(), ahead=3 * HOUR), *burst])
+        client.preconnector._open_connections(5, monotonic())
+        await until(lambda: client.open_connections == 5)
+        assert not client.pool.has_connections(parse_url(lone.url()).origin)
+
+
+@on_both_loops
 async def test_the_limits_of_the_pool_hold_and_every_origin_gets_a_connection_first() -> None:
     async with (
         serving(tls=tls()) as one,
@@ -137,7 +151,9 @@ async def test_the_limits_of_the_pool_hold_and_every_origin_gets_a_connection_fi
         assert client.open_connections == 4
     async with serving(tls=tls()) as one, serving(tls=tls()) as two, calling(max_idle=2) as client:
         first = demands(one.url(), 9)
-        await prepared(client, [*first, Demand(parse_url(two.url()), first[0].at, 1, False)])
+        await prepared(
+            client, [*first, ConnectionRequest(parse_url(two.url()), first[0].at, 1, False)]
+        )
         await until(lambda: (one.connections, two.connections) == (1, 1))
 
 
@@ -256,7 +272,7 @@ async def test_a_close_that_the_event_loop_has_not_seen_costs_no_attempt(
         served = asyncio.ensure_future(asyncio.to_thread(serve))
         async with calling() as client:
             await prepared(client, demands(url, fresh=fresh))
-            (connection,) = client.pool._kept
+            (connection,) = client.pool._reserved
             close.set()
             # Without an await, so the event loop learns nothing.
             assert closed.wait(60)
@@ -287,8 +303,8 @@ async def test_at_most_once_takes_only_a_connection_of_its_own_and_never_sends_t
 async def test_at_most_once_does_not_take_an_old_connection() -> None:
     async with serving(tls=tls()) as server, calling() as client:
         await prepared(client, demands(server.url(), fresh=True))
-        (connection,) = client.pool._kept
-        client.pool._kept[connection] = monotonic() - 1
+        (connection,) = client.pool._reserved
+        client.pool._reserved[connection] = monotonic() - 1
         outcome = answered(await client.call(request(server.url(), fresh_connection=True)))
         assert outcome.timings.tls_ms is not None
 
@@ -298,7 +314,7 @@ async def test_calls_go_on_during_a_handshake_whose_time_counts_as_delay(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     computing, go_on = threading.Event(), threading.Event()
-    step = tls_stream.TlsStream._step
+    step = tls_stream.TlsStream._handshake_step
 
     def slow_step(self: tls_stream.TlsStream) -> bool:
         computing.set()
@@ -307,7 +323,7 @@ async def test_calls_go_on_during_a_handshake_whose_time_counts_as_delay(
 
     async with serving(tls=tls()) as warm, serving(tls=tls()) as cold, calling() as client:
         await prepared(client, demands(warm.url()))
-        monkeypatch.setattr(tls_stream.TlsStream, "_step", slow_step)
+        monkeypatch.setattr(tls_stream.TlsStream, "_handshake_step", slow_step)
         waiting = asyncio.ensure_future(started(client, cold.url()))
         await until(computing.is_set)
         blocked_at = monotonic()
@@ -340,3 +356,22 @@ async def test_bodies_of_many_tls_records_pass_in_both_directions() -> None:
             outcome = await client.call(request(server.url(), body=body, excerpt=len(body)))
             assert answered(outcome).excerpt == body.decode()
         assert server.connections == 1
+
+
+@on_both_loops
+async def test_sessions_are_read_only_while_the_event_loop_has_time(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    for name in ("_SESSION_DELAY", "_SESSION_RETRY"):
+        monkeypatch.setattr(tls_stream, name, 0.001)
+    monkeypatch.setattr(tls_stream, "_BUSY_LAG", -HOUR)
+    context = ResumingContext()
+    authority().configure_trust(context)
+    async with serving(tls=tls()) as server, calling(tls_context=context) as client:
+        answered(await client.call(request(server.url())))
+        handshakes = client.handshakes
+        first = handshakes._reader
+        await until(lambda: handshakes._reader is not first)
+        assert handshakes._unread
+        monkeypatch.setattr(tls_stream, "_BUSY_LAG", HOUR)
+        await until(lambda: not handshakes._unread)

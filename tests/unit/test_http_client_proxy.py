@@ -149,7 +149,7 @@ async def test_every_2xx_opens_a_tunnel(opened: bytes) -> None:
 async def test_an_ipv6_target_and_a_proxy_behind_a_name_with_several_addresses() -> None:
     proxy = ConnectProxy()
     async with serving(host="::1") as target, serving(proxy) as server:
-        rules = ProxyRules.read(f"http://proxy.example:{server.port}", "")
+        rules = ProxyRules.parse(f"http://proxy.example:{server.port}", "")
         resolver = Fixed("127.0.0.9", "127.0.0.1")
         async with calling(proxies=rules, resolver=resolver) as client:
             outcome = answered(await client.call(request(target.url())))
@@ -195,7 +195,7 @@ async def test_each_step_of_a_redirect_takes_its_own_way() -> None:
 @pytest.mark.parametrize(
     ("login", "words"),
     [
-        ("", ["asks for credentials", "407", "TOCSIN_PROXY can hold them"]),
+        ("", ["asks for credentials", "407", "add them to TOCSIN_PROXY"]),
         (f"ops:not-{SECRET}", ["does not accept the credentials", "407"]),
     ],
 )
@@ -215,7 +215,7 @@ async def test_a_proxy_that_wants_credentials(login: str, words: Sequence[str]) 
 
 
 def test_credentials_are_percent_encoded_and_leave_as_utf_8() -> None:
-    proxy = ProxyRules.read("http://o%40ps:p%3A%2F%C3%BC@proxy:3128", "").proxy
+    proxy = ProxyRules.parse("http://o%40ps:p%3A%2F%C3%BC@proxy:3128", "").proxy
     assert proxy is not None
     assert proxy.authorization == "Basic " + base64.b64encode("o@ps:p:/ü".encode()).decode()
 
@@ -234,14 +234,18 @@ def saying(answer: bytes) -> Script:
 @pytest.mark.parametrize(
     ("answer", "kind", "words"),
     [
-        (b"HTTP/1.1 403 No\r\n\r\n", "blocked", "forbids that (403 Forbidden); many proxies"),
-        (b"HTTP/1.1 405 No\r\n\r\n", "connection", "does not do tunnels (405"),
-        (b"HTTP/1.1 501 No\r\n\r\n", "connection", "does not do tunnels (501"),
-        (b"HTTP/1.1 502 No\r\n\r\n", "connection", "cannot reach it (502 Bad Gateway)"),
-        (b"HTTP/1.1 503 No\r\n\r\n", "connection", "cannot reach it (503"),
-        (b"HTTP/1.1 504 No\r\n\r\n", "connection", "cannot reach it (504"),
-        (b"HTTP/1.1 302 No\r\nLocation: /\r\n\r\n", "connection", "answers 302 Found"),
-        (b"HTTP/1.1 799 No\r\nContent-Length: 999999999\r\n\r\n", "connection", "answers 799"),
+        (
+            b"HTTP/1.1 403 No\r\n\r\n",
+            "blocked",
+            "forbids the connection (403 Forbidden); many proxies",
+        ),
+        (b"HTTP/1.1 405 No\r\n\r\n", "connection", "does not support tunnels (405"),
+        (b"HTTP/1.1 501 No\r\n\r\n", "connection", "does not support tunnels (501"),
+        (b"HTTP/1.1 502 No\r\n\r\n", "connection", "cannot reach the target (502 Bad Gateway)"),
+        (b"HTTP/1.1 503 No\r\n\r\n", "connection", "cannot reach the target (503"),
+        (b"HTTP/1.1 504 No\r\n\r\n", "connection", "cannot reach the target (504"),
+        (b"HTTP/1.1 302 No\r\nLocation: /\r\n\r\n", "connection", "returned 302 Found"),
+        (b"HTTP/1.1 799 No\r\nContent-Length: 999999999\r\n\r\n", "connection", "returned 799"),
         (
             b"HTTP/1.1 407 No\r\nProxy-Authenticate: Negotiate\r\n"
             b"Proxy-Authenticate: NTLM x\r\n\r\n",
@@ -255,7 +259,7 @@ def saying(answer: bytes) -> Script:
         ),
         (b"HTTP/1.1 407 No\r\nProxy-Authenticate: \xff\r\n\r\n", "connection", "not accept the"),
         (b"SSH-2.0-OpenSSH_9.0\r\n", "protocol", "not valid HTTP/1.1"),
-        (b"\x15\x03\x03\x00\x02\x02\x28", "protocol", "it speaks TLS; only"),
+        (b"\x15\x03\x03\x00\x02\x02\x28", "protocol", "it uses TLS; only"),
         (b"HTTP/1.1 200 OK\r\nA: " + b"b" * 70_000, "protocol", "65536 bytes"),
         (b"HTTP/1.1 103 Hints\r\n\r\n" * 4000, "protocol", "65536 bytes"),
         (b"HTTP/1.1 101 Go\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n", "protocol", "another"),
@@ -265,7 +269,7 @@ def saying(answer: bytes) -> Script:
 @on_both_loops
 async def test_a_proxy_that_says_anything_but_yes(answer: bytes, kind: str, words: str) -> None:
     outcome = await call_through(saying(answer))
-    failed(outcome, kind, "no way through the proxy 127.0.0.1:", words, written=False)
+    failed(outcome, kind, "cannot connect through the proxy 127.0.0.1:", words, written=False)
     assert "hook.example:80" in str(outcome.error)
     assert outcome.status is None
     assert outcome.error is not None
@@ -315,7 +319,7 @@ async def test_a_proxy_that_is_not_there() -> None:
         ("127.0.0.1", f"the proxy 127.0.0.1:{REFUSED}: connection refused"),
         ("proxy.example", "(127.0.0.9)"),
     ):
-        rules = ProxyRules.read(f"http://{LOGIN}@{host}:{REFUSED}", "")
+        rules = ProxyRules.parse(f"http://{LOGIN}@{host}:{REFUSED}", "")
         async with calling(proxies=rules, resolver=Fixed("127.0.0.9")) as client:
             outcome = hidden(await client.call(request("https://hook.example/")))
             failed(outcome, "connection", "cannot connect to the proxy", words, written=False)
@@ -326,7 +330,7 @@ async def test_a_proxy_whose_name_does_not_exist() -> None:
     def unknown(host: str) -> Sequence[str]:
         raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
 
-    rules = ProxyRules.read(f"http://{LOGIN}@nowhere.invalid:3128", "")
+    rules = ProxyRules.parse(f"http://{LOGIN}@nowhere.invalid:3128", "")
     async with calling(proxies=rules, resolver=SystemResolver(lookup=unknown)) as client:
         outcome = hidden(await client.call(request("http://hook.example/")))
         failed(outcome, "dns", "the proxy, nowhere.invalid", "TOCSIN_PROXY", written=False)
@@ -369,7 +373,7 @@ async def test_a_proxy_that_takes_its_time(script: Script) -> None:
 @on_both_loops
 async def test_a_proxy_that_cannot_be_connected_to() -> None:
     with full() as port:
-        rules = ProxyRules.read(f"http://127.0.0.1:{port}", "")
+        rules = ProxyRules.parse(f"http://127.0.0.1:{port}", "")
         async with calling(proxies=rules, connect_timeout=0.1) as client:
             outcome = await client.call(request("http://hook.example/"))
             failed(outcome, "timeout", f"connecting to the proxy 127.0.0.1:{port}", written=False)
@@ -443,7 +447,7 @@ async def test_tls_that_fails_inside_of_a_tunnel() -> None:
     cases: list[tuple[ssl.SSLContext | None, Script, str, str]] = [
         (certified("127.0.0.1", expired=True), polite, "tls", "renew it"),
         (certified("other.example"), polite, "tls", "IP address mismatch"),
-        (None, plain, "tls", "does not speak TLS"),
+        (None, plain, "tls", "does not use TLS"),
         (None, ending, "connection", "TLS handshake"),
         (None, holding(), "timeout", "TLS handshake"),
     ]

@@ -181,9 +181,9 @@ def with_one_old_cipher() -> ssl.SSLContext:
             False,
         ),
         (with_one_old_cipher, "no cipher in common", False),
-        (lambda: demanding(ssl.TLSVersion.TLSv1_2), "demands a client certificate", False),
+        (lambda: demanding(ssl.TLSVersion.TLSv1_2), "requires a client certificate", False),
         # The handshake is over for the client when the server objects, and the request is sent.
-        (lambda: demanding(ssl.TLSVersion.TLSv1_3), "demands a client certificate", True),
+        (lambda: demanding(ssl.TLSVersion.TLSv1_3), "requires a client certificate", True),
     ],
 )
 @on_both_loops
@@ -246,7 +246,7 @@ async def test_plain_http_on_the_port() -> None:
 
     async with serving(plain) as server, calling() as client:
         outcome = await client.call(request(f"https://127.0.0.1:{server.port}/"))
-        failed(outcome, "tls", "does not speak TLS", "http://", written=False)
+        failed(outcome, "tls", "does not use TLS", "http://", written=False)
 
 
 @on_both_loops

@@ -13,10 +13,10 @@ from tests.support.scale import SCALE
 
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.references import require_resolved
-from tocsin.importers.shell.command import call_from_script
+from tocsin.importers.shell.command import parse_script_call
 from tocsin.importers.shell.parser import WordExpander, parse_script
 
-NOT_OURS = {"accept", "host", "user-agent", "accept-encoding", "connection", "content-length"}
+NOT_OWNED = {"accept", "host", "user-agent", "accept-encoding", "connection", "content-length"}
 """Headers that the programs add of themselves."""
 
 
@@ -29,7 +29,7 @@ def receiving() -> Iterator[tuple[str, list[dict[str, Any]]]]:
         def handle_one(self) -> None:
             body = self.rfile.read(int(self.headers.get("Content-Length") or 0)).decode()
             headers = {name.lower(): value for name, value in self.headers.items()}
-            own = {name: value for name, value in headers.items() if name not in NOT_OURS}
+            own = {name: value for name, value in headers.items() if name not in NOT_OWNED}
             seen.append(
                 {"method": self.command, "path": self.path, "headers": own, "body": body or None}
             )
@@ -86,12 +86,12 @@ def test_a_call_is_what_the_program_sends(command: str) -> None:
         line = command.replace("HOST", address)
         variables = {"WORD": "it", "OPTIONS_URL": f"{address}/set"}
         subprocess.run(["sh", "-c", line], env=variables | {"PATH": "/usr/bin:/bin"}, check=True)
-        call = call_from_script(line, variables)
+        call = parse_script_call(line, variables)
     assert call is not None
     (sent,) = seen
     url = call.target["url"].removeprefix(address) or "/"
     headers = {name.lower(): value for name, value in call.target.get("headers", {}).items()}
-    expected = {name: value for name, value in headers.items() if name not in NOT_OURS}
+    expected = {name: value for name, value in headers.items() if name not in NOT_OWNED}
     assert sent == {
         "method": call.target["method"],
         "path": url,
@@ -143,17 +143,17 @@ def test_a_call_is_what_the_program_sends(command: str) -> None:
 )
 def test_what_is_more_than_a_call_is_reported(command: str, reason: str) -> None:
     with pytest.raises(Untranslatable) as found:
-        call_from_script(command, {})
+        parse_script_call(command, {})
     assert str(found.value) == reason
 
 
 def test_other_commands_are_no_calls() -> None:
     for command in ("/opt/backup.sh", "cd /srv; ./run", ""):
-        assert call_from_script(command, {}) is None
+        assert parse_script_call(command, {}) is None
 
 
 def test_time_limits_redirects_and_retries_are_imported() -> None:
-    call = call_from_script("curl -fsSL -m 10 --retry 2 --retry-delay 5 https://a.example", {})
+    call = parse_script_call("curl -fsSL -m 10 --retry 2 --retry-delay 5 https://a.example", {})
     assert call is not None
     assert call.target["timeout"] == "10s"
     assert call.target["redirects"] == 10
@@ -182,7 +182,7 @@ def test_time_limits_redirects_and_retries_are_imported() -> None:
 def test_wrappers_set_the_timeout_and_overlap(
     command: str, timeout: str | None, overlap: str | None
 ) -> None:
-    call = call_from_script(command, {})
+    call = parse_script_call(command, {})
     found = (None, None) if call is None else (call.target["timeout"], call.overlap)
     assert found == (timeout, overlap)
 
@@ -219,7 +219,9 @@ def test_random_words_expand_as_in_a_real_shell(tmp_path):
         try:
             (command,) = parse_script(script)
             words = [
-                one for word in command.words[2:] for one in WordExpander(variables).fields(word)
+                one
+                for word in command.words[2:]
+                for one in WordExpander(variables).expand_and_split(word)
             ]
             require_resolved("".join(words), "it")
         except (Untranslatable, ValueError):
@@ -256,4 +258,4 @@ def test_a_failed_request_fails_the_script_when_it_does_in_a_real_shell():
         real = subprocess.run(
             ["bash", "-c", f"curl() {{ return 22; }}; {script}"], capture_output=True, check=False
         )
-        assert bool(call_from_script(script, {}).fails_on) == bool(real.returncode), script
+        assert bool(parse_script_call(script, {}).fails_on) == bool(real.returncode), script

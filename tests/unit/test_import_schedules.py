@@ -7,7 +7,7 @@ import pytest
 
 from tocsin.domain.schedule import parse_schedule
 from tocsin.importers.errors import Untranslatable
-from tocsin.importers.formats.groc import groc_schedules
+from tocsin.importers.formats.groc import convert_groc_schedule
 from tocsin.importers.formats.schedules import convert_aws_schedule, convert_go_cron
 
 BEGIN = datetime(2026, 1, 1, tzinfo=UTC)  # a Thursday
@@ -115,7 +115,7 @@ def test_expressions_of_kubernetes_and_dkron(expression: str, times: list[str]) 
     ],
 )
 def test_the_english_of_app_engine(text: str, times: list[str]) -> None:
-    schedules, _ = groc_schedules(text)
+    schedules, _ = convert_groc_schedule(text)
     assert fires(*schedules, count=len(times)) == times
 
 
@@ -134,4 +134,4 @@ def test_the_english_of_app_engine(text: str, times: list[str]) -> None:
 )
 def test_english_that_says_nothing_is_refused(text: str, reason: str) -> None:
     with pytest.raises(Untranslatable, match=reason):
-        groc_schedules(text)
+        convert_groc_schedule(text)

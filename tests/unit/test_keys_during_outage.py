@@ -17,7 +17,7 @@ async def scraper():
     state.sign_in = SignInService(
         store=state.store, now=lambda: 0, new_id=str, lifetime=1, monotonic=lambda: state.seconds
     )
-    assert await state.sign_in.by_secret_or_recent("secret") is key
+    assert await state.sign_in.authenticate_with_fallback("secret") is key
     state.seconds += 60
     return state
 
@@ -26,7 +26,7 @@ async def test_a_key_in_regular_use_is_accepted_throughout(scraper):
     scraper.store.find_key.side_effect = StoreUnavailable("down")
     for _ in range(10):
         scraper.seconds += 300
-        assert await scraper.sign_in.by_secret_or_recent("secret")
+        assert await scraper.sign_in.authenticate_with_fallback("secret")
 
 
 @pytest.mark.parametrize("reason", ["unused", "expired", "revoked here", "revoked elsewhere"])
@@ -39,7 +39,7 @@ async def test_other_keys_are_not(scraper, reason):
         scraper.sign_in.clear_cache()
     else:
         scraper.store.find_key.return_value = None
-        assert await scraper.sign_in.by_secret_or_recent("secret") is None
+        assert await scraper.sign_in.authenticate_with_fallback("secret") is None
     scraper.store.find_key.side_effect = StoreUnavailable("down")
     with pytest.raises(StoreUnavailable):
-        await scraper.sign_in.by_secret_or_recent("secret")
+        await scraper.sign_in.authenticate_with_fallback("secret")

@@ -16,9 +16,9 @@ def test_with_a_clock_of_its_own_leases_go_by_it() -> None:
         clock.pass_by(3 * SECOND)
         assert await store.renew("inc-b", now=NOW - HOUR, ttl=5 * SECOND) == NOW + 8 * SECOND
         clock.pass_by(2 * SECOND)
-        assert list(await store.revoke_lapsed(now=NOW + HOUR, by="inc-b")) == []
+        assert list(await store.revoke_expired_leases(now=NOW + HOUR, by="inc-b")) == []
         clock.pass_by(1)
-        (revoked,) = await store.revoke_lapsed(now=NOW - HOUR, by="inc-b")
+        (revoked,) = await store.revoke_expired_leases(now=NOW - HOUR, by="inc-b")
         assert (revoked.incarnation, revoked.heartbeat_at) == ("inc-a", NOW)
 
     play(story)

@@ -19,13 +19,13 @@ def test_a_paused_monitor_hears_nothing_and_misses_nothing() -> None:
 def test_a_pause_may_end_by_itself() -> None:
     one = Watching(NIGHTLY).succeed(NOW).pause(NOW, until=DUE + DAY - HOUR)
     one.look(DUE + DAY - HOUR)
-    assert (one.health, one.watch.due_at) == (Health.UNKNOWN, DUE + DAY)
+    assert (one.health, one.state.due_at) == (Health.UNKNOWN, DUE + DAY)
     assert one.look(DUE + DAY + HOUR).health is Health.DOWN
 
 
 def test_a_resumed_monitor_is_unknown_until_it_reports() -> None:
     one = Watching(every(HOUR)).succeed(NOW).pause(NOW).resume(NOW + DAY)
-    assert (one.health, one.watch.due_at, one.signs) == (Health.UNKNOWN, NOW + DAY + HOUR, [])
+    assert (one.health, one.state.due_at, one.signs) == (Health.UNKNOWN, NOW + DAY + HOUR, [])
     assert one.succeed(NOW + DAY + 1).health is Health.UP
 
 
@@ -57,14 +57,14 @@ def test_another_schedule_does_not_excuse_a_failure() -> None:
 
 def test_another_description_changes_nothing_but_the_description() -> None:
     one = Watching(NIGHTLY).succeed(NOW).look(DUE + HOUR)
-    before = one.watch
-    assert one.revise(DUE + HOUR, description="Imports").watch == before
+    before = one.state
+    assert one.revise(DUE + HOUR, description="Imports").state == before
 
 
 def test_what_a_clock_that_was_ahead_has_made_is_taken_back() -> None:
     one = Watching(NIGHTLY).succeed(NOW).look(NOW + 9 * DAY).set_back(NOW + HOUR)
     assert (one.health, one.signs[-2:]) == (Health.UNKNOWN, [SignalKind.DOWN, SignalKind.SET_ASIDE])
-    assert one.watch.due_at == DUE
+    assert one.state.due_at == DUE
 
 
 def test_a_report_counts_whatever_the_clock_said_before() -> None:
@@ -75,6 +75,6 @@ def test_a_report_counts_whatever_the_clock_said_before() -> None:
 
 def test_a_miss_below_its_number_is_taken_back_with_the_clock() -> None:
     one = Watching(every(DAY), misses=3).succeed(NOW).look(NOW + 2 * DAY + HOUR)
-    assert one.watch.misses == 2
-    assert one.set_back(NOW + MINUTE).watch.due_at == NOW + DAY + MINUTE
-    assert one.watch.misses == 0
+    assert one.state.misses == 2
+    assert one.set_back(NOW + MINUTE).state.due_at == NOW + DAY + MINUTE
+    assert one.state.misses == 0

@@ -51,7 +51,7 @@ def test_who_is_silent_until_its_grace_is_over_is_down() -> None:
     one = Watching(NIGHTLY).succeed(NOW)
     assert one.look(DUE + HOUR - 1).health is Health.UP
     one.look(DUE + HOUR + 700)
-    assert (one.health, one.watch.trouble, one.watch.since) == (
+    assert (one.health, one.state.trouble, one.state.since) == (
         Health.DOWN,
         Trouble.MISSED,
         DUE + HOUR,
@@ -69,13 +69,13 @@ def test_misses_are_counted_on_while_it_is_down(schedule: Schedule, missed: int)
         one.look(NOW + hour * HOUR)
     assert (one.signals[-1].count, one.signals[-1].since) == (missed, one.signals[0].since)
     assert one.changes.count(Health.DOWN) == 1
-    assert one.watch.check_at is not None
-    assert one.watch.check_at > NOW + 72 * HOUR + 5 * MINUTE, "not at each of its minutes"
+    assert one.state.check_at is not None
+    assert one.state.check_at > NOW + 72 * HOUR + 5 * MINUTE, "not at each of its minutes"
 
 
 def test_what_is_down_misses_nothing_in_an_outage_of_tocsin() -> None:
     one = Watching(NIGHTLY).fail(NOW).look(DUE + 2 * HOUR, outage(DUE - HOUR, DUE + 2 * HOUR))
-    assert (one.health, one.watch.trouble, one.signs) == (
+    assert (one.health, one.state.trouble, one.signs) == (
         Health.DOWN,
         Trouble.FAILED,
         [SignalKind.DOWN],
@@ -84,7 +84,7 @@ def test_what_is_down_misses_nothing_in_an_outage_of_tocsin() -> None:
 
 def test_a_run_that_died_while_it_was_down_does_not_spoil_the_recovery() -> None:
     one = Watching(NIGHTLY, longest_run=HOUR).fail(NOW).start(DUE, "killed").look(DUE + HOUR)
-    assert one.watch.trouble is Trouble.FAILED
+    assert one.state.trouble is Trouble.FAILED
     one.start(DUE + DAY, "good").succeed(DUE + DAY + MINUTE, "good")
     assert one.look(DUE + DAY + HOUR).health is Health.UP
 
@@ -97,7 +97,7 @@ def test_of_two_stale_runs_both_have_to_be_heard_again() -> None:
 
 def test_as_many_misses_in_a_row_as_it_says_bring_it_down() -> None:
     one = Watching(every(HOUR), misses=3).succeed(NOW).look(NOW + 3 * HOUR)
-    assert (one.health, one.watch.misses) == (Health.UP, 2)
+    assert (one.health, one.state.misses) == (Health.UP, 2)
     assert one.succeed(NOW + 3 * HOUR).look(NOW + 6 * HOUR).health is Health.UP
     assert one.look(NOW + 7 * HOUR).signals[0].count == 3
 
@@ -132,7 +132,7 @@ def test_a_run_that_never_ends_takes_too_long(
     one = Watching(schedule, longest_run=longest).start(NOW)
     assert one.look(NOW + limit - 1).health is Health.UP
     one.look(NOW + limit)
-    assert (one.health, one.watch.trouble) == (Health.DOWN, Trouble.OVERRUN)
+    assert (one.health, one.state.trouble) == (Health.DOWN, Trouble.OVERRUN)
 
 
 def test_a_run_that_took_too_long_proves_by_its_success_that_all_is_well() -> None:
@@ -153,7 +153,7 @@ def test_a_run_may_outlast_what_is_due_meanwhile_where_its_longest_run_says_so()
     one = Watching(hourly, longest_run=3 * HOUR).start(NOW).look(NOW + 2 * HOUR + 30 * MINUTE)
     assert one.health is Health.UP
     one.succeed(NOW + 2 * HOUR + 31 * MINUTE)
-    assert one.watch.due_at == NOW + 3 * HOUR
+    assert one.state.due_at == NOW + 3 * HOUR
     dead = Watching(hourly, longest_run=3 * HOUR).start(NOW).look(NOW + 3 * HOUR)
     assert dead.health is Health.DOWN
 
@@ -161,21 +161,21 @@ def test_a_run_may_outlast_what_is_due_meanwhile_where_its_longest_run_says_so()
 def test_an_older_run_that_hangs_hides_no_miss() -> None:
     one = Watching(cron("0 * * * *"), longest_run=20 * HOUR).start(NOW, "hangs")
     one.start(NOW + HOUR, "b").succeed(NOW + HOUR + MINUTE, "b")
-    assert one.look(NOW + 2 * HOUR + 6 * MINUTE).watch.trouble is Trouble.MISSED
+    assert one.look(NOW + 2 * HOUR + 6 * MINUTE).state.trouble is Trouble.MISSED
 
 
 def test_who_stops_to_send_heartbeats_is_stale_until_the_next_one() -> None:
     one = Watching().start(NOW, "a").beat(NOW + MINUTE, "a")
     assert one.look(NOW + 11 * MINUTE - 1).health is Health.UP
     one.look(NOW + 11 * MINUTE)
-    assert (one.health, one.watch.trouble) == (Health.DOWN, Trouble.STALE)
+    assert (one.health, one.state.trouble) == (Health.DOWN, Trouble.STALE)
     assert one.beat(NOW + 12 * MINUTE, "a").health is Health.UP
 
 
 def test_heartbeats_of_one_run_say_nothing_about_another() -> None:
     one = Watching().start(NOW, "a").start(NOW, "b").beat(NOW + 1, "a").beat(NOW + 2, "b")
     one.beat(NOW + 9 * MINUTE, "b").look(NOW + 11 * MINUTE).beat(NOW + 12 * MINUTE, "b")
-    assert (one.health, one.watch.trouble) == (Health.DOWN, Trouble.STALE)
+    assert (one.health, one.state.trouble) == (Health.DOWN, Trouble.STALE)
 
 
 def test_a_heartbeat_does_not_end_a_failure() -> None:
@@ -193,7 +193,7 @@ def test_who_was_due_in_an_outage_is_waited_for_and_then_all_are_told_of_at_once
     assert one.look(DUE + 4 * HOUR - 1, out).signs == []
     one.look(DUE + 4 * HOUR, out)
     assert (one.signals[0].trouble, one.signals[0].cause) == (Trouble.SILENT, "monitor:silent")
-    assert one.look(DUE + DAY + HOUR, out).watch.trouble is Trouble.MISSED
+    assert one.look(DUE + DAY + HOUR, out).state.trouble is Trouble.MISSED
     assert one.succeed(DUE + DAY + 2 * HOUR).signs == [
         SignalKind.DOWN,
         SignalKind.DOWN,
@@ -232,7 +232,7 @@ def test_a_second_outage_does_not_make_anybody_forget_who_was_told() -> None:
 
 
 def test_a_monitor_has_its_own_times_instead_of_the_defaults() -> None:
-    assert Watching(NIGHTLY, early=HOUR).succeed(DUE - HOUR).watch.due_at == DUE + DAY
+    assert Watching(NIGHTLY, early=HOUR).succeed(DUE - HOUR).state.due_at == DUE + DAY
     spec = MonitorSpec(schedule=cron("30 2 * * *", "Europe/Berlin"), grace=0, clock_change_grace=7)
     repeated = parse_instant("2026-10-25T00:30:00Z")
     assert report_deadline(spec, repeated) == repeated + 7
@@ -261,8 +261,8 @@ def test_a_monitor_says_how_long_an_outage_is(
 def test_a_cancelled_run_raises_no_alarm_and_the_next_is_still_expected() -> None:
     one = Watching(NIGHTLY, longest_run=HOUR).start(DUE, "a").cancel(DUE + MINUTE)
     one.beat(DUE + 2 * MINUTE, "a").fail(DUE + 3 * MINUTE, "a").look(DUE + DAY)
-    assert (one.watch.runs, one.signs) == ((), [])
-    assert one.look(DUE + DAY + HOUR).watch.trouble is Trouble.MISSED
+    assert (one.state.runs, one.signs) == ((), [])
+    assert one.look(DUE + DAY + HOUR).state.trouble is Trouble.MISSED
 
 
 def test_a_cancelled_run_is_forgiven_the_fire_time_that_it_outlasted() -> None:

@@ -30,7 +30,7 @@ def test_starts_do_not_postpone_the_deadline_and_one_recovery_is_final(rid, limi
 def test_the_next_success_does_not_hide_a_run_that_died(rid):
     one = Watching(HOURLY).start(NOW, rid.format(1))
     one.start(NOW + HOUR, rid.format(2)).succeed(NOW + HOUR + SECOND, rid.format(2))
-    assert one.look(NOW + 66 * MINUTE).watch.trouble is Trouble.OVERRUN
+    assert one.look(NOW + 66 * MINUTE).state.trouble is Trouble.OVERRUN
     one.start(NOW + 2 * HOUR, rid.format(3)).succeed(NOW + 2 * HOUR + SECOND, rid.format(3))
     assert one.look(NOW + 3 * HOUR).signs == [SignalKind.DOWN, SignalKind.UP]
 
@@ -148,7 +148,7 @@ def test_an_alert_has_the_host_and_the_masked_end_of_the_output():
 
 def test_a_timestamp_rounded_down_does_not_reorder_reports():
     one = Watching().succeed(NOW + 100).start(NOW + 200).fail(NOW + 900, client_time=NOW, delay=900)
-    assert (one.health, one.watch.runs) == (Health.DOWN, ())
+    assert (one.health, one.state.runs) == (Health.DOWN, ())
 
 
 def test_a_delayed_success_counts_for_its_own_time():

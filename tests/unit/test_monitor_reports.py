@@ -21,14 +21,14 @@ def test_the_first_report_ends_new() -> None:
 
 def test_a_failure_is_told_and_so_is_the_success_that_follows() -> None:
     one = Watching(NIGHTLY).fail(DUE, exit_status=3)
-    assert (one.health, one.watch.trouble, one.watch.error) == (
+    assert (one.health, one.state.trouble, one.state.error) == (
         Health.DOWN,
         Trouble.FAILED,
         "exit status 3",
     )
     assert one.fail(DUE + DAY).signals[-1].count == 2
     one.succeed(DUE + 2 * DAY)
-    assert (one.health, one.watch.failures) == (Health.UP, 0)
+    assert (one.health, one.state.failures) == (Health.UP, 0)
     assert one.signs == [SignalKind.DOWN, SignalKind.DOWN, SignalKind.UP]
 
 
@@ -41,8 +41,8 @@ def test_as_many_failures_in_a_row_as_it_says_bring_it_down() -> None:
 
 def test_tonights_start_does_not_hide_yesterdays_failure() -> None:
     one = Watching(NIGHTLY).fail(DUE).start(DUE + DAY)
-    assert (one.health, one.watch.trouble) == (Health.DOWN, Trouble.FAILED)
-    assert len(one.watch.runs) == 1
+    assert (one.health, one.state.trouble) == (Health.DOWN, Trouble.FAILED)
+    assert len(one.state.runs) == 1
     assert one.succeed(DUE + DAY + HOUR).health is Health.UP
 
 
@@ -55,11 +55,11 @@ def test_only_a_run_that_began_after_the_failure_proves_that_all_is_well() -> No
 @pytest.mark.parametrize("said", [ReportStatus.STARTED, ReportStatus.SUCCEEDED])
 def test_a_late_sign_ends_late(said: ReportStatus) -> None:
     one = Watching(NIGHTLY).succeed(NOW)
-    assert one.watch.health_at(DUE + 1) is Health.LATE
+    assert one.state.health_at(DUE + 1) is Health.LATE
     one.hear(said, DUE + 10 * MINUTE)
-    assert one.watch.health_at(DUE + 10 * MINUTE) is Health.UP
+    assert one.state.health_at(DUE + 10 * MINUTE) is Health.UP
     assert one.changes == [Health.UP, Health.LATE, Health.UP]
-    assert one.watch.due_at == DUE + DAY
+    assert one.state.due_at == DUE + DAY
 
 
 @pytest.mark.parametrize(
@@ -73,20 +73,20 @@ def test_a_late_sign_ends_late(said: ReportStatus) -> None:
 )
 def test_a_success_may_come_a_little_early(schedule: object, early: int, counts: bool) -> None:
     one = Watching(schedule)  # type: ignore[arg-type]
-    due = one.watch.due_at
+    due = one.state.due_at
     assert due is not None
     one.succeed(due - early)
-    assert (one.watch.due_at != due) is counts
+    assert (one.state.due_at != due) is counts
 
 
 def test_an_interval_counts_from_the_last_sign() -> None:
     one = Watching(every(HOUR)).succeed(NOW + 7 * MINUTE)
-    assert one.watch.due_at == NOW + HOUR + 7 * MINUTE
+    assert one.state.due_at == NOW + HOUR + 7 * MINUTE
 
 
 def test_nothing_is_due_before_the_schedule_begins() -> None:
     one = Watching(every(HOUR, starts_at=NOW + DAY)).succeed(NOW + MINUTE)
-    assert one.watch.due_at == NOW + DAY + HOUR
+    assert one.state.due_at == NOW + DAY + HOUR
 
 
 # --- what changes nothing
@@ -94,34 +94,34 @@ def test_nothing_is_due_before_the_schedule_begins() -> None:
 
 def test_a_log_changes_nothing() -> None:
     one = Watching(NIGHTLY).fail(DUE)
-    before = one.watch
-    assert one.hear(ReportStatus.LOG, DUE + MINUTE).watch is before
+    before = one.state
+    assert one.hear(ReportStatus.LOG, DUE + MINUTE).state is before
 
 
 def test_a_resent_or_overtaken_report_of_an_ended_run_changes_nothing() -> None:
     one = Watching(NIGHTLY).start(DUE, "a").succeed(DUE + 1, "a").fail(DUE + 2, "b")
-    before, later = one.watch, DUE + 10 * SECOND
-    assert one.start(later, "a").succeed(later, "a").fail(later, "b").watch is before
-    assert one.beat(DUE + HOUR, "a").watch is before
+    before, later = one.state, DUE + 10 * SECOND
+    assert one.start(later, "a").succeed(later, "a").fail(later, "b").state is before
+    assert one.beat(DUE + HOUR, "a").state is before
 
 
 def test_what_is_older_than_the_newest_report_changes_nothing() -> None:
     one = Watching(NIGHTLY).fail(DUE + HOUR, client_time=DUE + MINUTE)
     one.succeed(DUE + HOUR, client_time=DUE)
     assert one.health is Health.DOWN
-    assert one.watch.due_at == DUE + DAY
+    assert one.state.due_at == DUE + DAY
 
 
 def test_an_end_that_was_overtaken_still_ends_its_run() -> None:
     one = Watching().start(NOW + 1, "a").succeed(NOW + 9, "b")
     one.succeed(NOW + 10, "a", client_time=NOW + 5)
-    assert one.watch.runs == ()
-    assert one.watch.check_at is None
+    assert one.state.runs == ()
+    assert one.state.check_at is None
 
 
 def test_a_clock_that_is_ahead_does_not_silence_its_monitor() -> None:
     one = Watching(NIGHTLY).succeed(DUE, client_time=DUE + 400 * DAY)
-    assert one.watch.due_at == DUE + DAY
+    assert one.state.due_at == DUE + DAY
     assert one.fail(DUE + MINUTE).health is Health.DOWN
 
 
@@ -140,7 +140,7 @@ def test_a_start_that_is_sent_twice_owes_no_heartbeats() -> None:
 def test_a_program_whose_clock_is_behind_ends_its_run_all_the_same() -> None:
     one = Watching(longest_run=HOUR).fail(NOW).start(NOW + MINUTE).beat(NOW + 2 * MINUTE)
     one.succeed(NOW + 3 * MINUTE, client_time=NOW + 5 * SECOND)
-    assert (one.health, one.watch.runs, one.watch.duration) == (Health.UP, (), 2 * MINUTE)
+    assert (one.health, one.state.runs, one.state.duration) == (Health.UP, (), 2 * MINUTE)
 
 
 # --- runs
@@ -149,23 +149,23 @@ def test_a_program_whose_clock_is_behind_ends_its_run_all_the_same() -> None:
 def test_runs_overlap() -> None:
     one = Watching(longest_run=HOUR).start(NOW, "a").start(NOW + MINUTE, "b")
     one.succeed(NOW + 2 * MINUTE, "b")
-    assert [run.id for run in one.watch.runs] == ["a"]
-    assert one.look(NOW + HOUR).watch.trouble is Trouble.OVERRUN
+    assert [run.id for run in one.state.runs] == ["a"]
+    assert one.look(NOW + HOUR).state.trouble is Trouble.OVERRUN
 
 
 def test_an_older_run_that_ends_last_makes_nothing_due_earlier() -> None:
     one = Watching(every(HOUR)).start(NOW, "a").start(NOW + 50 * MINUTE, "b")
     one.succeed(NOW + 51 * MINUTE, "b").succeed(NOW + 55 * MINUTE, "a")
-    assert one.watch.due_at == NOW + 115 * MINUTE
+    assert one.state.due_at == NOW + 115 * MINUTE
 
 
 def test_heartbeats_whose_start_was_lost_stand_for_it() -> None:
     one = Watching(NIGHTLY).succeed(NOW).beat(DUE + MINUTE, "a")
-    assert one.watch.due_at == DUE + DAY
-    assert [run.id for run in one.watch.runs] == ["a"]
+    assert one.state.due_at == DUE + DAY
+    assert [run.id for run in one.state.runs] == ["a"]
 
 
 def test_a_heartbeat_of_a_program_that_does_not_run_its_job_is_no_run() -> None:
     one = Watching(NIGHTLY).beat(DUE - MINUTE)
-    assert (one.watch.runs, one.watch.due_at) == ((), DUE)
-    assert one.look(DUE + HOUR).watch.trouble is Trouble.MISSED
+    assert (one.state.runs, one.state.due_at) == ((), DUE)
+    assert one.look(DUE + HOUR).state.trouble is Trouble.MISSED

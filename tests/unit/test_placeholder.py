@@ -19,7 +19,7 @@ VALUES = {
 def test_each_name_stands_for_its_value(name: str) -> None:
     template = Template.parse(f"<{{{{ {name} }}}}>")
     assert template.render(VALUES) == f"<{VALUES[name]}>"
-    assert not template.constant
+    assert not template.is_constant
 
 
 @pytest.mark.parametrize(
@@ -44,8 +44,8 @@ def test_rendering(text: str, rendered: str) -> None:
 
 
 def test_text_without_placeholders_is_constant() -> None:
-    assert Template.parse("https://example.com/").constant
-    assert Template.parse("a {{{{ b").constant
+    assert Template.parse("https://example.com/").is_constant
+    assert Template.parse("a {{{{ b").is_constant
 
 
 @pytest.mark.parametrize(
@@ -53,10 +53,10 @@ def test_text_without_placeholders_is_constant() -> None:
     [
         ("{{ fire_tme }}", "did you mean {{ fire_time }}?"),
         ("{{ ATTEMPT }}", "did you mean {{ attempt }}?"),
-        ("{{ xyz }}", "known are fire_time, fire_time_ms, fire_time_s, execution_id"),
-        ("{{ secret.MY TOKEN }}", "not the name of a secret"),
-        ("{{ secret. }}", "not the name of a secret"),
-        ("{{ secret.1 }}", "not the name of a secret"),
+        ("{{ xyz }}", "valid placeholders are fire_time, fire_time_ms, fire_time_s, execution_id"),
+        ("{{ secret.MY TOKEN }}", "an invalid secret name"),
+        ("{{ secret. }}", "an invalid secret name"),
+        ("{{ secret.1 }}", "an invalid secret name"),
         ("{{ secrets.TOKEN }}", "unknown placeholder {{ secrets.TOKEN }}"),
         ("{{ }}", "empty placeholder"),
         ("{{ attempt", "without its }}"),
@@ -138,12 +138,12 @@ class TestJson:
     def test_a_constant_value_is_not_copied(self) -> None:
         value = {"a": [1, 2, {"b": "c"}]}
         template = JsonTemplate.parse(value)
-        assert template.constant
+        assert template.is_constant
         assert template.render(VALUES) is template.render(VALUES)
 
     def test_escapes_are_written_out(self) -> None:
         template = JsonTemplate.parse({"a": "{{{{ x }}", "b": ["{{{{"]})
-        assert template.constant
+        assert template.is_constant
         assert template.render({}) == {"a": "{{ x }}", "b": ["{{"]}
 
     def test_unknown_names_are_refused(self) -> None:

@@ -472,5 +472,5 @@ def test_what_waits_for_room_is_live_for_the_overlap_policy() -> None:
 
 def test_a_plan_is_made_of_its_arguments_alone() -> None:
     of = log_job("echo", cron("*/7 * * * * *", jitter=5_000), overlap=Overlap.QUEUE)
-    at_window = ClaimWindow(now=NOW + DAY, until=NOW + DAY, owner="inc-b", room=3)
+    at_window = ClaimWindow(now=NOW + DAY, until=NOW + DAY, owner="inc-b", capacity=3)
     assert plan_fires(of, first(of), BUSY, at_window) == plan_fires(of, first(of), BUSY, at_window)

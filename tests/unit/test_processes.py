@@ -193,7 +193,7 @@ def test_the_pause_grows_and_is_bounded() -> None:
 def test_metrics_of_several_nodes_are_one_text() -> None:
     nodes = [Metrics(version="1", node=f"a-{number}") for number in (1, 2)]
     for node in nodes:
-        node.rejected("jobs")
+        node.count_rejection("jobs")
     text = merge_metrics(
         [nodes[0].render_for_host(with_store=True), nodes[1].render_for_host(with_store=False)]
     ).decode()

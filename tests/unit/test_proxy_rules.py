@@ -2,7 +2,7 @@
 
 import pytest
 
-from tocsin.domain.proxy import ProxyRules, read_proxy, tunnel_target
+from tocsin.domain.proxy import ProxyRules, parse_proxy, tunnel_target
 
 
 @pytest.mark.parametrize(
@@ -17,9 +17,9 @@ from tocsin.domain.proxy import ProxyRules, read_proxy, tunnel_target
     ],
 )
 def test_a_proxy_is_read(text: str, host: str, port: int, literal: bool, place: str | None) -> None:
-    proxy = read_proxy(text)
+    proxy = parse_proxy(text)
     assert (proxy.host, proxy.port, proxy.literal) == (host, port, literal)
-    assert place is None or proxy.place == place
+    assert place is None or proxy.label == place
 
 
 @pytest.mark.parametrize(
@@ -33,7 +33,7 @@ def test_a_proxy_is_read(text: str, host: str, port: int, literal: bool, place: 
     ],
 )
 def test_credentials_become_a_header_that_nothing_shows(credentials: str, header: str) -> None:
-    proxy = read_proxy(f"http://{credentials}@proxy:3128")
+    proxy = parse_proxy(f"http://{credentials}@proxy:3128")
     assert proxy.authorization == header
     assert header not in repr(proxy)
     assert header not in repr(ProxyRules(proxy=proxy))
@@ -70,7 +70,7 @@ def test_credentials_become_a_header_that_nothing_shows(credentials: str, header
 )
 def test_what_is_no_proxy_is_refused_without_repeating_it(text: str, words: str) -> None:
     with pytest.raises(ValueError, match=words) as refused:
-        read_proxy(text)
+        parse_proxy(text)
     assert "geheim" not in str(refused.value)
     assert refused.value.__cause__ is None
 
@@ -111,12 +111,12 @@ ENTRIES += "port.example:8080,Bücher.example,dot.example.,198.51.100.1:80"
     ],
 )
 def test_which_calls_leave_directly(host: str, port: int, direct: bool) -> None:
-    rules = ProxyRules.read("http://proxy:3128", ENTRIES)
+    rules = ProxyRules.parse("http://proxy:3128", ENTRIES)
     assert (rules.proxy_for(host, port) is None) is direct
-    assert ProxyRules.read("http://proxy:3128", "*").proxy_for(host, port) is None
-    assert ProxyRules.read("http://proxy:3128", "").proxy_for(host, port) is not None
-    assert ProxyRules.read(None, "").proxy_for(host, port) is None
-    assert ProxyRules.read("", ENTRIES).proxy_for(host, port) is None
+    assert ProxyRules.parse("http://proxy:3128", "*").proxy_for(host, port) is None
+    assert ProxyRules.parse("http://proxy:3128", "").proxy_for(host, port) is not None
+    assert ProxyRules.parse(None, "").proxy_for(host, port) is None
+    assert ProxyRules.parse("", ENTRIES).proxy_for(host, port) is None
 
 
 @pytest.mark.parametrize(
@@ -126,7 +126,7 @@ def test_which_calls_leave_directly(host: str, port: int, direct: bool) -> None:
 )  # fmt: skip
 def test_an_exception_that_is_none_is_named(entry: str) -> None:
     with pytest.raises(ValueError, match=r"neither|not a network") as refused:
-        ProxyRules.read(None, f"good.example,{entry}")
+        ProxyRules.parse(None, f"good.example,{entry}")
     assert repr(entry) in str(refused.value)
     assert "good" not in str(refused.value)
 
@@ -141,7 +141,7 @@ def test_a_tunnel_is_asked_for_by_the_address_that_was_checked() -> None:
 
 
 def test_an_address_is_called_directly_however_it_is_spelled() -> None:
-    rules = ProxyRules.read("http://proxy:3128", "127.0.0.0/8, fe80::/10")
+    rules = ProxyRules.parse("http://proxy:3128", "127.0.0.0/8, fe80::/10")
     for host in ("127.0.0.1", "127.1", "0x7f.1", "127.0.0.1.", "127.0.0.1..", "fe80::1%eth0"):
         assert rules.proxy_for(host, 80) is None
     assert rules.proxy_for("fd00::1%eth0", 80) is not None

@@ -40,16 +40,16 @@ def made() -> tuple[StoreProbe, Slow, Watch]:
 
 async def test_however_many_ask_the_store_is_written_to_once() -> None:
     pulse, store, watch = made()
-    asking = [asyncio.create_task(pulse.problem()) for _ in range(100)]
+    asking = [asyncio.create_task(pulse.check_writable()) for _ in range(100)]
     await asyncio.sleep(0)
     asking[0].cancel()
     store.let.set()
     answers = await asyncio.gather(*asking, return_exceptions=True)
     assert answers[1:] == [""] * 99, "who leaves does not take the answer of the others along"
-    assert await pulse.problem() == ""
+    assert await pulse.check_writable() == ""
     assert store.asked == 1
     watch.now += CACHE_TTL
-    assert await pulse.problem() == ""
+    assert await pulse.check_writable() == ""
     assert store.asked == 2
 
 
@@ -57,10 +57,10 @@ async def test_what_is_wrong_is_told_and_found_out_to_be_right_again() -> None:
     pulse, store, watch = made()
     store.let.set()
     store.problem = "it is on fire"
-    assert await pulse.problem() == "it is on fire"
+    assert await pulse.check_writable() == "it is on fire"
     store.problem = None
     watch.now += CACHE_TTL
-    assert await pulse.problem() == ""
+    assert await pulse.check_writable() == ""
 
 
 async def test_who_asks_does_not_wait_for_a_store_that_does_not_answer(
@@ -69,8 +69,8 @@ async def test_who_asks_does_not_wait_for_a_store_that_does_not_answer(
     monkeypatch.setattr(pulse_module, "PROBE_TIMEOUT", 0.01)
     pulse, store, _ = made()
     for _ in range(3):
-        assert "has not responded" in await pulse.problem()
+        assert "has not responded" in await pulse.check_writable()
     assert store.asked == 1
     monkeypatch.undo()
     store.let.set()
-    assert await pulse.problem() == ""
+    assert await pulse.check_writable() == ""

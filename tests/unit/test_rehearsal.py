@@ -7,7 +7,7 @@ from tests.support.build import HOUR, MINUTE, at, cron, every, job
 
 from tocsin.domain.instant import Millis, format_instant, parse_instant
 from tocsin.domain.job import Job, JobStatus, Misfire, MisfirePolicy, Overlap
-from tocsin.domain.rehearsal import Kind, ProposedChange, Rehearsal, rehearse, replay
+from tocsin.domain.rehearsal import Kind, ProposedChange, Rehearsal, rehearse, simulate_outage
 from tocsin.domain.rehearsal.finding import MAX_FINDINGS_PER_KIND
 from tocsin.domain.rehearsal.local_time import years_after
 from tocsin.domain.schedule import Schedule
@@ -46,7 +46,7 @@ def test_a_fire_that_the_clocks_skip_moves_to_the_change() -> None:
         (
             Kind.CLOCKS,
             False,
-            "billing fires once, at the first 02:30, on 31 October, when the clocks go back "
+            "billing runs once, at the first 02:30, on 31 October, when the clocks go back "
             "(Europe/Berlin)",
         ),
     ]
@@ -55,21 +55,21 @@ def test_a_fire_that_the_clocks_skip_moves_to_the_change() -> None:
 def test_six_fields_follow_the_clock_where_it_skips_and_repeats() -> None:
     found = said(None, cron("0 30 2 * * *", BERLIN))
     assert found[1:] == [
-        "billing does not fire at 02:30 on 28 March, when the clocks go forward (Europe/Berlin)",
-        "billing fires twice at 02:30 on 31 October, when the clocks go back (Europe/Berlin)",
+        "billing does not run at 02:30 on 28 March, when the clocks go forward (Europe/Berlin)",
+        "billing runs twice at 02:30 on 31 October, when the clocks go back (Europe/Berlin)",
     ]
 
 
 def test_a_weekly_job_that_moves_is_told_once_with_its_fires() -> None:
     assert said(cron("0 9 * * MON", BERLIN), cron("0 10 * * MON", BERLIN)) == [
-        "billing moves every Monday from 09:00 to 10:00: 52 fires (Europe/Berlin)"
+        "billing moves every Monday from 09:00 to 10:00: 52 runs (Europe/Berlin)"
     ]
 
 
 def test_a_change_that_removes_three_fires_names_their_days() -> None:
     before = cron("0 6 24-26,31 12 *", BERLIN)
     assert said(before, cron("0 6 26 12 *", BERLIN), "payout") == [
-        "payout loses 3 fires: 06:00 on 24, 25 and 31 December (Europe/Berlin)"
+        "payout loses 3 runs: 06:00 on 24, 25 and 31 December (Europe/Berlin)"
     ]
 
 
@@ -77,8 +77,8 @@ def test_a_job_that_ends_is_told_with_its_last_fire() -> None:
     before = cron("0 4 * * *", BERLIN)
     after = replace(before, ends_at=parse_instant("2027-06-30T12:00:00Z"))
     assert said(before, after, "cleanup") == [
-        "cleanup loses 171 fires: 04:00 every day, from 1 July on (Europe/Berlin)",
-        "cleanup never fires after 04:00 on 30 June (Europe/Berlin)",
+        "cleanup loses 171 runs: 04:00 every day, from 1 July on (Europe/Berlin)",
+        "cleanup never runs after 04:00 on 30 June (Europe/Berlin)",
     ]
 
 
@@ -88,62 +88,61 @@ def test_a_job_that_ends_is_told_with_its_last_fire() -> None:
         (
             cron("0 9 * * MON"),
             cron("0 9 * * THU"),
-            "billing moves every Monday from 09:00 to Thursday at 09:00: 52 fires (UTC)",
+            "billing moves every Monday from 09:00 to Thursday at 09:00: 52 runs (UTC)",
         ),
         (
             cron("0 0 1 * *"),
             cron("0 0 15 * *"),
             "billing moves on the 1st of every month from 00:00 to the 15th at 00:00: "
-            "12 fires (UTC)",
+            "12 runs (UTC)",
         ),
         (
             cron("0 0 L * *"),
             cron("0 0 1 * *"),
             "billing moves on the last day of every month from 00:00 to the 1st at 00:00: "
-            "12 fires (UTC)",
+            "12 runs (UTC)",
         ),
         (
             cron("30 23 * * *"),
             cron("30 0 * * *"),
-            "billing moves every day from 23:30 to 00:30 the next day: 365 fires (UTC)",
+            "billing moves every day from 23:30 to 00:30 the next day: 365 runs (UTC)",
         ),
         (
             cron("0 9 * * MON-FRI"),
             cron("0 9 * * *"),
-            "billing gains 105 fires: 09:00 every Saturday and Sunday (UTC)",
+            "billing gains 105 runs: 09:00 every Saturday and Sunday (UTC)",
         ),
         (
             cron("*/5 * * * *", BERLIN),
             cron("*/10 * * * *", BERLIN),
-            "billing loses 52,560 fires: every 10 minutes instead of every 5 minutes, "
-            "Europe/Berlin",
+            "billing loses 52,560 runs: every 10 minutes instead of every 5 minutes, Europe/Berlin",
         ),
         (
             cron("*/5 * * * *"),
             cron("2-59/5 * * * *"),
-            "billing fires as often, at other times: every 5th minute from 2 to 57 of every hour "
+            "billing runs as often, at other times: every 5th minute from 2 to 57 of every hour "
             "instead of every 5 minutes, UTC",
         ),
         (
             every(7 * HOUR),
             every(5 * HOUR),
-            "billing gains 500 fires: every 5 hours instead of every 7 hours",
+            "billing gains 500 runs: every 5 hours instead of every 7 hours",
         ),
         (
             cron("0 3 * * *"),
             cron("0 3 * * *", jitter=10 * MINUTE),
-            "billing leaves up to 10 minutes late instead of on time: 365 fires",
+            "billing starts up to 10 minutes late instead of on time: 365 runs",
         ),
-        (None, cron("0 2 * * *"), "billing is new, with 365 fires: at 02:00 every day, UTC"),
+        (None, cron("0 2 * * *"), "billing is new, with 365 runs: at 02:00 every day, UTC"),
         (
             cron("0 2 * * *"),
             None,
-            "billing is removed, with 365 fires: at 02:00 every day, UTC",
+            "billing is removed, with 365 runs: at 02:00 every day, UTC",
         ),
         (
             None,
             cron("0 0 29 2 *"),
-            "billing is new, with no fires in this period: at 00:00 on the 29th (if any) of "
+            "billing is new, with no runs in this period: at 00:00 on the 29th (if any) of "
             "February, UTC",
         ),
     ],
@@ -157,8 +156,8 @@ def test_a_change_is_told_by_what_its_days_have_in_common(
 def test_another_zone_is_told_by_the_stretches_between_changes_of_the_clocks() -> None:
     assert said(cron("0 3 * * *"), cron("0 3 * * *", BERLIN)) == [
         "billing moves every day from 04:00 to 03:00, until 27 March and from 31 October on: "
-        "148 fires (Europe/Berlin)",
-        "billing moves every day from 05:00 to 03:00, from 28 March to 30 October: 217 fires "
+        "148 runs (Europe/Berlin)",
+        "billing moves every day from 05:00 to 03:00, from 28 March to 30 October: 217 runs "
         "(Europe/Berlin)",
     ]
 
@@ -187,7 +186,7 @@ def test_what_is_said_of_many_jobs_is_said_once() -> None:
         *(ProposedChange(before=job(name, old), after=job(name, new)) for name in names)
     ).findings
     assert found.text() == (
-        "job-0, job-1, job-2 and 37 others move every day from 09:00 to 10:00: 14,640 fires (UTC)"
+        "job-0, job-1, job-2 and 37 others move every day from 09:00 to 10:00: 14,640 runs (UTC)"
     )
     assert sorted(found.jobs) == sorted(names)
 
@@ -201,7 +200,7 @@ def test_however_much_changes_the_answer_stays_short() -> None:
     ]
     found = played(*changes).findings
     assert len(found) == MAX_FINDINGS_PER_KIND + 1
-    assert found[-1].text().endswith(" and 87 others are new, with 32,850 fires")
+    assert found[-1].text().endswith(" and 87 others are new, with 32,850 runs")
 
 
 def at_midnight(number: int, host: str = "api.example.com", **fields: object) -> Job:
@@ -243,7 +242,7 @@ def test_a_job_that_takes_longer_than_its_interval_runs_into_its_next_fire() -> 
         ProposedChange(before=before, after=after), took={"import": 12 * MINUTE + 7}
     ).findings
     assert found[-1].text() == (
-        "import took 12 minutes, and the next fire may come after 10 minutes: "
+        "import took 12 minutes, and the next run may start after 10 minutes: "
         "the next run is skipped"
     )
     assert found[-1].by_change
@@ -257,7 +256,7 @@ def test_a_paused_job_has_no_fires_to_lose_and_a_finished_one_fires_again() -> N
     assert (found.findings, found.unchanged, found.fires_after) == ([], 1, 0)
     ended = job("b", at(SINCE - HOUR), status=JobStatus.COMPLETED)
     (again,) = played(ProposedChange(before=ended, after=job("b", cron("0 9 * * *")))).findings
-    assert again.text() == "b fires again, with 365 fires: at 09:00 every day, UTC"
+    assert again.text() == "b runs again, with 365 runs: at 09:00 every day, UTC"
 
 
 def test_a_year_after_the_29th_of_february_is_the_28th() -> None:
@@ -274,7 +273,7 @@ def test_a_year_after_the_29th_of_february_is_the_28th() -> None:
 
 def outage(*jobs: Job, policy: MisfirePolicy | None = None) -> dict[str, tuple[int, int, Millis]]:
     """What ran, what did not, and how late, of an outage of three hours."""
-    found = replay(jobs, SINCE, SINCE + 3 * HOUR, policy)
+    found = simulate_outage(jobs, SINCE, SINCE + 3 * HOUR, policy)
     return {one.job: (one.late, sum(one.skipped.values()), one.latest) for one in found.jobs}
 
 
@@ -321,12 +320,11 @@ def test_an_outage_leaves_out_jobs_that_did_not_fire_then() -> None:
 def test_gains_do_not_hide_days_that_lose_all_fires():
     lost, gained = said(cron("0 * * * *"), cron("*/10 * * 1-3 *"))
     assert lost == (
-        "billing loses 6,600 fires: "
-        "all fires every day, until 31 December and from 1 April on (UTC)"
+        "billing loses 6,600 runs: all runs every day, until 31 December and from 1 April on (UTC)"
     )
-    assert gained.startswith("billing gains 10,800 fires")
+    assert gained.startswith("billing gains 10,800 runs")
     lost, _ = said(cron("*/15 9-17 * * *"), cron("*/5 9-17 * * 1-5"))
-    assert lost == "billing loses 3,748 fires: all fires every Saturday and Sunday (UTC)"
+    assert lost == "billing loses 3,748 runs: all runs every Saturday and Sunday (UTC)"
 
 
 @pytest.mark.parametrize("days", [1, 365])

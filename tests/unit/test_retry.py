@@ -115,7 +115,7 @@ def test_nothing_can_be_retried() -> None:
 
 def test_an_error_kind_of_a_newer_version_is_accepted_but_not_an_invalid_status() -> None:
     assert RetryPolicy(on=("paper_jam",)).retries("paper_jam", None)
-    with pytest.raises(ValueError, match="'6xx' is not a status rule"):
+    with pytest.raises(ValueError, match="'6xx' is an invalid status rule"):
         RetryPolicy(on=("6xx",))
 
 

@@ -5,7 +5,7 @@ import time
 import pytest
 from tests.support.build import NOW
 
-from tocsin.delivery.deliver import retry_after
+from tocsin.delivery.deliver import parse_retry_after
 from tocsin.domain.instant import parse_instant
 
 AT = parse_instant("2026-12-24T18:00:00Z")
@@ -22,7 +22,7 @@ AT = parse_instant("2026-12-24T18:00:00Z")
     ],
 )
 def test_seconds_or_a_date(value: str, wait: int) -> None:
-    assert retry_after(value, AT) == wait
+    assert parse_retry_after(value, AT) == wait
 
 
 @pytest.mark.parametrize("zone", ["America/New_York", "Asia/Tokyo", "UTC"])
@@ -41,7 +41,7 @@ def test_each_form_of_a_date_is_gmt_wherever_the_node_stands(
     with monkeypatch.context() as there:
         there.setenv("TZ", zone)
         time.tzset()
-        wait = retry_after(value, AT)
+        wait = parse_retry_after(value, AT)
     time.tzset()
     assert wait == 7_000
 
@@ -63,4 +63,4 @@ def test_each_form_of_a_date_is_gmt_wherever_the_node_stands(
     ],
 )
 def test_what_is_neither_asks_for_nothing(value: str) -> None:
-    assert retry_after(value, NOW) is None
+    assert parse_retry_after(value, NOW) is None

@@ -7,7 +7,7 @@ import pytest
 
 from tocsin.domain.instant import MAX_INSTANT, format_instant, parse_instant
 from tocsin.domain.schedule.cron_field import CronSyntaxError
-from tocsin.domain.schedule.cron_syntax import NeverFiresError, read_cron
+from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
 from tocsin.domain.schedule.cron_times import CronTimes, cron_times
 from tocsin.domain.schedule.zones import format_local_time, zone_offsets
 
@@ -17,7 +17,7 @@ def fires(expression: str, zone: str, after: str, count: int) -> list[str]:
     found = []
     instant = parse_instant(after)
     for _ in range(count):
-        following = CronTimes(read_cron(expression), zone_offsets(zone)).next_after(instant)
+        following = CronTimes(parse_cron(expression), zone_offsets(zone)).next_after(instant)
         if following is None:
             break
         found.append(format_local_time(following, zone))
@@ -72,43 +72,43 @@ def test_next_fire_time_in_utc(expression: str, after: str, expected: str) -> No
 @pytest.mark.parametrize(
     ("expression", "reasons"),
     [
-        ("75 * * * *", ["minute: 75 is not in 0-59"]),
-        ("60 0 0 * * *", ["second: 60 is not in 0-59"]),
+        ("75 * * * *", ["minute: 75 is invalid; use 0-59"]),
+        ("60 0 0 * * *", ["second: 60 is invalid; use 0-59"]),
         (
             "60 24 0 13 8",
             [
-                "minute: 60 is not in 0-59",
-                "hour: 24 is not in 0-23",
-                "day-of-month: 0 is not in 1-31",
-                "month: 13 is not in 1-12 or JAN-DEC",
-                "day-of-week: 8 is not in 0-7 or SUN-SAT",
+                "minute: 60 is invalid; use 0-59",
+                "hour: 24 is invalid; use 0-23",
+                "day-of-month: 0 is invalid; use 1-31",
+                "month: 13 is invalid; use 1-12 or JAN-DEC",
+                "day-of-week: 8 is invalid; use 0-7 or SUN-SAT",
             ],
         ),
-        ("70,80 * * * *", ["minute: 70 is not in 0-59", "minute: 80 is not in 0-59"]),
-        ("0 0 * FOO *", ["month: FOO is not in 1-12 or JAN-DEC"]),
-        ("1,,2 * * * *", ["minute: there is an empty item in the list"]),
+        ("70,80 * * * *", ["minute: 70 is invalid; use 0-59", "minute: 80 is invalid; use 0-59"]),
+        ("0 0 * FOO *", ["month: FOO is invalid; use 1-12 or JAN-DEC"]),
+        ("1,,2 * * * *", ["minute: the list has an empty item"]),
         ("* * ? * *", ["day-of-month: ? is not accepted; * stands for any value"]),
-        ("*/0 * * * *", ["minute: 0 is not a step of 1-60"]),
-        ("*/ * * * *", ["minute: '' is not a step of 1-60"]),
+        ("*/0 * * * *", ["minute: 0 is an invalid step; use 1-60"]),
+        ("*/ * * * *", ["minute: '' is an invalid step; use 1-60"]),
         (
             "*/90 * * * *",
-            ['minute: 90 is not a step of 1-60; for longer intervals use {"every": …}'],
+            ['minute: 90 is an invalid step; use 1-60; for longer intervals use {"every": …}'],
         ),
         ("50-10 * * * *", ["minute: 50-10 runs backwards; write it as 50-59,0-10"]),
         (
             "0 0 * * SAT-SUN",
             ["day-of-week: SAT-SUN runs backwards; write Sunday as 7 at the end of a range"],
         ),
-        ("1- * * * *", ["minute: '' is not in 0-59"]),
-        ("-1 * * * *", ["minute: -1 is not in 0-59"]),
-        ("*-5 * * * *", ["minute: * is not in 0-59"]),
-        ("1-2-3 * * * *", ["minute: 2-3 is not in 0-59"]),
+        ("1- * * * *", ["minute: '' is invalid; use 0-59"]),
+        ("-1 * * * *", ["minute: -1 is invalid; use 0-59"]),
+        ("*-5 * * * *", ["minute: * is invalid; use 0-59"]),
+        ("1-2-3 * * * *", ["minute: 2-3 is invalid; use 0-59"]),
         ("L * * * *", ["minute: L is only accepted in day-of-month and day-of-week"]),
         ("1#2 * * * *", ["minute: # is only accepted in day-of-week"]),
         ("0 0 15W * *", ["day-of-month: 15W is not accepted; only L and LW are, on their own"]),
         ("0 0 * * L", ["day-of-week: L needs a day in front of it, as in 5L for the last Friday"]),
-        ("0 0 * * 5#6", ["day-of-week: 6 after # is not in 1-5"]),
-        ("0 0 * * 1-5#2", ["day-of-week: 1-5 is not in 0-7 or SUN-SAT"]),
+        ("0 0 * * 5#6", ["day-of-week: 6 after # is out of range; use 1-5"]),
+        ("0 0 * * 1-5#2", ["day-of-week: 1-5 is invalid; use 0-7 or SUN-SAT"]),
         (
             "* * * *",
             [
@@ -137,7 +137,7 @@ def test_next_fire_time_in_utc(expression: str, after: str, expected: str) -> No
         ),
         (
             "TZ=UTC 0 0 * * *",
-            ["a zone does not belong into the expression: give it as `timezone`"],
+            ["must not contain a time zone; set it in `timezone`"],
         ),
         ("0 0 * * m\u00f3n", ["has the character '\\xf3', which is not plain ASCII"]),
         ("\uff10 0 * * *", ["has the character '\\uff10', which is not plain ASCII"]),
@@ -148,14 +148,14 @@ def test_says_which_field_is_wrong_and_what_is_accepted(
     expression: str, reasons: list[str]
 ) -> None:
     with pytest.raises(CronSyntaxError) as caught:
-        read_cron(expression)
+        parse_cron(expression)
     assert list(caught.value.reasons) == reasons
 
 
 @pytest.mark.parametrize("expression", ["", " ", "@", "* * * * * * *", "a b c d e", "\0 * * * *"])
 def test_refuses_garbage(expression: str) -> None:
     with pytest.raises(CronSyntaxError):
-        read_cron(expression)
+        parse_cron(expression)
 
 
 @pytest.mark.parametrize(
@@ -163,7 +163,7 @@ def test_refuses_garbage(expression: str) -> None:
 )
 def test_dates_that_never_come_are_found_out(expression: str) -> None:
     with pytest.raises(NeverFiresError):
-        read_cron(expression)
+        parse_cron(expression)
 
 
 def test_a_time_that_only_exists_while_clocks_skip_it_never_fires_within_bounded_work() -> None:
@@ -309,11 +309,11 @@ class TestTheEndsOfTime:
 
 def test_what_is_remembered_never_shows() -> None:
     """Jobs that share an expression ask in any order and get what a fresh object says."""
-    times = CronTimes(read_cron("*/10 2 * * *"), zone_offsets("Europe/Berlin"))
+    times = CronTimes(parse_cron("*/10 2 * * *"), zone_offsets("Europe/Berlin"))
     start = parse_instant("2026-03-27T00:00:00Z")
     asked = [start + minutes * 60_000 for minutes in range(0, 4_000, 7)]
     for instant in [*asked, *reversed(asked), *asked[::3], *asked[::-5]]:
-        fresh = CronTimes(read_cron("*/10 2 * * *"), zone_offsets("Europe/Berlin"))
+        fresh = CronTimes(parse_cron("*/10 2 * * *"), zone_offsets("Europe/Berlin"))
         expected = fresh.next_after(instant)
         assert times.next_after(instant) == expected
         assert expected is not None

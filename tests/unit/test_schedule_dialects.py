@@ -155,7 +155,7 @@ def test_days_that_are_counted_in_two_ways_have_two_readings(
     [
         ("0 15 10 15W * ?", "15 10 15 * *", "the weekday nearest to day 15"),
         ("0 15 10 L-3 * ?", "15 10 28 * *", "3 days before the last day of the month"),
-        ("0 0 9 ? * MON 2027,2029", "0 9 * * MON", "years with gaps"),
+        ("0 0 9 ? * MON 2027,2029", "0 9 * * MON", "range of years"),
     ],
 )
 def test_what_has_no_exact_translation_says_why_and_what_comes_closest(
@@ -197,7 +197,7 @@ def test_a_date_that_never_comes_has_no_translation() -> None:
     (reading,) = translate_dialects("0 0 9 30 2 ?", timezone="UTC")
     assert reading.schedule is None
     assert reading.reason is not None
-    assert "never fire" in reading.reason
+    assert "never run" in reading.reason
 
 
 @pytest.mark.parametrize(

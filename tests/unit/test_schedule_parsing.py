@@ -94,7 +94,7 @@ class TestRefusals:
     def test_the_whole_schedule_is_named_below_a_prefix(self) -> None:
         with pytest.raises(InvalidInput) as caught:
             parse_schedule({}, now=NOW)
-        assert [p.field for p in caught.value.under("schedule").problems] == ["schedule"]
+        assert [p.field for p in caught.value.with_prefix("schedule").problems] == ["schedule"]
 
     def test_all_problems_are_told_at_once(self) -> None:
         found = problems(
@@ -124,7 +124,7 @@ class TestRefusals:
             ("start_at", "did you mean starts_at?"),
             (
                 "colour",
-                "known are cron, oncalendar, every, at, "
+                "valid fields are cron, oncalendar, every, at, "
                 "timezone, anchor, starts_at, ends_at, jitter",
             ),
         ],
@@ -133,7 +133,7 @@ class TestRefusals:
         assert only_problem({"at": "2027-01-01T00:00:00Z", name: 1}) == (
             name,
             "unknown_field",
-            f"is not a field of a schedule; {hint}",
+            f"is an unknown field; {hint}",
         )
 
     def test_an_unknown_field_is_not_excused_by_being_null(self) -> None:
@@ -164,7 +164,7 @@ class TestRefusals:
     @pytest.mark.parametrize(
         ("name", "hint"),
         [
-            ("GMT+2", "Always 2 h ahead of UTC is Etc/GMT-2, whose sign is the other way round"),
+            ("GMT+2", "Always 2 h ahead of UTC is Etc/GMT-2, whose sign is reversed"),
             ("UTC+02:00", "Always 2 h ahead of UTC is Etc/GMT-2, whose sign is"),
             ("utc +2", "Always 2 h ahead of UTC is Etc/GMT-2, whose sign is"),
             ("+0200", "Always 2 h ahead of UTC is Etc/GMT-2, whose sign is"),
@@ -175,8 +175,8 @@ class TestRefusals:
             ("GMT-5:30", "No zone is always 5:30 h behind UTC"),
             ("UTC+15", "No zone is always 15 h ahead of UTC"),
             ("UTC+0", "Write UTC"),
-            ("W. Europe Standard Time", "It is Windows' name for Europe/Berlin"),
-            ("eastern standard time", "It is Windows' name for America/New_York"),
+            ("W. Europe Standard Time", "It is the Windows name for Europe/Berlin"),
+            ("eastern standard time", "It is the Windows name for America/New_York"),
             ("PST", "did you mean America/Los_Angeles?"),
             ("EDT", "did you mean America/New_York?"),
             ("AEST", "did you mean Australia/Sydney or Australia/Brisbane?"),
@@ -220,29 +220,34 @@ class TestRefusals:
     @pytest.mark.parametrize(
         ("data", "field", "code", "message"),
         [
-            ({"cron": 5}, "cron", "invalid", "is not text"),
-            ({"cron": ["* * * * *"]}, "cron", "invalid", "is not text"),
+            ({"cron": 5}, "cron", "invalid", "must be a string"),
+            ({"cron": ["* * * * *"]}, "cron", "invalid", "must be a string"),
             ({"cron": "0 0 30 2 *"}, "cron", "never_fires", "no date matches"),
             ({"cron": "@reboot"}, "cron", "invalid", "names an event"),
-            ({"every": "500ms"}, "every", "out_of_range", "500ms is not in 1s to 3653d"),
-            ({"every": 0}, "every", "out_of_range", "0s is not in 1s to 3653d"),
-            ({"every": "3654d"}, "every", "out_of_range", "3654d is not in 1s to 3653d"),
+            ({"every": "500ms"}, "every", "out_of_range", "500ms is out of range; use 1s to 3653d"),
+            ({"every": 0}, "every", "out_of_range", "0s is out of range; use 1s to 3653d"),
+            ({"every": "3654d"}, "every", "out_of_range", "3654d is out of range; use 1s to 3653d"),
             ({"every": True}, "every", "invalid", "number of seconds"),
             ({"every": {}}, "every", "invalid", "number of seconds"),
             ({"every": "15 minutes"}, "every", "invalid", "number of seconds"),
             ({"every": "1M"}, "every", "invalid", "write 1m for minutes"),
             ({"every": "1h", "jitter": "1M"}, "jitter", "invalid", "write 1m for minutes"),
             ({"every": "1h", "anchor": "soon"}, "anchor", "invalid", "RFC 3339"),
-            ({"every": "1h", "jitter": "25h"}, "jitter", "out_of_range", "1d1h is not in 0s to 1d"),
-            ({"every": "1h", "timezone": 5}, "timezone", "invalid", "is not text"),
+            (
+                {"every": "1h", "jitter": "25h"},
+                "jitter",
+                "out_of_range",
+                "1d1h is out of range; use 0s to 1d",
+            ),
+            ({"every": "1h", "timezone": 5}, "timezone", "invalid", "must be a string"),
             ({"at": "2026-12-24T18:00:00"}, "at", "invalid", "no offset"),
-            ({"at": 1798135200}, "at", "invalid", "is not text"),
-            ({"at": "2026-06-01T11:58:59Z"}, "at", "in_the_past", "has passed"),
+            ({"at": 1798135200}, "at", "invalid", "must be a string"),
+            ({"at": "2026-06-01T11:58:59Z"}, "at", "in_the_past", "is in the past"),
             (
                 {"cron": "* * * * *", "anchor": "2026-06-01T11:58:59Z"},
                 "anchor",
                 "conflict",
-                "only goes with every",
+                "applies only to every",
             ),
             (
                 {
@@ -288,7 +293,7 @@ class TestRefusals:
     @pytest.mark.parametrize("data", [None, "every 5 minutes", 5, ["every"]])
     def test_not_an_object(self, data: Any) -> None:
         field, _, message = only_problem(data)
-        assert (field, message) == ("", 'is not an object such as {"every": "15m"}')
+        assert (field, message) == ("", 'must be an object such as {"every": "15m"}')
 
     def test_an_end_that_has_passed_is_no_mistake(self) -> None:
         parse_schedule({"cron": "@daily", "ends_at": "2026-01-01T00:00:00Z"}, now=NOW)
@@ -318,10 +323,10 @@ class TestOtherSchedulers:
                 "is written for Quartz or Spring, with no exact translation here: the weekday "
                 "nearest to day 15 has no equivalent; closest is 0 9 15 * *",
             ),
-            ("0 0 9 30 2 ?", "is written for Quartz or Spring, and would never fire: no date"),
+            ("0 0 9 30 2 ?", "is written for Quartz or Spring, and would never run: no date"),
             ("0 9 * * MON, WED", "has a space within a field: write 0 9 * * MON,WED"),
             ("0 9 * * MON - FRI", "has a space within a field: write 0 9 * * MON-FRI"),
-            ("70 * * * *", "minute: 70 is not in 0-59"),
+            ("70 * * * *", "minute: 70 is invalid; use 0-59"),
         ],
     )
     def test_the_message_says_what_to_write(self, expression: str, message: str) -> None:
@@ -332,7 +337,7 @@ class TestOtherSchedulers:
     def test_years_that_have_passed_are_told(self) -> None:
         _, _, message = only_problem({"cron": "0 0 9 1 1 ? 2020"})
         assert message.endswith(
-            '"ends_at": "2020-12-31T23:59:59+00:00"} (all its fires have passed)'
+            '"ends_at": "2020-12-31T23:59:59+00:00"} (all its runs have passed)'
         )
 
     def test_the_next_fire_of_a_reading_lies_in_its_years(self) -> None:
@@ -412,7 +417,7 @@ class TestJson:
 
     def test_a_stored_zone_that_this_machine_does_not_know(self) -> None:
         schedule = Schedule(kind=Cron(expression="@daily"), timezone="Moon/Tranquility")
-        with pytest.raises(ValueError, match="bring the tzdata package up to date"):
+        with pytest.raises(ValueError, match="update the tzdata package"):
             schedule.next_after(NOW)
 
 
@@ -425,7 +430,7 @@ class TestJson:
         ("0 9 * * * /opt/backup.sh", "has a command after the schedule: write 0 9 * * *"),
         ("0 9 * * 1 root backup --all", "has a command after the schedule: write 0 9 * * 1"),
         ("@daily ./backup", "has a command after the schedule: write @daily"),
-        ("0 0 9 * * mno", "day-of-week: MNO is not in 0-7 or SUN-SAT"),
+        ("0 0 9 * * mno", "day-of-week: MNO is invalid; use 0-7 or SUN-SAT"),
     ],
 )
 def test_a_pasted_expression_gets_its_correction(pasted: str, told: str) -> None:

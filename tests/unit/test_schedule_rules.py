@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tocsin.domain.schedule.rules import (
+from tocsin.domain.schedule.zone_rules import (
     ZoneRules,
     find_tzdata_version,
     local_rules,
@@ -21,7 +21,7 @@ NEXT_CHRISTMAS = 1_798_225_200
 def edition(place: Path, version: str, zone: str, *, file: str = "tzdata.zi") -> str:
     """A directory as systems have it, in which ``Test/Zone`` is what another zone is."""
     (place / "Test").mkdir(parents=True)
-    (place / "Test/Zone").write_bytes(local_rules().read(zone))
+    (place / "Test/Zone").write_bytes(local_rules().read_tzif(zone))
     if version:
         (place / file).write_text(f"# version {version}\n# more\n")
     return str(place)
@@ -44,9 +44,9 @@ def test_the_newer_edition_wins(
     ours = edition(tmp_path / "package", installed, "Europe/Berlin")
     rules = newest_rules(places, ours, pinned=pinned)
     assert rules.version == wins
-    (tmp_path / "package/Only").write_bytes(rules.read("Test/Zone"))
-    assert rules.zone("Only"), "what only one of them knows is known"
-    hours = datetime.fromtimestamp(NEXT_CHRISTMAS, rules.zone("Test/Zone")).utcoffset()
+    (tmp_path / "package/Only").write_bytes(rules.read_tzif("Test/Zone"))
+    assert rules.load_zone("Only"), "what only one of them knows is known"
+    hours = datetime.fromtimestamp(NEXT_CHRISTMAS, rules.load_zone("Test/Zone")).utcoffset()
     assert hours is not None
     by_package = wins == installed and wins != system
     assert hours.total_seconds() == 3_600 * (1 if by_package else 9)
@@ -69,10 +69,10 @@ def test_an_edition_comes_back_whole_from_its_text() -> None:
     again = ZoneRules.unpack(rules.version, rules.packed)
     assert again.names() == rules.names()
     for name in ("Europe/Berlin", "America/Vancouver", "UTC"):
-        assert again.read(name) == rules.read(name)
+        assert again.read_tzif(name) == rules.read_tzif(name)
 
 
 @pytest.mark.parametrize("name", ["../../../etc/passwd", "/etc/passwd", "Europe", "No/Where", ""])
 def test_what_is_no_zone_is_not_read(name: str) -> None:
     with pytest.raises(KeyError):
-        local_rules().read(name)
+        local_rules().read_tzif(name)

@@ -16,7 +16,7 @@ from tocsin.node.replication.servers import not_ready_app
 def test_no_connection_is_left_half_taken(turns: int, caplog: pytest.LogCaptureFixture) -> None:
     config = Config(not_ready_app, ws="none", lifespan="off", timeout_graceful_shutdown=30)
     config.load()
-    server = Server(config, most=10)
+    server = Server(config, max_connections=10)
 
     async def main() -> None:
         server.lifespan = config.lifespan_class(config)

@@ -9,14 +9,18 @@ from pydantic import ValidationError
 from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.host.catalogue import (
     SettingKind,
+    format_binary_size,
     format_size,
     format_value,
     group_settings,
     hide_password,
-    human_bytes,
     settings_catalogue,
 )
-from tocsin.cli.host.effective import effective_settings, get_setting_source, unknown_variables
+from tocsin.cli.host.settings import (
+    effective_settings,
+    get_setting_source,
+    unknown_variable_warnings,
+)
 from tocsin.node.settings import Settings
 
 
@@ -128,7 +132,7 @@ def test_a_refused_setting_is_named_with_what_would_be_accepted(
 
 def test_a_malformed_duration_says_what_durations_look_like() -> None:
     [problem] = problems(lease_ttl="1x")
-    assert problem.startswith("--lease-ttl: '1x' is not a duration such as 30s")
+    assert problem.startswith("--lease-ttl: '1x' is invalid: expected a duration such as 30s")
 
 
 def test_every_refused_setting_is_named_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -196,7 +200,7 @@ def test_an_empty_variable_counts_as_unset(monkeypatch: pytest.MonkeyPatch) -> N
         setting.name for setting in settings_catalogue() if get_setting_source(setting) != "default"
     }
     assert named == {"no_proxy"}
-    assert unknown_variables() == []
+    assert unknown_variable_warnings() == []
 
 
 @pytest.mark.parametrize(
@@ -241,7 +245,7 @@ def test_a_misspelt_variable_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setenv("TOCSIN_SERVER", "http://x")
     monkeypatch.setenv("TOCSIN_TEST_SCALE", "1")
     monkeypatch.setenv("TOCSIN_PROT", "1")
-    assert unknown_variables() == [
+    assert unknown_variable_warnings() == [
         "the environment variable TOCSIN_PROT is not known and ignored; did you mean TOCSIN_PORT?"
     ]
 
@@ -297,7 +301,7 @@ def test_where_a_value_comes_from(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_sizes() -> None:
-    assert [human_bytes(size) for size in (0, 1_000, 1_024, 3 << 20, 1 << 30)] == [
+    assert [format_binary_size(size) for size in (0, 1_000, 1_024, 3 << 20, 1 << 30)] == [
         "0",
         "1000",
         "1 KiB",

@@ -9,13 +9,13 @@ import pytest
 from sqlalchemy import Connection
 
 from tocsin.store.sqlite import checkpoints
-from tocsin.store.sqlite.engine import Connections
+from tocsin.store.sqlite.engine import ConnectionPool
 
 PAGE = 4_096
 
 
 @pytest.fixture
-def two(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Connections, ...]]:
+def two(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[ConnectionPool, ...]]:
     """What two processes have on one file, with a library that has the fault."""
     monkeypatch.setattr(checkpoints, "SERIALIZE_CHECKPOINTS", True)
     monkeypatch.setattr(checkpoints, "CHECKPOINT_PAGES", 10)
@@ -23,7 +23,7 @@ def two(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Conne
     path = tmp_path / "tocsin.db"
     with closing(sqlite3.connect(path)) as made:
         made.execute("CREATE TABLE pages (content)")
-    both = Connections(str(path)), Connections(str(path))
+    both = ConnectionPool(str(path)), ConnectionPool(str(path))
     for one in both:
         one.open()
         one.write(lambda conn: None)
@@ -37,18 +37,18 @@ def fill(conn: Connection) -> None:
     conn.exec_driver_sql("INSERT INTO pages VALUES (zeroblob(20 * 4096))")
 
 
-def copied(one: Connections) -> int:
+def copied(one: ConnectionPool) -> int:
     """How many pages the file itself has."""
     return Path(one.path).stat().st_size // PAGE
 
 
-def test_the_log_is_copied_by_who_fills_it(two: tuple[Connections, ...]) -> None:
+def test_the_log_is_copied_by_who_fills_it(two: tuple[ConnectionPool, ...]) -> None:
     for number in range(1, 5):
         two[number % 2].write(fill)
         assert copied(two[0]) > 20 * number
 
 
-def test_who_has_the_turn_is_the_only_one_to_copy_the_log(two: tuple[Connections, ...]) -> None:
+def test_who_has_the_turn_is_the_only_one_to_copy_the_log(two: tuple[ConnectionPool, ...]) -> None:
     one, other = two
     assert one._checkpoint_lock is not None
     with closing(sqlite3.connect(one.path, isolation_level=None)) as driver:

@@ -152,13 +152,13 @@ async def test_a_full_disk_stops_what_writes_until_there_is_room(
         assert await names(store) == ["before"], "what reads goes on"
     await create(store, *wide)
     assert len(await names(store)) == 201
-    assert (await store.usage()).jobs == 201
+    assert (await store.storage_usage()).jobs == 201
 
 
 async def test_a_closed_store_says_so_and_can_be_opened_again(path: Path) -> None:
     store = SqliteStore(path)
     with pytest.raises(StoreUnavailable, match="not open"):
-        await store.usage()
+        await store.storage_usage()
     await store.open()
     await create(store, job("a"))
     await store.close()

@@ -46,7 +46,7 @@ async def test_all_who_wait_are_told_at_once_and_the_next_ones_succeed(
         assert {type(answer) for answer in answers} == {StoreLocked}
         assert str(path) in str(answers[-1])
         assert "locked by another program" in str(answers[-1])
-        assert (await store.usage()).jobs == 0, "reads go on"
+        assert (await store.storage_usage()).jobs == 0, "reads go on"
     await store.ping()
     await store.close()
 

@@ -235,8 +235,12 @@ def test_a_claim_and_its_record_write_by_key(plans: Plans) -> None:
         results = [
             close_execution(one.execution, State.FAILED, None, NOW) for one in claimed.claims
         ]
-        Within(conn, STATEMENTS, cache).record("inc-a", results, now=NOW, void=cancellation_reason)
-        Within(conn, STATEMENTS, cache).record("inc-a", results, now=NOW, void=cancellation_reason)
+        Within(conn, STATEMENTS, cache).record(
+            "inc-a", results, now=NOW, cancel_check=cancellation_reason
+        )
+        Within(conn, STATEMENTS, cache).record(
+            "inc-a", results, now=NOW, cancel_check=cancellation_reason
+        )
 
     uses(
         without_full_reads(plans.of(work)),
@@ -256,7 +260,9 @@ def test_what_a_node_owns_is_found_by_owner(plans: Plans) -> None:
         Within(conn, STATEMENTS).still_owned("inc-a", [one.execution.id for one in owned])
         Within(conn, STATEMENTS).leave("inc-a")
         Within(conn, STATEMENTS, cache).rescue(now=NOW, decide=lambda one, _job: one, limit=10)
-        Within(conn, STATEMENTS).give_back("inc-a", [one.execution.id for one in owned], now=NOW)
+        Within(conn, STATEMENTS).release_claims(
+            "inc-a", [one.execution.id for one in owned], now=NOW
+        )
 
     uses(without_full_reads(plans.of(work)), "executions_owned")
 
@@ -294,14 +300,14 @@ def test_jobs_are_created_read_changed_and_triggered_by_key(plans: Plans) -> Non
             cancel_waiting=Reason.CHANGED,
             now=NOW,
         )
-        Within(conn, STATEMENTS).last_planned(new.id)
+        Within(conn, STATEMENTS).last_planned_fire(new.id)
         Within(conn, STATEMENTS, cache).add_execution(triggered(new), admit=by_overlap, now=NOW)
         Within(conn, STATEMENTS).get_execution(triggered(new).id)
         Within(conn, STATEMENTS).cancel_executions(
             reason=Reason.REQUESTED, now=NOW, execution_id=triggered(new).id
         )
         Within(conn, STATEMENTS).cancel_executions(reason=Reason.REQUESTED, now=NOW, job_id=new.id)
-        Within(conn, STATEMENTS).usage()
+        Within(conn, STATEMENTS).storage_usage()
 
     uses(
         without_sorting(plans.of(work)),
@@ -473,7 +479,7 @@ def test_executions_are_counted_step_by_step_within_the_index_of_their_job(
 
     def work(conn: Connection) -> None:
         Within(conn, STATEMENTS).jobs_with_executions(ids, since=NOW, until=NOW + 2, state=state)
-        Within(conn, STATEMENTS).count_by_bucket(ids, starts, until=NOW + 2, most=9, state=state)
+        Within(conn, STATEMENTS).count_by_bucket(ids, starts, until=NOW + 2, limit=9, state=state)
 
     lines = without_sorting(plans.of(work))
     looks = [line for line in lines if " executions " in line]
@@ -501,6 +507,24 @@ def test_upcoming_fires_are_a_range_of_the_timers(plans: Plans) -> None:
     )
     assert sum("timers_due (exact=? AND due_at>? AND due_at<?)" in line for line in lines) == 2
     assert not [line for line in lines if re.match("SCAN (timers|jobs)", line)]
+
+
+def test_a_hand_over_finds_executions_by_key(plans: Plans) -> None:
+    def work(conn: Connection) -> None:
+        STATEMENTS.lock_executions(conn, ["a", "b"])
+        STATEMENTS.mark_deferred(conn, ["a", "b"])
+
+    without_full_reads(plans.of(work))
+
+
+def test_upcoming_attempts_are_found_among_timers_and_claims(plans: Plans) -> None:
+    lines = plans.of(
+        lambda conn: Within(conn, STATEMENTS).upcoming_attempts(
+            1, after=NOW, until=NOW + 1_500, limit=100
+        )
+    )
+    uses(without_full_reads(lines), "executions_owned")
+    assert any("timers_due (exact=? AND due_at>? AND due_at<?)" in line for line in lines)
 
 
 def test_statistics_read_little(plans: Plans) -> None:

@@ -71,6 +71,7 @@ export const theme = createTheme({
     NumberInput: small,
     TagsInput: small,
     Switch: small,
+    Menu: { defaultProps: { shadow: "md" } },
     Skeleton: { defaultProps: { animate: true } },
     Modal: {
       defaultProps: {

@@ -1,6 +1,7 @@
 """The ASGI application factory."""
 
 from fastapi import FastAPI
+from pydantic.alias_generators import to_camel
 from starlette.middleware.cors import CORSMiddleware
 
 from tocsin.api.access import audit, keys, namespaces, sessions, sso
@@ -34,7 +35,7 @@ from tocsin.api.search import routes as search
 from tocsin.api.secrets import routes as secrets
 from tocsin.api.server.head_requests import HeadMiddleware
 from tocsin.api.server.preset_response import PresetResponseMiddleware
-from tocsin.api.server.request_log import RequestLog
+from tocsin.api.server.request_log import RequestLogMiddleware
 from tocsin.api.site import demo, docs, single_file, status, ui
 from tocsin.api.stats import insights, timeline
 from tocsin.api.system import cluster
@@ -57,42 +58,42 @@ CORS_HEADERS = (
 )
 """Request headers allowed from ``cors_origins``."""
 
-RESOURCES = (
-    insights,
-    timeline,
-    trials,
-    puts,
-    rehearsals,
-    jobs,
-    schedules,
-    executions,
-    run_reports,
-    events,
-    secrets,
-    credentials,
-    pools,
-    runners,
-    runner_protocol,
-    monitor_metrics,
-    monitors,
-    schedulers,
-    checks,
-    incidents,
-    quick_silences,
-    channels,
-    alert_settings,
-    reliability,
-    system,
-    cluster,
-    sessions,
-    namespaces,
-    search,
-    sso,
-    keys,
-    audit,
-    compat,
-)
-"""In routing order: the first matching path wins."""
+RESOURCES = {
+    insights: "jobs",
+    timeline: "system",
+    trials: "jobs",
+    puts: "jobs",
+    rehearsals: "jobs",
+    jobs: "jobs",
+    schedules: "schedules",
+    executions: "executions",
+    run_reports: "executions",
+    events: "system",
+    secrets: "secrets",
+    credentials: "secrets",
+    pools: "jobs",
+    runners: "runners",
+    runner_protocol: "runners",
+    monitor_metrics: "monitors",
+    monitors: "monitors",
+    schedulers: "monitors",
+    checks: "monitors",
+    incidents: "alerts",
+    quick_silences: "alerts",
+    channels: "alerts",
+    alert_settings: "alerts",
+    reliability: "reliability",
+    system: "system",
+    cluster: "system",
+    sessions: "access",
+    namespaces: "access",
+    search: "system",
+    sso: "access",
+    keys: "access",
+    audit: "access",
+    compat: "compat",
+}
+"""The route modules with their OpenAPI tags, in routing order: the first matching path wins."""
 
 _DESCRIPTION = """Tocsin calls HTTP endpoints on time and monitors cron jobs.
 
@@ -116,6 +117,7 @@ def create_api(context: ApiContext) -> FastAPI:
         docs_url=None,
         redoc_url=None,
         redirect_slashes=False,
+        generate_unique_id_function=lambda route: to_camel(route.name),
         # Telemetry looks up providers on each request, and would export secret ping URLs.
         telemetry={"tracing": False, "metrics": False, "logs": False},
         openapi_tags=[
@@ -132,32 +134,34 @@ def create_api(context: ApiContext) -> FastAPI:
         ],
     )
     app.router.route_class = Route
-    app.state.gate = context.gate
+    app.state.authenticator = context.authenticator
     app.add_middleware(DirectRouteMiddleware, routes=lambda: direct_routes(app))
     app.add_middleware(HeadMiddleware)
     if context.rates is not None:
         app.add_middleware(
             RateLimitMiddleware, rates=context.rates, writes=context.rate, identify=context.identify
         )
-    any_origin = context.gate.auth == "on" and not context.cors_origins
+    any_origin = context.authenticator.auth == "on" and not context.cors_origins
     app.add_middleware(HealthchecksAuthMiddleware, any_origin=any_origin)
     if context.ingest_ping is not None:
-        app.add_middleware(PingMiddleware, ingest=context.ingest_ping)
+        app.add_middleware(
+            PingMiddleware, ingest=context.ingest_ping, find_spec=context.services.pings.find_spec
+        )
     if context.compat is not None and context.compat.key is not None:
         app.add_middleware(
             DefaultKeyMiddleware,
-            below=COMPAT,
+            prefix=COMPAT,
             secret=context.compat.key,
             find=context.compat.find,
             origins=context.cors_origins,
         )
     if context.replicated:
         app.add_middleware(PresetResponseMiddleware)
-    app.add_middleware(RequestLog)
+    app.add_middleware(RequestLogMiddleware)
     if context.compat is not None:
         app.add_middleware(
             DialectErrorMiddleware,
-            refusals={name: compat.ERROR_FORMATTERS[name] for name in context.compat.dialects},
+            formatters={name: compat.ERROR_FORMATTERS[name] for name in context.compat.dialects},
         )
     if context.cors_origins:
         # Without credentials: a page of another origin may have a key, but no session.
@@ -173,13 +177,17 @@ def create_api(context: ApiContext) -> FastAPI:
                 "RateLimit-Policy",
                 "Retry-After",
                 "Tocsin-Position",
+                "Tocsin-Warning",
                 "X-Request-Id",
             ],
             max_age=600,
         )
-    problems.install_error_handlers(app, context.metrics.rejected)
-    for resource in RESOURCES:
+    problems.install_error_handlers(app, context.metrics.count_rejection)
+    for resource, tag in RESOURCES.items():
+        app.router.tags = [tag]
         resource.add_routes(app, context)
+    app.router.tags = []
+
     if context.demo:
         demo.add_routes(app, context)
     status.add_routes(app, context)

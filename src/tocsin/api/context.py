@@ -55,7 +55,7 @@ class CompatConfig:
     every: Millis = DAY
     """How often recurring tasks of ``task-scheduler`` repeat."""
     strict: bool = False
-    """Whether to follow the original schedulers where earlier versions of Tocsin did not."""
+    """Whether to emulate the original schedulers exactly, unlike earlier versions of Tocsin."""
     timezone: str = "UTC"
     """The time zone of ``task-scheduler`` times without an offset."""
 
@@ -64,7 +64,7 @@ class CompatConfig:
 class ApiContext:
     """The dependencies of the API."""
 
-    gate: Authenticator
+    authenticator: Authenticator
     sso: "SingleSignOn | None" = None
     services: Services
     namespaces: Callable[[], Awaitable[Sequence[str]]]
@@ -96,8 +96,12 @@ class ApiContext:
     ingest_ping: Callable[[Ping], Awaitable[PingResult]] | None = None
     """Ingests pings; ``None`` disables the ping endpoint."""
     compat: CompatConfig | None = None
-    """``None``: clients of other schedulers are not served."""
+    """The settings of the APIs that emulate other schedulers; ``None`` disables them."""
     replicated: bool = False
-    """Whether requests may carry a preset error response because there is no leader."""
+    """Whether the store is replicated, so that requests may fail early for lack of a leader."""
     demo: bool = False
     """Whether the demo echo endpoint is enabled."""
+
+    async def is_ready(self) -> bool:
+        """Return whether all readiness checks pass."""
+        return all(check.ok for check in await self.readiness())

@@ -11,17 +11,10 @@ from collections.abc import Mapping
 from importlib.util import find_spec
 from typing import Final
 
-from tocsin.channels.port import NotificationError, Transport
-from tocsin.channels.settings import BaseChannelKind, Setting, SettingValues
-from tocsin.channels.texts import (
-    body_text,
-    collect_links,
-    format_footer,
-    format_headline,
-    one_line,
-    truncate,
-)
-from tocsin.channels.tone import Tone, choose_tone
+from tocsin.channels import texts
+from tocsin.channels.port import ChannelKind, NotificationError, Transport
+from tocsin.channels.settings import Setting, SettingValues
+from tocsin.channels.style import MessageStyle, choose_style
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.job import Json
@@ -33,19 +26,18 @@ TIMEOUT: Final = 30
 _URL = re.compile(r"[A-Za-z][A-Za-z0-9+.-]*://\S+")
 _SECRETS = re.compile(r"[^/:@?&=,\s]{6,}")
 """Possible credentials in an Apprise URL; their position differs between services."""
-_MENTION = re.compile(r"(?<!\w)@(?=\w)")
 
-_KINDS: Mapping[Tone, str] = {
-    Tone.CRITICAL: "failure",
-    Tone.WARNING: "warning",
-    Tone.INFO: "info",
-    Tone.RECOVERED: "success",
-    Tone.CLOSED: "info",
-    Tone.TEST: "info",
+_KINDS: Mapping[MessageStyle, str] = {
+    MessageStyle.CRITICAL: "failure",
+    MessageStyle.WARNING: "warning",
+    MessageStyle.INFO: "info",
+    MessageStyle.RECOVERED: "success",
+    MessageStyle.CLOSED: "info",
+    MessageStyle.TEST: "info",
 }
 
 
-class Apprise(BaseChannelKind):
+class Apprise(ChannelKind):
     """Notifies any service that Apprise supports."""
 
     name = "apprise"
@@ -64,25 +56,27 @@ class Apprise(BaseChannelKind):
         """``enabled`` means that an administrator allows Apprise to bypass the egress rules."""
         self._enabled = enabled
 
-    def check(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
+    def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
         """Validate the settings and check that Apprise is available.
 
         Apprise itself parses the URL only on first use, because loading it takes a second.
         """
-        if self.unavailable is not None:
-            return [FieldProblem(field="", message=self.unavailable, code="unavailable")]
-        found = super().check(settings)
+        if self.unavailable_reason is not None:
+            return [FieldProblem(field="", message=self.unavailable_reason, code="unavailable")]
+        found = super().validate(settings)
         if not found and not _URL.fullmatch(str(settings.get("url")).strip()):
             message = "must be an Apprise URL, such as ntfys://ntfy.example.com/alerts"
             found.append(FieldProblem(field="url", message=message))
         return found
 
     def make(self, settings: Mapping[str, Json], transport: Transport) -> "AppriseChannel":  # noqa: ARG002
-        """Create the channel. Apprise does not use the transport."""
-        return AppriseChannel(SettingValues(self.settings, settings).text("url"), self.unavailable)
+        """Create the channel. ``transport`` is unused, as Apprise opens its own connections."""
+        return AppriseChannel(
+            SettingValues(self.settings, settings).text("url"), self.unavailable_reason
+        )
 
     @property
-    def unavailable(self) -> str | None:
+    def unavailable_reason(self) -> str | None:
         """A message saying that Apprise is disabled or not installed; ``None`` if it is usable."""
         if not self._enabled:
             return "Apprise is disabled: set TOCSIN_APPRISE=true on the server"
@@ -104,11 +98,17 @@ class AppriseChannel:
             raise NotificationError(self._unavailable, permanent=True)
         if notice.quiet:
             return
-        link_texts = [f"{link.title}: {link.url}" for link in collect_links(notice)]
         body = "\n".join(
-            [_disable_mentions(body_text(notice, error=200)), *link_texts, format_footer(notice)]
+            [
+                texts.disable_mentions(texts.body_text(notice, error=200)),
+                *texts.format_links(notice),
+                texts.format_footer(notice),
+            ]
         )
-        title, kind = _disable_mentions(format_headline(notice)), _KINDS[choose_tone(notice)]
+        title, kind = (
+            texts.disable_mentions(texts.format_headline(notice)),
+            _KINDS[choose_style(notice)],
+        )
         await asyncio.to_thread(_send_notification, self._url, title, body, kind)
 
 
@@ -129,11 +129,5 @@ def _send_notification(url: str, title: str, body: str, kind: str) -> None:
     )
     if not result:
         logged = Mask(_SECRETS.findall(url))("; ".join(entry.message for entry in result.logs()))
-        raise NotificationError(
-            f"Apprise could not notify: {truncate(one_line(logged), 300) or 'no reason given'}"
-        )
-
-
-def _disable_mentions(text: str) -> str:
-    """Insert an invisible character into ``@name`` so that chat services notify nobody."""
-    return _MENTION.sub("@\u2060", text)
+        reason = texts.truncate(texts.one_line(logged), 300) or "no reason given"
+        raise NotificationError(f"Apprise could not notify: {reason}")

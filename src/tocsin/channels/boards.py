@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import structlog
 
+from tocsin.channels.notifier import find_enabled_channel
 from tocsin.channels.port import NotificationError
 from tocsin.channels.slack_board import SlackBoard
 from tocsin.channels.transport import TransportFactory
@@ -14,7 +15,7 @@ from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.links import page_url
-from tocsin.services.alerts.boards import error_key, parse_board
+from tocsin.services.alerts.boards import last_error_key, parse_board
 from tocsin.services.alerts.channels import decrypted_settings
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.secrets.encryption import Cipher
@@ -26,7 +27,7 @@ from tocsin.store.port.monitors import MonitorQuery
 log = structlog.stdlib.get_logger("tocsin.alerts")
 
 CHECK_INTERVAL: Millis = 10 * SECOND
-"""How often a board is checked. A large board waits one millisecond per monitor instead."""
+"""The minimum time between checks of a board. A large one waits a millisecond per monitor."""
 
 LEASE_DURATION: Millis = MINUTE
 """How long a node has the exclusive right to send a board update."""
@@ -36,7 +37,7 @@ PAGE = 1_000
 
 
 class BoardUpdater:
-    """Sends due updates of Slack status boards, with a lease so only one node sends each."""
+    """Updates monitor status tables in Slack, using a lease so that only one node sends each."""
 
     def __init__(
         self, *, store: Store, transports: TransportFactory, cipher: Cipher | None, public_url: str
@@ -78,10 +79,10 @@ class BoardUpdater:
         return False
 
     async def _record_error(self, board: Document, error: str, now: Millis, started: float) -> None:
-        """Record a new or cleared error on the board and in its channel's history."""
-        fact = error_key(board)
-        before = await self._store.get_fact(fact)
-        if error != (before or "") and await self._store.set_fact(fact, error, if_value=before):
+        """Record that sending a status board has started to fail, or works again."""
+        fact = last_error_key(board)
+        before = await self._store.get_metadata(fact)
+        if error != (before or "") and await self._store.set_metadata(fact, error, if_value=before):
             delivery = Delivery(
                 id=Uuid7(lambda: now)(),
                 namespace=board.namespace,
@@ -97,34 +98,34 @@ class BoardUpdater:
 
     async def _send_if_due(self, document: Document, now: Millis) -> bool:
         key = f"{document.namespace}/{document.name}"
-        stored = await self._store.get_fact(f"board/{key}")
-        state = BoardState.read(stored)
+        stored = await self._store.get_metadata(f"board/{key}")
+        state = BoardState.from_json(stored)
         board = parse_board(
             document.data, page_url(self._public_url, document.namespace, "/monitors")
         )
-        around = board.window.current_range(now)
-        window = around
+        current = board.window.current_range(now)
+        window = current
         if state is not None and not state.closed:
-            window = state.opened_at, min(state.closes_at, around[1] if around else now)
+            window = state.opened_at, min(state.closes_at, current[1] if current else now)
         if window is None:
             # Check again soon, in case the window is edited.
             self._next_check[document.namespace, document.name] = now + MINUTE
             return False
-        rows = await self._rows(document, window, now)
+        rows = await self._load_rows(document, window, now)
         planned = plan_board_update(board, state, rows, now)
         self._next_check[document.namespace, document.name] = now + max(CHECK_INTERVAL, len(rows))
         if planned.send is None or not await self._acquire_lease(key, now):
             return False
-        if await self._store.get_fact(f"board/{key}") != stored:
+        if await self._store.get_metadata(f"board/{key}") != stored:
             await self._release_lease(key, now)  # Another node has sent it meanwhile.
             return False
         after = await (await self._create_slack_board(document)).send(planned.send, state)
-        await self._store.set_fact(f"board/{key}", after.write(), if_value=stored)
+        await self._store.set_metadata(f"board/{key}", after.to_json(), if_value=stored)
         await self._release_lease(key, now)
         log.info("board.sent", board=document.name, monitors=len(rows), last=planned.send.last)
         return True
 
-    async def _rows(
+    async def _load_rows(
         self, board: Document, window: tuple[Millis, Millis], now: Millis
     ) -> list[BoardRow]:
         """Load all monitors that match a Slack board's tags, and build a status row for each."""
@@ -141,30 +142,25 @@ class BoardUpdater:
             for one in page.items:
                 url = page_url(self._public_url, board.namespace, f"/monitors/{one.monitor.name}")
                 rows.append(
-                    build_board_row(one.monitor, one.watch, window=window, now=now, url=url)
+                    build_board_row(one.monitor, one.state, window=window, now=now, url=url)
                 )
             if page.next is None:
                 return rows
             query = replace(query, cursor=page.next)
 
     async def _acquire_lease(self, key: str, now: Millis) -> bool:
-        expiry = await self._store.get_fact(f"board_turn/{key}")
+        expiry = await self._store.get_metadata(f"board_turn/{key}")
         if expiry is not None and now < int(expiry) <= now + LEASE_DURATION:
             return False
-        return await self._store.set_fact(
+        return await self._store.set_metadata(
             f"board_turn/{key}", str(now + LEASE_DURATION), if_value=expiry
         )
 
     async def _release_lease(self, key: str, now: Millis) -> None:
-        await self._store.set_fact(f"board_turn/{key}", "0", if_value=str(now + LEASE_DURATION))
+        await self._store.set_metadata(f"board_turn/{key}", "0", if_value=str(now + LEASE_DURATION))
 
     async def _create_slack_board(self, document: Document) -> SlackBoard:
         name = str(document.data["channel"])
-        channels = await self._store.list_documents(document.namespace, DocumentKind.CHANNEL)
-        channel = next((one for one in channels if one.name == name), None)
-        if channel is None or channel.data.get("kind") != "slack":
-            raise NotificationError(f"the channel {name!r} no longer exists", permanent=True)
-        if not channel.enabled:
-            raise NotificationError(f"the channel {name!r} is disabled", permanent=True)
+        channel = await find_enabled_channel(self._store, document.namespace, name, kind="slack")
         settings = decrypted_settings(channel, self._cipher)
-        return SlackBoard.of(settings, self._transports.for_namespace(document.namespace))
+        return SlackBoard(settings, self._transports.for_namespace(document.namespace))

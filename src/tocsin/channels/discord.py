@@ -4,23 +4,15 @@ https://docs.discord.com/developers/resources/webhook
 """
 
 import re
-from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 from urllib.parse import quote, urlsplit, urlunsplit
 
+from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient, ResponseError
-from tocsin.channels.port import NotificationError, Transport
-from tocsin.channels.settings import BaseChannelKind, Setting, SettingType, SettingValues
-from tocsin.channels.texts import (
-    body_text,
-    collect_links,
-    format_footer,
-    format_headline,
-    is_reminder,
-    truncate,
-)
-from tocsin.channels.tone import COLOURS, choose_tone, get_status_emoji, needs_attention
+from tocsin.channels.port import ChannelKind, NotificationError, Transport
+from tocsin.channels.settings import Setting, SettingType, SettingValues
+from tocsin.channels.style import COLOURS, choose_style, get_status_emoji, needs_attention
 from tocsin.domain.alerts.incident import Link
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.job import Json
@@ -50,29 +42,6 @@ _URL_DELIMITERS = re.compile(r"[()<>\\'\"]")
 _API_VERSION = re.compile(r"^/api(?:/v\d+)?(?=/webhooks/)")
 
 
-class Discord(BaseChannelKind):
-    """The Discord channel kind, which declares its settings and creates channels."""
-
-    name = "discord"
-    title = "Discord"
-    settings = (
-        Setting(
-            name="url",
-            description=(
-                "The webhook of a channel: Edit Channel, Integrations, Webhooks, Copy Webhook URL."
-            ),
-            form=SettingType.URL,
-            required=True,
-            secret=True,
-            example="https://discord.com/api/webhooks/…",
-        ),
-    )
-
-    def make(self, settings: Mapping[str, Json], transport: Transport) -> "DiscordChannel":
-        """Create a channel from validated settings."""
-        return DiscordChannel(SettingValues(self.settings, settings), transport)
-
-
 class DiscordChannel:
     """Posts incident notifications to one Discord webhook.
 
@@ -83,12 +52,12 @@ class DiscordChannel:
         url = urlsplit(values.text("url"))
         # A copied URL has no version, and old versions give retry_after in milliseconds.
         self._url = url._replace(path=_API_VERSION.sub("/api/v10", url.path))
-        gone = "the webhook was deleted; create a new one and set its URL"
+        advice = "the webhook was deleted; create a new one and set its URL"
         self._client = JsonClient(
             "Discord",
             transport,
-            secrets=[self._url.path.rpartition("/")[2]],
-            advice={401: gone, 404: gone},
+            secrets=[self._url.path.rpartition("/")[2], *values.url_secrets()],
+            advice={401: advice, 404: advice},
         )
 
     async def notify(self, notice: Notification) -> str | None:
@@ -99,7 +68,7 @@ class DiscordChannel:
         first = notice.reference
         if notice.ends_digest:
             return first
-        if notice.standalone:
+        if notice.is_test_or_report:
             await self._post(notice, _render_message(notice))
             return first
         if first is None or not await self._edit_message(notice, first):
@@ -109,7 +78,9 @@ class DiscordChannel:
             "allowed_mentions": _NO_MENTIONS,
         }
         if needs_attention(notice):
-            await self._post(notice, brief if is_reminder(notice) else _render_message(notice))
+            await self._post(
+                notice, brief if texts.is_reminder(notice) else _render_message(notice)
+            )
         elif not notice.incident.open and not notice.quiet:
             await self._post(notice, {**brief, "flags": SILENT})  # Recoveries are sent silently.
         return first
@@ -144,19 +115,39 @@ class DiscordChannel:
         )
 
 
+class Discord(ChannelKind):
+    """The Discord channel kind, which declares its settings and creates channels."""
+
+    name = "discord"
+    title = "Discord"
+    channel_class = DiscordChannel
+    settings = (
+        Setting(
+            name="url",
+            description=(
+                "The webhook of a channel: Edit Channel, Integrations, Webhooks, Copy Webhook URL."
+            ),
+            form=SettingType.URL,
+            required=True,
+            secret=True,
+            example="https://discord.com/api/webhooks/…",
+        ),
+    )
+
+
 def _render_headline(notice: Notification) -> str:
-    return f"{get_status_emoji(notice)} **{escape_markdown(format_headline(notice))}**"
+    return f"{get_status_emoji(notice)} **{escape_markdown(texts.format_headline(notice))}**"
 
 
 def _render_message(notice: Notification) -> dict[str, Json]:
-    text = body_text(notice, limit=MAX_SUBJECTS, error=MAX_ERROR)
+    text = texts.body_text(notice, limit=MAX_SUBJECTS, error=MAX_ERROR)
     embed: dict[str, Json] = {
-        "description": escape_markdown(truncate(text, MAX_DESCRIPTION)) or "\u200b",
-        "color": COLOURS[choose_tone(notice)],
-        "footer": {"text": format_footer(notice)},
+        "description": escape_markdown(texts.truncate(text, MAX_DESCRIPTION)) or "\u200b",
+        "color": COLOURS[choose_style(notice)],
+        "footer": {"text": texts.format_footer(notice)},
     }
     link_texts = ""
-    for link in collect_links(notice):
+    for link in texts.collect_links(notice):
         more = f"{link_texts} · {_render_link(link)}" if link_texts else _render_link(link)
         link_texts = more if len(more) <= MAX_LINKS_LENGTH else link_texts
     if link_texts:

@@ -3,6 +3,7 @@
 import asyncio
 import ssl
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import cache
 
 import structlog
@@ -14,13 +15,12 @@ from tocsin.channels.email_server import (
     PORTS,
     STARTTLS,
     TLS,
-    Envelope,
     MailServer,
     format_reply,
     is_permanent_failure,
 )
-from tocsin.channels.port import NotificationError, Transport
-from tocsin.channels.settings import BaseChannelKind, Setting, SettingType, SettingValues
+from tocsin.channels.port import ChannelKind, NotificationError, Transport
+from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.delivery.http import CallFailed
 from tocsin.delivery.http.url import parse_url
 from tocsin.domain.alerts.notification import Notification, NotificationType
@@ -30,7 +30,7 @@ from tocsin.domain.job import Json
 log = structlog.stdlib.get_logger("tocsin.channel")
 
 
-class Email(BaseChannelKind):
+class Email(ChannelKind):
     """The SMTP email channel kind, which validates its settings and creates channels."""
 
     name = "email"
@@ -78,15 +78,15 @@ class Email(BaseChannelKind):
     )
 
     def __init__(self, tls: ssl.SSLContext | None = None) -> None:
-        """``tls`` overrides the system's trust store."""
+        """Create the email channel kind; a ``tls`` context replaces the system's trust store."""
         self._tls = tls
 
-    def check(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
-        """Validate the settings, including addresses, OAuth and the encryption of credentials."""
-        found = super().check(settings)
+    def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
+        """Validate the settings, including addresses, OAuth, and TLS if there is a login."""
+        found = super().validate(settings)
         invalid = {problem.field for problem in found}
         values = SettingValues(self.settings, settings)
-        for field, texts in (("from", [values.text("from")]), ("to", values.texts("to"))):
+        for field, texts in (("from", [values.text("from")]), ("to", values.text_list("to"))):
             for text in texts if field not in invalid else ():
                 try:
                     parse_address(text)
@@ -130,7 +130,7 @@ class EmailChannel:
         security = values.text("security")
         self._transport = transport
         self._sender = parse_address(values.text("from"))
-        self._to = [parse_address(text) for text in values.texts("to")]
+        self._to = [parse_address(text) for text in values.text_list("to")]
         self._server = MailServer(
             host=_normalize_host(values.text("host")),
             port=values.number("port") or PORTS[security],
@@ -145,22 +145,20 @@ class EmailChannel:
         """Email a notification, unless it is a minor update that should alert nobody."""
         if notice.quiet:
             return None
-        known = (notice.reference or "").split()
-        mail = build_email(notice, self._sender, self._to, known[0] if known else None)
-        delivered = known[2:] if known[1:2] == [mail.id] else []
-        to = [one.addr_spec for one in self._to if one.addr_spec not in delivered]
+        saved = (notice.reference or "").split()
+        mail = build_email(notice, self._sender, self._to, saved[0] if saved else None)
+        delivered = saved[2:] if saved[1:2] == [mail.id] else []
+        to = [address for address in mail.to if address not in delivered]
         if not to:
-            return known[0]
-        envelope = Envelope(
-            sender=self._sender.addr_spec, to=to, content=mail.content, utf8=mail.utf8
-        )
+            return saved[0]
         tls = self._tls
-        if tls is None:
-            # Loading the trust store is slow.
+        if tls is None:  # Loading the trust store is slow.
             tls = await asyncio.to_thread(_default_tls_context)
-        rejected = await self._server.send(envelope, self._transport, tls, now=notice.at)
+        rejected = await self._server.send(
+            replace(mail, to=to), self._transport, tls, now=notice.at
+        )
         test = notice.notification_type is NotificationType.TEST
-        first = known[0] if known else mail.id
+        first = saved[0] if saved else mail.id
         for address, (code, message) in rejected.items():
             if test or not is_permanent_failure(code, message):
                 delivered = [*delivered, *(one for one in to if one not in rejected)]

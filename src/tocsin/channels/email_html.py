@@ -5,7 +5,7 @@ from html import escape
 from typing import Final
 
 from tocsin.channels import texts
-from tocsin.channels.tone import COLOURS, choose_tone
+from tocsin.channels.style import COLOURS, choose_style
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.notification import Notification
 
@@ -37,7 +37,7 @@ _ERROR = (
 
 def render_html(notice: Notification) -> str:
     """Render the notification as HTML, escaping all user text."""
-    colour = f"#{COLOURS[choose_tone(notice)]:06x}"
+    colour = f"#{COLOURS[choose_style(notice)]:06x}"
     title = escape(texts.format_headline(notice))
     rows = "\n".join(
         [
@@ -73,7 +73,7 @@ font-size:18px;line-height:1.4;font-weight:600;overflow-wrap:anywhere">{title}</
 
 def _render_body(notice: Notification) -> Sequence[str]:
     incident = notice.incident
-    if notice.standalone:
+    if notice.is_test_or_report:
         return [_render_paragraph(line) for line in texts.body_text(notice).splitlines()]
     if len(incident.subjects) == 1:
         (subject,) = incident.subjects
@@ -84,19 +84,14 @@ def _render_body(notice: Notification) -> Sequence[str]:
             *_render_error(subject, MAX_ERROR),
             *map(_render_paragraph, lines[1:]),
         ]
-    subjects, omitted = texts.listed_subjects(notice, MAX_SUBJECTS)
+    subjects, omitted = texts.subjects_to_list(notice, MAX_SUBJECTS)
     rows = [_render_incident_subject(subject, notice) for subject in subjects]
     if omitted:
         rows.append(_render_paragraph(f"and {omitted:,} more"))
     if incident.open and (note := texts.format_acknowledgement(notice)):
         rows.append(_render_paragraph(note))
-    return [
-        *rows,
-        *map(
-            _render_paragraph,
-            [*texts.format_hosts_and_hint(notice), *texts.channel_failures(notice)],
-        ),
-    ]
+    notes = [*texts.format_hosts_and_hint(notice), *texts.format_channel_errors(notice)]
+    return [*rows, *map(_render_paragraph, notes)]
 
 
 def _render_incident_subject(subject: Subject, notice: Notification) -> str:
@@ -109,20 +104,17 @@ def _render_incident_subject(subject: Subject, notice: Notification) -> str:
     )
 
 
-def _render_error(subject: Subject, longest: int) -> Sequence[str]:
-    error = texts.truncate(texts.error_text(subject), longest)
+def _render_error(subject: Subject, max_length: int) -> Sequence[str]:
+    error = texts.truncate(texts.error_text(subject), max_length)
     if not error or subject.recovered_at is not None:
         return []
     return [_render_preformatted(error)]
 
 
 def _render_output(notice: Notification) -> Sequence[str]:
-    labelled = texts.get_output_excerpt(notice, MAX_OUTPUT)
-    return (
-        [_render_paragraph(f"{labelled[0]}:"), _render_preformatted(labelled[1])]
-        if labelled
-        else []
-    )
+    if labelled := texts.get_output_excerpt(notice, MAX_OUTPUT):
+        return [_render_paragraph(f"{labelled[0]}:"), _render_preformatted(labelled[1])]
+    return []
 
 
 def _render_preformatted(text: str) -> str:

@@ -14,7 +14,6 @@ import idna
 from tocsin.channels import texts
 from tocsin.channels.email_html import MAX_OUTPUT, render_html
 from tocsin.domain.alerts.notification import Notification
-from tocsin.domain.instant import Millis
 from tocsin.domain.schedule.zones import to_local_datetime
 
 _ADDRESS = re.compile(r"(?P<name>[^<>]*)<(?P<named>[^<>]+)>|(?P<plain>[^<>]+)")
@@ -23,7 +22,7 @@ _LOCAL = re.compile(
 )
 _ID = re.compile(r"[A-Za-z0-9._-]{1,120}")
 _NAME_BYTES = 45
-"""The most that fits in one encoded word; clients insert spaces between several."""
+"""The longest display name that fits in one encoded word; clients put spaces between several."""
 
 
 def parse_address(text: str) -> Address:
@@ -31,7 +30,7 @@ def parse_address(text: str) -> Address:
 
     The domain is converted to ASCII. Raises ``ValueError`` if the address is malformed.
     """
-    expected = "is not an address such as ops@example.com or On Call <ops@example.com>"
+    expected = "must be an address such as ops@example.com or On Call <ops@example.com>"
     match = _ADDRESS.fullmatch(texts.one_line(text))
     if match is None:
         raise ValueError(f"{text[:100]!r} {expected}")
@@ -52,11 +51,13 @@ def _truncate_name(name: str) -> str:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Mail:
-    """An encoded email."""
+class EncodedEmail:
+    """An encoded email with its SMTP sender and recipients."""
 
     id: str
-    """Its ``Message-ID``."""
+    """The email's ``Message-ID``."""
+    sender: str
+    to: Sequence[str]
     content: bytes
     utf8: bool
     """Whether an address has a non-ASCII local part, which requires SMTPUTF8."""
@@ -64,7 +65,7 @@ class Mail:
 
 def build_email(
     notice: Notification, sender: Address, to: Sequence[Address], first: str | None
-) -> Mail:
+) -> EncodedEmail:
     """Build the email. ``first`` is the id of the incident's first email, used for threading."""
     utf8 = not all(address.username.isascii() for address in (sender, *to))
     identity = f"<{_make_header_safe_key(notice.key)}@{sender.domain}>"
@@ -72,7 +73,7 @@ def build_email(
     message["Subject"] = _escape_encoded_words(texts.format_headline(notice))
     message["From"] = sender
     message["To"] = to
-    message["Date"] = _format_date_header(notice.at, texts.get_timezone(notice))
+    message["Date"] = format_datetime(to_local_datetime(notice.at, texts.get_timezone(notice)))
     message["Message-ID"] = identity
     if first is not None and first != identity:
         message["In-Reply-To"] = first
@@ -81,7 +82,10 @@ def build_email(
     message["X-Auto-Response-Suppress"] = "All"
     message.set_content(_render_plain_text(notice), cte="quoted-printable")
     message.add_alternative(render_html(notice), subtype="html", cte="quoted-printable")
-    return Mail(id=identity, content=message.as_bytes(), utf8=utf8)
+    recipients = [address.addr_spec for address in to]
+    return EncodedEmail(
+        id=identity, sender=sender.addr_spec, to=recipients, content=message.as_bytes(), utf8=utf8
+    )
 
 
 def _make_header_safe_key(key: str) -> str:
@@ -94,16 +98,11 @@ def _escape_encoded_words(text: str) -> str:
     return text.replace("=?", "=\u200b?")
 
 
-def _format_date_header(at: Millis, zone: str) -> str:
-    return format_datetime(to_local_datetime(at, zone))
-
-
 def _render_plain_text(notice: Notification) -> str:
-    link_texts = [f"{link.title}: {link.url}" for link in texts.collect_links(notice)]
     parts = [
         texts.format_headline(notice),
         texts.body_text(notice, limit=50, error=500, excerpt=MAX_OUTPUT),
-        "\n".join(link_texts),
+        "\n".join(texts.format_links(notice)),
         texts.format_footer(notice),
     ]
     return "\n\n".join(part for part in parts if part) + "\n"

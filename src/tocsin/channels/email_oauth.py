@@ -67,7 +67,7 @@ class TokenSource:
         self._client = JsonClient(
             "the OAuth provider",
             transport,
-            secrets=[form["client_secret"], form.get("refresh_token", "")],
+            secrets=[form["client_secret"], form.get("refresh_token", ""), *values.url_secrets()],
             advice={400: advice, 401: advice, 404: "check oauth_token_url"},
         )
         self._lock = asyncio.Lock()
@@ -87,9 +87,7 @@ class TokenSource:
 
     async def _request(self, now: Millis) -> None:
         headers = [("Content-Type", "application/x-www-form-urlencoded")]
-        response = await self._client.send_bytes(
-            "POST", self._url, self._body, now=now, headers=headers
-        )
+        response = await self._client.send("POST", self._url, self._body, now=now, headers=headers)
         token, seconds = response.get("access_token"), response.get("expires_in")
         if not isinstance(token, str) or not token:
             raise NotificationError(

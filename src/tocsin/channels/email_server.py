@@ -21,6 +21,7 @@ from aiosmtplib import (
     SMTPSenderRefused,
 )
 
+from tocsin.channels.email_message import EncodedEmail
 from tocsin.channels.email_oauth import TokenSource
 from tocsin.channels.port import NotificationError, Transport
 from tocsin.channels.texts import one_line, truncate
@@ -46,17 +47,6 @@ _PASSWORD_DISABLED = re.compile(r"^5\.7\.(?:30|9)\b|basic authentication is disa
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Envelope:
-    """An email with its SMTP sender and recipients."""
-
-    sender: str
-    to: Sequence[str]
-    content: bytes
-    utf8: bool
-    """Whether an address has a non-ASCII local part, which requires SMTPUTF8."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
 class MailServer:
     """The connection settings of an SMTP server."""
 
@@ -74,7 +64,7 @@ class MailServer:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
     async def send(
-        self, mail: Envelope, transport: Transport, tls: ssl.SSLContext, *, now: Millis
+        self, mail: EncodedEmail, transport: Transport, tls: ssl.SSLContext, *, now: Millis
     ) -> Mapping[str, tuple[int, str]]:
         """Send an email and return the recipients that the server rejected.
 
@@ -83,7 +73,7 @@ class MailServer:
         try:
             async with asyncio.timeout(TOTAL_TIMEOUT):
                 addresses = await transport.addresses(self.host, self.port)
-                smtp = self._client(await self._open_socket(addresses), tls, now)
+                smtp = self._create_client(await self._open_socket(addresses), tls, now)
                 try:
                     await smtp.connect()
                     options = ["SMTPUTF8", "BODY=8BITMIME"] if mail.utf8 else []
@@ -135,7 +125,7 @@ class MailServer:
                 return sock
         raise last
 
-    def _client(self, sock: socket.socket, tls: ssl.SSLContext, now: Millis) -> SMTP:
+    def _create_client(self, sock: socket.socket, tls: ssl.SSLContext, now: Millis) -> SMTP:
         return SMTP(
             hostname=self.host,
             sock=sock,
@@ -151,7 +141,7 @@ class MailServer:
 
     @property
     def _expects_tls(self) -> bool:
-        """Whether the server probably expects implicit TLS, which is not configured."""
+        """Whether the server probably needs TLS from the start, but the channel does not use it."""
         return self.port == PORTS[TLS] and self.security != TLS
 
     def _tls_error(self, error: ssl.SSLError) -> str:

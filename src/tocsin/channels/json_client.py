@@ -2,12 +2,12 @@
 
 import json
 from collections.abc import Collection, Mapping, Sequence
-from http import HTTPStatus
+from http.client import responses
 from typing import Final
 
 from tocsin.channels.port import NotificationError, Transport
 from tocsin.channels.texts import one_line, truncate
-from tocsin.delivery.deliver import retry_after
+from tocsin.delivery.deliver import parse_retry_after
 from tocsin.delivery.http.message import HttpOutcome, HttpRequest
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
@@ -67,36 +67,23 @@ class JsonClient:
         self,
         method: str,
         url: str,
-        body: Json,
+        body: Json | bytes,
         *,
         now: Millis,
         headers: Sequence[tuple[str, str]] = (),
     ) -> Mapping[str, Json]:
-        """Send JSON and return the response object, or an empty one if the body is not an object.
+        """Send JSON or bytes; return the response's JSON object, or an empty one if it has none.
 
         Raises ``ResponseError`` for an error status, and ``NotificationError`` without a response.
         """
-        return await self.send_bytes(method, url, encode_json(body), now=now, headers=headers)
-
-    async def send_bytes(
-        self,
-        method: str,
-        url: str,
-        body: bytes,
-        *,
-        now: Millis,
-        headers: Sequence[tuple[str, str]] = (),
-    ) -> Mapping[str, Json]:
-        """Send an already encoded request body, and return the response's JSON object."""
-        has_content_type = any(name.lower() == "content-type" for name, _ in headers)
+        if not any(name.lower() == "content-type" for name, _ in headers):
+            headers = [("Content-Type", "application/json"), *headers]
         outcome = await self._transport.call(
             HttpRequest(
                 method=method,
                 url=url,
-                headers=headers
-                if has_content_type
-                else [("Content-Type", "application/json"), *headers],
-                body=body,
+                headers=headers,
+                body=body if isinstance(body, bytes) else encode_json(body),
                 timeout=TIMEOUT,
                 excerpt=_MAX_RESPONSE_BYTES,
             )
@@ -123,7 +110,7 @@ class JsonClient:
             permanent = status in self._permanent_statuses
         excerpt = self._mask_secrets(outcome.excerpt, truncated=outcome.truncated)
         reason = truncate(one_line(_extract_error_message(_parse_object(excerpt)) or excerpt), 200)
-        phrase = _get_status_phrase(status)
+        phrase = responses.get(status)
         text = f"{self.title} returned {status}"
         if phrase and phrase.lower() not in reason.lower():
             text += f" {phrase}"
@@ -178,11 +165,4 @@ def _retry_delay(outcome: HttpOutcome, response: Mapping[str, Json], now: Millis
         seconds = container.get("retry_after") if isinstance(container, Mapping) else None
         if isinstance(seconds, int | float) and 0 <= seconds <= 10**6:
             return round(seconds * 1_000)
-    return None if outcome.retry_after is None else retry_after(outcome.retry_after, now)
-
-
-def _get_status_phrase(status: int) -> str:
-    try:
-        return HTTPStatus(status).phrase
-    except ValueError:
-        return ""
+    return None if outcome.retry_after is None else parse_retry_after(outcome.retry_after, now)

@@ -46,15 +46,10 @@ class ChannelNotifier:
 
     async def _load_channel(self, namespace: str, name: str) -> Channel:
         # Read on every call, so that a new or repaired channel takes effect immediately.
-        found = await self._store.list_documents(namespace, DocumentKind.CHANNEL)
-        document = next((one for one in found if one.name == name), None)
-        if document is None:
-            raise NotificationError(f"the channel {name!r} no longer exists", permanent=True)
-        if not document.enabled:
-            raise NotificationError(f"the channel {name!r} is disabled", permanent=True)
-        known = self._cache.get((namespace, name))
-        if known is not None and known[0] == document:
-            return known[1]
+        document = await find_enabled_channel(self._store, namespace, name)
+        cached = self._cache.get((namespace, name))
+        if cached is not None and cached[0] == document:
+            return cached[1]
         channel = self.make(document)
         self._cache[namespace, name] = document, channel
         return channel
@@ -66,11 +61,22 @@ class ChannelNotifier:
             raise NotificationError(
                 f"this server does not know {document.data.get('kind')!r}", permanent=True
             )
-        if kind.unavailable is not None:
-            raise NotificationError(kind.unavailable, permanent=True)
+        if kind.unavailable_reason is not None:
+            raise NotificationError(kind.unavailable_reason, permanent=True)
         settings = decrypted_settings(document, self._cipher)
-        problems = kind.check(settings)
+        problems = kind.validate(settings)
         if problems:
             where = "; ".join(f"{one.field} {one.message}" for one in problems)
             raise NotificationError(f"the channel's settings are invalid: {where}", permanent=True)
         return kind.make(settings, self._transports.for_namespace(document.namespace))
+
+
+async def find_enabled_channel(store: Store, namespace: str, name: str, kind: str = "") -> Document:
+    """Return a channel's settings; raise ``NotificationError`` if it is missing or disabled."""
+    found = await store.list_documents(namespace, DocumentKind.CHANNEL)
+    document = next((one for one in found if one.name == name), None)
+    if document is None or (kind and document.data.get("kind") != kind):
+        raise NotificationError(f"the channel {name!r} no longer exists", permanent=True)
+    if not document.enabled:
+        raise NotificationError(f"the channel {name!r} is disabled", permanent=True)
+    return document

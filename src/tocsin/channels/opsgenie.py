@@ -12,18 +12,11 @@ from urllib.parse import quote
 
 from typing_extensions import override
 
+from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient, ResponseError
 from tocsin.channels.pager import PagerChannel
-from tocsin.channels.port import Transport
-from tocsin.channels.settings import BaseChannelKind, Setting, SettingType, SettingValues
-from tocsin.channels.texts import (
-    body_text,
-    collect_links,
-    format_footer,
-    format_headline,
-    one_line,
-    truncate,
-)
+from tocsin.channels.port import ChannelKind, Transport
+from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.domain.alerts.incident import Severity
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.job import Json
@@ -41,11 +34,84 @@ _PRIORITIES: Mapping[Severity, str] = {
 }
 
 
-class Opsgenie(BaseChannelKind):
+class OpsgenieChannel(PagerChannel):
+    """Creates, acknowledges and closes alerts through one Opsgenie API integration."""
+
+    def __init__(self, values: SettingValues, transport: Transport) -> None:
+        key = values.text("api_key")
+        self._teams = values.text_list("teams")
+        # Aliases are unique per account: with a shared one, a second team would never be paged.
+        recipient = "\n".join([key, *self._teams]).encode()
+        self.key_suffix = f"-{blake2b(recipient, digest_size=4).hexdigest()}"
+        self._alerts = f"{values.text('api_url').rstrip('/')}/v2/alerts"
+        self._headers = [("Authorization", f"GenieKey {key}")]
+        wrong_key = "set the key of an API integration that is enabled and may create alerts"
+        self._client = JsonClient(
+            "Opsgenie" if "opsgenie" in self._alerts else "Jira Service Management",
+            transport,
+            secrets=[key, *values.url_secrets()],
+            advice={401: wrong_key, 403: wrong_key, 404: "check api_url", 422: wrong_key},
+        )
+
+    @override
+    async def trigger(self, key: str, notice: Notification) -> None:
+        await self._send(key, notice, None, {"alias": key, **self._build_alert(notice)})
+
+    @override
+    async def acknowledge(self, key: str, notice: Notification) -> None:
+        user = texts.truncate(texts.one_line(notice.incident.acknowledged_by or ""), MAX_USER)
+        await self._send(key, notice, "acknowledge", {"user": user} if user else {})
+
+    @override
+    async def resolve(self, key: str, notice: Notification) -> None:
+        note = (
+            "Replaced by a newer alert"
+            if notice.incident.open
+            else _disable_html(texts.format_headline(notice))
+        )
+        await self._send(key, notice, "close", {"note": note})
+
+    async def _send(
+        self, alias: str, notice: Notification, action: str | None, more: Mapping[str, Json]
+    ) -> None:
+        url = self._alerts
+        if action is not None:
+            url += f"/{quote(alias, safe='')}/{action}?identifierType=alias"
+        body: dict[str, Json] = {"source": "Tocsin", **more}
+        try:
+            await self._client.send("POST", url, body, now=notice.at, headers=self._headers)
+        except ResponseError as rejected:
+            if action is None or rejected.status != 404:
+                raise
+            # Somebody deleted the alert: nothing is left to be acknowledged or closed.
+
+    def _build_alert(self, notice: Notification) -> Mapping[str, Json]:
+        test = notice.notification_type is NotificationType.TEST
+        text = "\n".join(
+            [
+                texts.body_text(notice, limit=50, excerpt=2_000),
+                "",
+                *texts.format_links(notice),
+                texts.format_footer(notice),
+            ]
+        )
+        alert: dict[str, Json] = {
+            "message": texts.truncate(_disable_html(texts.format_headline(notice)), MAX_MESSAGE),
+            "description": texts.truncate(_disable_html(text), MAX_DESCRIPTION),
+            "priority": "P5" if test else _PRIORITIES[notice.incident.severity],
+            "tags": ["tocsin"],
+        }
+        if self._teams:
+            alert["responders"] = [{"type": "team", "name": team} for team in self._teams]
+        return alert
+
+
+class Opsgenie(ChannelKind):
     """The channel kind for Opsgenie and Jira Service Management, with its settings."""
 
     name = "opsgenie"
     title = "Jira Service Management / Opsgenie"
+    channel_class = OpsgenieChannel
     settings = (
         Setting(
             name="api_key",
@@ -68,78 +134,6 @@ class Opsgenie(BaseChannelKind):
             example='["Operations"]',
         ),
     )
-
-    def make(self, settings: Mapping[str, Json], transport: Transport) -> "OpsgenieChannel":
-        """Create a channel from validated settings."""
-        return OpsgenieChannel(SettingValues(self.settings, settings), transport)
-
-
-class OpsgenieChannel(PagerChannel):
-    """Creates, acknowledges and closes alerts through one Opsgenie API integration."""
-
-    def __init__(self, values: SettingValues, transport: Transport) -> None:
-        key = values.text("api_key")
-        self._teams = values.texts("teams")
-        # Aliases are unique per account: with a shared one, a second team would never be paged.
-        recipient = "\n".join([key, *self._teams]).encode()
-        self.key_suffix = f"-{blake2b(recipient, digest_size=4).hexdigest()}"
-        self._alerts = f"{values.text('api_url').rstrip('/')}/v2/alerts"
-        self._headers = [("Authorization", f"GenieKey {key}")]
-        wrong_key = "set the key of an API integration that is enabled and may create alerts"
-        self._client = JsonClient(
-            "Opsgenie" if "opsgenie" in self._alerts else "Jira Service Management",
-            transport,
-            secrets=[key],
-            advice={401: wrong_key, 403: wrong_key, 404: "check api_url", 422: wrong_key},
-        )
-
-    @override
-    async def trigger(self, key: str, notice: Notification) -> None:
-        await self._send(key, notice, None, {"alias": key, **self._alert(notice)})
-
-    @override
-    async def acknowledge(self, key: str, notice: Notification) -> None:
-        user = truncate(one_line(notice.incident.acknowledged_by or ""), MAX_USER)
-        await self._send(key, notice, "acknowledge", {"user": user} if user else {})
-
-    @override
-    async def resolve(self, key: str, notice: Notification) -> None:
-        note = (
-            "Replaced by a newer alert"
-            if notice.incident.open
-            else _disable_html(format_headline(notice))
-        )
-        await self._send(key, notice, "close", {"note": note})
-
-    async def _send(
-        self, alias: str, notice: Notification, action: str | None, more: Mapping[str, Json]
-    ) -> None:
-        url = self._alerts
-        if action is not None:
-            url += f"/{quote(alias, safe='')}/{action}?identifierType=alias"
-        body: dict[str, Json] = {"source": "Tocsin", **more}
-        try:
-            await self._client.send("POST", url, body, now=notice.at, headers=self._headers)
-        except ResponseError as rejected:
-            if action is None or rejected.status != 404:
-                raise
-            # Somebody deleted the alert: nothing is left to be acknowledged or closed.
-
-    def _alert(self, notice: Notification) -> Mapping[str, Json]:
-        test = notice.notification_type is NotificationType.TEST
-        link_texts = [f"{link.title}: {link.url}" for link in collect_links(notice)]
-        text = "\n".join(
-            [body_text(notice, limit=50, excerpt=2_000), "", *link_texts, format_footer(notice)]
-        )
-        alert: dict[str, Json] = {
-            "message": truncate(_disable_html(format_headline(notice)), MAX_MESSAGE),
-            "description": truncate(_disable_html(text), MAX_DESCRIPTION),
-            "priority": "P5" if test else _PRIORITIES[notice.incident.severity],
-            "tags": ["tocsin"],
-        }
-        if self._teams:
-            alert["responders"] = [{"type": "team", "name": team} for team in self._teams]
-        return alert
 
 
 def _disable_html(text: str) -> str:

@@ -88,18 +88,21 @@ class OutageReporter:
         interval = min(CHECK_INTERVAL, self._after / 4)
         return [
             MaintenanceTask(
-                name="outage_channels", wanted=self._changed, step=self._load, everywhere=True
+                name="outage_channels",
+                has_work=self._needs_reload,
+                step=self._load_channels,
+                on_followers=True,
             ),
             MaintenanceTask(
-                name="outage", interval=interval, step=self._check_for_outage, everywhere=True
+                name="outage", interval=interval, step=self._check_for_outage, on_followers=True
             ),
         ]
 
-    def _changed(self, pending_work: PendingWork, _now: Millis) -> bool:
+    def _needs_reload(self, pending_work: PendingWork, _now: Millis) -> bool:
         self._version = pending_work.documents
         return self._version != self._loaded_version
 
-    async def _load(self, _now: Millis) -> None:
+    async def _load_channels(self, _now: Millis) -> None:
         version = self._version
         documents = await self._store.list_documents(None, DocumentKind.CHANNEL)
         enabled = {(one.namespace, one.name): one for one in documents if one.enabled}
@@ -122,7 +125,9 @@ class OutageReporter:
                 self._failing_since = monotonic
             lasted = monotonic - self._failing_since
             if lasted >= self._after and not self._reported:
-                self._open(await self._diagnose_outage(), now - round(lasted * SECOND), now)
+                self._open_incidents(
+                    await self._diagnose_outage(), now - round(lasted * SECOND), now
+                )
         elif monotonic - self._failed_at >= self._after / 4:
             # A database that works only for moments has not recovered.
             self._failing_since = None
@@ -142,7 +147,7 @@ class OutageReporter:
             return _CAUSES.get(type(error), f"{self._database} is unreachable")
         return "The database is too slow or rejects writes"
 
-    def _open(self, cause: str, since: Millis, now: Millis) -> None:
+    def _open_incidents(self, cause: str, since: Millis, now: Millis) -> None:
         subject = Subject(
             kind=SubjectKind.MONITOR,
             id=f"tocsin:{self._node_name}",

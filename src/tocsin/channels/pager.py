@@ -10,11 +10,9 @@ from abc import ABC, abstractmethod
 from dataclasses import asdict, dataclass, replace
 
 from tocsin.channels.port import NotificationError
-from tocsin.channels.tone import needs_attention
-from tocsin.domain.alerts.incident import Severity
+from tocsin.channels.style import needs_attention
 from tocsin.domain.alerts.notification import Notification, NotificationType
-
-_RANKS = {severity: rank for rank, severity in enumerate(Severity)}
+from tocsin.domain.alerts.policy import SEVERITY_RANK
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -61,7 +59,7 @@ class PagerChannel(ABC):
         incident = notice.incident
         first = _AlertState(
             base_key=incident.id + self.key_suffix,
-            severity=_RANKS[incident.severity],
+            severity=SEVERITY_RANK[incident.severity],
             subjects=incident.subject_count,
         )
         if notice.notification_type is NotificationType.TEST:
@@ -72,7 +70,7 @@ class PagerChannel(ABC):
         alert = stored or (replace(first, base_key=incident.id) if notice.notified else first)
         successor = replace(first, base_key=alert.base_key, generation=alert.generation + 1)
         if incident.open:
-            updated = await self._update(alert, successor, notice)
+            updated = await self._update_open_alert(alert, successor, notice)
             return None if notice.quiet and updated == alert else json.dumps(asdict(updated))
         keys = [alert.key] if stored else [alert.key, first.key]
         if notice.repeated:  # An attempt that got no response may have opened it.
@@ -81,7 +79,7 @@ class PagerChannel(ABC):
             await self.resolve(key, notice)
         return json.dumps(asdict(replace(alert, acknowledged=False)))
 
-    async def _update(
+    async def _update_open_alert(
         self, alert: _AlertState, successor: _AlertState, notice: Notification
     ) -> _AlertState:
         if (notice.notified or notice.reference) and _should_page_again(alert, notice):
@@ -109,7 +107,7 @@ def _should_page_again(alert: _AlertState, notice: Notification) -> bool:
     return (
         alert.acknowledged
         or notice.worsened
-        or _RANKS[incident.severity] > alert.severity
+        or SEVERITY_RANK[incident.severity] > alert.severity
         or incident.subject_count > alert.subjects
     )
 

@@ -5,7 +5,7 @@ from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import dataclass
 from typing import Protocol
 
-from tocsin.channels.settings import Setting
+from tocsin.channels.settings import Setting, SettingType, SettingValues, validate_settings
 from tocsin.delivery.http.message import HttpOutcome, HttpRequest
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.errors import FieldProblem
@@ -42,37 +42,43 @@ class Channel(Protocol):
         """
 
 
-class ChannelKind(Protocol):
+class ChannelKind:
     """A channel type, such as ``slack``, which validates settings and creates channels."""
 
-    @property
-    def name(self) -> str:
-        """The channel kind's identifier in the API and in files, such as ``slack``."""
+    name: str
+    """The kind's identifier in the API and in files, such as ``slack``."""
+    title: str
+    """The kind's display name, such as ``Microsoft Teams``."""
+    settings: tuple[Setting, ...]
+    channel_class: Callable[[SettingValues, Transport], Channel]
 
     @property
-    def title(self) -> str:
-        """The channel kind's display name, such as ``Microsoft Teams``."""
-
-    @property
-    def unavailable(self) -> str | None:
+    def unavailable_reason(self) -> str | None:
         """The reason why this server cannot use this kind of channel, or ``None`` if it can."""
+        return None
 
     @property
-    def settings(self) -> tuple[Setting, ...]:
-        """The declarations of the settings that this kind of channel accepts."""
-
-    @property
-    def secrets(self) -> frozenset[str]:
+    def secret_names(self) -> frozenset[str]:
         """The names of the settings that are always encrypted and never shown."""
+        return frozenset(setting.name for setting in self.settings if setting.secret)
 
-    def credentials(self, settings: Mapping[str, Json]) -> frozenset[str]:
-        """Return the names of the given settings whose values are credentials."""
+    def credential_names(self, settings: Mapping[str, Json]) -> frozenset[str]:
+        """Return the names of the secret settings, and of the URLs that may contain a token."""
+        return self.secret_names | SettingValues(self.settings, settings).secret_url_names()
 
-    def addresses(self, settings: Mapping[str, Json]) -> Mapping[str, str]:
+    def destination_settings(self, settings: Mapping[str, Json]) -> Mapping[str, str]:
         """Return the settings that determine where credentials are sent."""
+        values = SettingValues(self.settings, settings)
+        return {
+            setting.name: values.text(setting.name)
+            for setting in self.settings
+            if setting.address or setting.form is SettingType.URL
+        }
 
-    def check(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
-        """Validate the settings and return all problems."""
+    def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
+        """Return an error for each channel setting that is unknown, missing or invalid."""
+        return validate_settings(self.settings, settings)
 
     def make(self, settings: Mapping[str, Json], transport: Transport) -> Channel:
         """Create a channel from validated settings."""
+        return self.channel_class(SettingValues(self.settings, settings), transport)

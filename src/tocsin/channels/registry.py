@@ -40,7 +40,7 @@ def describe_kinds(kinds: Iterable[ChannelKind]) -> list[Json]:
         {
             "kind": kind.name,
             "title": kind.title,
-            "unavailable": kind.unavailable,
+            "unavailable": kind.unavailable_reason,
             "settings": [_describe_setting(setting) for setting in kind.settings],
         }
         for kind in kinds

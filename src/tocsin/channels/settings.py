@@ -5,11 +5,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final, TypeGuard, assert_never
+from urllib.parse import unquote
 
 from tocsin.delivery.http import RESERVED, CallFailed
 from tocsin.delivery.http.url import parse_url
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.job import Json
+from tocsin.domain.masking import mask_credentials
 
 MAX_LENGTH: Final = 2_000
 """Maximum length of a text value."""
@@ -18,6 +20,9 @@ MAX_ENTRIES: Final = 50
 
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 _HEADER = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]{1,100}")
+_PLAIN_WORD = re.compile(r"[A-Z]?[a-z]{0,15}\d{0,4}|k8s")
+_MICROSOFT_TENANT = re.compile(r"(?<=^https://login\.microsoftonline\.com/)[^/?#]+")
+"""The tenant id in Microsoft's token URL, which is public though it looks like a token."""
 
 
 class SettingType(StrEnum):
@@ -49,47 +54,12 @@ class Setting:
     secret: bool = False
     """Whether the value is a credential, which is encrypted and never shown."""
     address: bool = False
-    """Whether it determines where credentials are sent. Every URL does."""
+    """Whether the setting determines where credentials are sent, as every URL does."""
     default: Json = None
     choices: tuple[str, ...] = ()
     lowest: int = 0
     highest: int = 2**31 - 1
     example: str = ""
-
-
-class BaseChannelKind:
-    """A base class that implements most of ``ChannelKind`` from the declared settings."""
-
-    name: str
-    title: str
-    settings: tuple[Setting, ...]
-
-    @property
-    def unavailable(self) -> str | None:
-        """The reason why this kind of channel cannot be used; by default there is none."""
-        return None
-
-    @property
-    def secrets(self) -> frozenset[str]:
-        """The names of the settings that are always encrypted and never shown."""
-        return frozenset(setting.name for setting in self.settings if setting.secret)
-
-    def credentials(self, settings: Mapping[str, Json]) -> frozenset[str]:  # noqa: ARG002
-        """Return the names of the given settings whose values are credentials."""
-        return self.secrets
-
-    def addresses(self, settings: Mapping[str, Json]) -> Mapping[str, str]:
-        """Return the settings that determine where credentials are sent."""
-        values = SettingValues(self.settings, settings)
-        return {
-            setting.name: values.text(setting.name)
-            for setting in self.settings
-            if setting.address or setting.form is SettingType.URL
-        }
-
-    def check(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
-        """Validate each setting against its declaration."""
-        return validate_settings(self.settings, settings)
 
 
 def validate_settings(
@@ -100,7 +70,7 @@ def validate_settings(
     found = [
         FieldProblem(
             field=name,
-            message=f"is not a setting; known settings are {', '.join(names)}",
+            message=f"is an unknown setting; valid settings are {', '.join(names)}",
             code="unknown",
         )
         for name in values
@@ -179,7 +149,7 @@ def _headers_error(value: Json) -> str | None:
         return f"has {len(value)} headers; {MAX_ENTRIES} are accepted"
     for name, text in value.items():
         if not _HEADER.fullmatch(name):
-            return f"{name[:100]!r} is not a header name: letters, digits and - are accepted"
+            return f"{name[:100]!r} is an invalid header name; use letters, digits and -"
         if name.lower() in RESERVED:
             return f"{name} is set by Tocsin; leave it out"
         if (problem := _text_error(text)) is not None:
@@ -187,10 +157,25 @@ def _headers_error(value: Json) -> str | None:
     return None
 
 
+def _find_secrets_in_url(url: str) -> list[str]:
+    """Return the parts of a URL's path and query that may be secret tokens.
+
+    These are values of parameters with credential-like names, and parts that are not plain words.
+    """
+    url = _MICROSOFT_TENANT.sub("", url)
+    parts, unmasked = (re.split("[/?&=#]", text)[3:] for text in (url, mask_credentials(url)))
+    return [
+        part
+        for part in parts
+        if part not in unmasked or not all(map(_PLAIN_WORD.fullmatch, re.split("[-_.]", part)))
+    ]
+
+
 class SettingValues:
     """Typed access to validated settings, with defaults applied."""
 
     def __init__(self, declared: Sequence[Setting], values: Mapping[str, Json]) -> None:
+        self._urls = [setting.name for setting in declared if setting.form is SettingType.URL]
         self._values: dict[str, Json] = {}
         for setting in declared:
             value = values.get(setting.name)
@@ -204,16 +189,25 @@ class SettingValues:
             return str(value)
         return value.strip() if isinstance(value, str) else ""
 
+    def secret_url_names(self) -> frozenset[str]:
+        """Return the names of the URL settings whose values may contain a token."""
+        return frozenset(name for name in self._urls if _find_secrets_in_url(self.text(name)))
+
+    def url_secrets(self) -> list[str]:
+        """Return the possible tokens in all URL settings, to mask them in error messages."""
+        tokens = [token for name in self._urls for token in _find_secrets_in_url(self.text(name))]
+        return [*tokens, *map(unquote, tokens)]
+
     def number(self, name: str) -> int | None:
         """Return an integer setting, or ``None`` if it is unset."""
         value = self._values[name]
         return value if _is_integer(value) else None
 
-    def switch(self, name: str) -> bool:
+    def boolean(self, name: str) -> bool:
         """Return a boolean setting."""
         return self._values[name] is True
 
-    def texts(self, name: str) -> tuple[str, ...]:
+    def text_list(self, name: str) -> tuple[str, ...]:
         """Return a list setting in order, without duplicates."""
         value = self._values[name]
         texts = value if isinstance(value, list) else [value]

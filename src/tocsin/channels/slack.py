@@ -12,23 +12,21 @@ import msgspec
 from msgspec.structs import replace
 
 from tocsin.channels.port import NotificationError, Transport
-from tocsin.channels.settings import BaseChannelKind, SettingValues
+from tocsin.channels.settings import SettingValues
 from tocsin.channels.slack_api import MESSAGE_GONE, MessageRef, SlackApi, slack_timestamp
 from tocsin.channels.slack_errors import SlackError
 from tocsin.channels.slack_message import (
-    details_message,
+    error_details_reply,
     follow_up_message,
     incident_message,
-    thread_update,
+    thread_update_reply,
 )
-from tocsin.channels.slack_settings import API_URL, CHANNEL, MENTION, TOKEN, validate_slack_settings
-from tocsin.channels.slack_text import Mention, Message, parse_mention
-from tocsin.channels.tone import needs_attention
+from tocsin.channels.slack_settings import API_URL, CHANNEL, MENTION, TOKEN, SlackKind
+from tocsin.channels.slack_text import Message, parse_mention
+from tocsin.channels.style import needs_attention
 from tocsin.domain.alerts.incident import Incident, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.errors import FieldProblem
 from tocsin.domain.instant import DAY, MINUTE
-from tocsin.domain.job import Json
 
 NOT_EDITABLE: Final = frozenset({"cant_update_message", "edit_window_closed"})
 """Error codes for a message that exists but can no longer be edited."""
@@ -41,39 +39,6 @@ _NO_REPLIES: Final = frozenset(
 )
 
 
-class Slack(BaseChannelKind):
-    """Posts to Slack with a bot token."""
-
-    name = "slack"
-    title = "Slack"
-    settings = (TOKEN, CHANNEL, MENTION, API_URL)
-
-    def check(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
-        """Validate the settings and return all problems."""
-        values = SettingValues(self.settings, settings)
-        return super().check(settings) or validate_slack_settings(values, *self.settings)
-
-    def make(self, settings: Mapping[str, Json], transport: Transport) -> "SlackChannel":
-        """Create a channel from validated settings."""
-        values = SettingValues(self.settings, settings)
-        return SlackChannel(
-            create_api(settings, transport),
-            values.text("channel"),
-            parse_mention(values.text("mention")),
-        )
-
-
-def create_api(settings: Mapping[str, Json], transport: Transport) -> SlackApi:
-    """Create a Web API client from the settings of a Slack channel."""
-    values = SettingValues(Slack.settings, settings)
-    return SlackApi(
-        transport,
-        channel=values.text("channel"),
-        url=values.text("api_url"),
-        token=values.text("token"),
-    )
-
-
 class ThreadState(msgspec.Struct, frozen=True, kw_only=True):
     """The state of an incident's Slack thread, saved as JSON between notifications."""
 
@@ -84,9 +49,9 @@ class ThreadState(msgspec.Struct, frozen=True, kw_only=True):
     key: str = ""
     """The key of the last notification sent. Its details reply may still be missing."""
     subjects: Mapping[str, int] = msgspec.field(default_factory=dict)
-    """The failure count last posted for each subject; 0 after a recovery."""
+    """The failure count last posted for each job or monitor; 0 after a recovery."""
     count: int = 0
-    """The number of subjects, including those that the notification did not list."""
+    """The number of affected jobs and monitors, including those that were not listed."""
     details_posted: bool = msgspec.field(default=False, name="whole")
     """Whether the details are in the thread."""
     acknowledged: bool = False
@@ -95,14 +60,14 @@ class ThreadState(msgspec.Struct, frozen=True, kw_only=True):
     """Whether a reply was broadcast to the channel since the incident opened."""
 
     @classmethod
-    def read(cls, reference: str | None) -> "ThreadState | None":
+    def from_json(cls, reference: str | None) -> "ThreadState | None":
         """Parse a saved thread state; return ``None`` if it is missing or in another format."""
         try:
             return msgspec.json.decode(reference or "", type=cls)
         except msgspec.DecodeError:
             return None
 
-    def write(self) -> str:
+    def to_json(self) -> str:
         """Serialise the state as JSON."""
         return msgspec.json.encode(self).decode()
 
@@ -110,10 +75,10 @@ class ThreadState(msgspec.Struct, frozen=True, kw_only=True):
 class SlackChannel:
     """Posts incidents to one Slack channel."""
 
-    def __init__(self, api: SlackApi, channel: str, mention: Mention | None) -> None:
-        self._api = api
-        self._channel = channel
-        self._mention = mention
+    def __init__(self, values: SettingValues, transport: Transport) -> None:
+        self._api = SlackApi(values, transport)
+        self._channel = values.text("channel")
+        self._mention = parse_mention(values.text("mention"))
 
     async def notify(self, notice: Notification) -> str | None:
         """Post or update an incident's Slack message, and return the thread state to save.
@@ -123,14 +88,14 @@ class SlackChannel:
         if notice.ends_digest:
             return notice.reference
         message = incident_message(notice, self._mention)
-        if notice.standalone:
+        if notice.is_test_or_report:
             after = slack_timestamp(notice.at - DAY)
             if not (
                 notice.repeated and await self._api.find(self._channel, key=notice.key, after=after)
             ):
                 await self._api.post(self._channel, message, key=notice.key)
             return None
-        thread = ThreadState.read(notice.reference)
+        thread = ThreadState.from_json(notice.reference)
         try:
             if thread is not None:
                 try:
@@ -141,15 +106,14 @@ class SlackChannel:
                     thread = None
             if thread is None:
                 thread = await self._start_thread(notice, message)
-            if not thread.details_posted and (more := details_message(notice)) is not None:
+            if not thread.details_posted and (more := error_details_reply(notice)) is not None:
                 thread = await self._post_reply(notice, thread, more, part="details")
-            return replace(thread, details_posted=True).write()
+            return replace(thread, details_posted=True).to_json()
         except NotificationError as failure:
-            failure.reference = failure.reference or (thread.write() if thread else None)
+            failure.reference = failure.reference or (thread.to_json() if thread else None)
             raise
 
     async def _start_thread(self, notice: Notification, message: Message) -> ThreadState:
-        """Post the incident's parent message."""
         incident = notice.incident
         if notice.repeated or notice.notification_type is not NotificationType.OPENED:
             # This or a superseded notice may have posted it and lost the response.
@@ -157,8 +121,10 @@ class SlackChannel:
             found = await self._api.find(self._channel, key=incident.id, after=after)
             if found is not None:
                 thread = ThreadState(channel=found.channel, ts=found.ts, last=found.ts)
-                known = _mark_sent(thread, notice) if found.posted_by(notice.key) else thread
-                return await self._update_thread(notice, known, message)
+                previous = (
+                    _mark_sent(thread, notice) if found.is_for_notification(notice.key) else thread
+                )
+                return await self._update_thread(notice, previous, message)
         posted = await self._api.post(self._channel, message, key=incident.id, notice=notice.key)
         return _mark_sent(ThreadState(channel=posted.channel, ts=posted.ts, last=posted.ts), notice)
 
@@ -176,7 +142,7 @@ class SlackChannel:
             thread = replace(thread, broadcast=True)
         if thread.key == notice.key:
             return thread
-        changed, joined, counts = _subject_changes(incident, thread)
+        changed, joined, counts = _diff_incident_subjects(incident, thread)
         broadcast = needs_attention(notice)
         reply: Message | None
         if broadcast:
@@ -184,7 +150,9 @@ class SlackChannel:
         elif not incident.open and thread.closed:
             reply = None
         else:
-            reply = thread_update(notice, changed, joined, acknowledged=not thread.acknowledged)
+            reply = thread_update_reply(
+                notice, changed, joined, acknowledged=not thread.acknowledged
+            )
             broadcast = thread.broadcast and not incident.open
         if reply is not None:
             thread = await self._post_reply(notice, thread, reply, broadcast=broadcast)
@@ -200,7 +168,7 @@ class SlackChannel:
         broadcast: bool = False,
         part: str = "",
     ) -> ThreadState:
-        """Reply in the thread, and with ``broadcast`` in the channel too."""
+        """Post a reply in a Slack thread; ``broadcast`` also shows it in the channel."""
         key = f"{notice.key}{part}"
         posted = None
         if notice.repeated:
@@ -221,8 +189,16 @@ class SlackChannel:
         return replace(thread, last=posted.ts)
 
 
+class Slack(SlackKind):
+    """Posts to Slack with a bot token."""
+
+    name = "slack"
+    title = "Slack"
+    channel_class = SlackChannel
+    settings = (TOKEN, CHANNEL, MENTION, API_URL)
+
+
 def _mark_sent(thread: ThreadState, notice: Notification) -> ThreadState:
-    """Return the thread state after the notification has been sent."""
     incident = notice.incident
     return replace(
         thread,
@@ -236,7 +212,7 @@ def _mark_sent(thread: ThreadState, notice: Notification) -> ThreadState:
     )
 
 
-def _subject_changes(
+def _diff_incident_subjects(
     incident: Incident, thread: ThreadState
 ) -> tuple[list[Subject], list[Subject], dict[str, int]]:
     """Compare an incident's jobs and monitors with those last posted in its Slack thread.
@@ -245,15 +221,15 @@ def _subject_changes(
     """
     changed, joined, counts = [], [], {}
     for subject in incident.subjects:
-        count, known = _get_failure_count(subject), thread.subjects.get(_subject_key(subject))
-        if known is None:
+        count, previous = _get_failure_count(subject), thread.subjects.get(_subject_key(subject))
+        if previous is None:
             # In a large incident, unlisted subjects become listed as others recover.
             if incident.subject_count > thread.count:
                 joined.append(subject)
-        elif _should_post_failure_count(count, known) and not subject.set_aside:
+        elif _should_post_failure_count(count, previous) and not subject.set_aside:
             changed.append(subject)
         else:
-            count = known
+            count = previous
         counts[_subject_key(subject)] = count
     return changed, joined, counts
 
@@ -267,13 +243,13 @@ def _get_failure_count(subject: Subject) -> int:
     return subject.count if subject.recovered_at is None else 0
 
 
-def _should_post_failure_count(count: int, known: int) -> bool:
+def _should_post_failure_count(count: int, previous: int) -> bool:
     """Return whether a job's or monitor's new failure count should be posted in the thread.
 
     It is posted if it dropped or reached 1, 2, 3, 5, 10, 20 and so on. Every reply notifies the
     people mentioned, so a job that fails every minute must not cause a reply every minute.
     """
-    if count < known:
+    if count < previous:
         return True
     steps = (digit * 10**power for power in range(9) for digit in (1, 2, 3, 5))
-    return any(known < step <= count for step in steps)
+    return any(previous < step <= count for step in steps)

@@ -10,16 +10,20 @@ from urllib.parse import urlencode
 
 from tocsin.channels.json_client import encode_json
 from tocsin.channels.port import NotificationError, Transport
+from tocsin.channels.settings import SettingValues
 from tocsin.channels.slack_errors import SlackError, transport_error
 from tocsin.channels.slack_text import Message
 from tocsin.delivery.http.message import HttpRequest
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
+from tocsin.domain.secret_mask import Mask
 
 TIMEOUT: Final = 15.0
 """Timeout for one request, in seconds."""
 _MAX_RESPONSE_BYTES: Final = 8_000_000
 """Maximum response size. A page of a busy channel's history can exceed a megabyte."""
+JSON_CONTENT_TYPE: Final = ("Content-Type", "application/json; charset=utf-8")
+
 BAD_BLOCKS: Final = frozenset(
     {"invalid_blocks", "invalid_blocks_format", "invalid_attachments", "msg_blocks_too_long"}
 )
@@ -44,7 +48,7 @@ class MessageRef:
     ts: str
     block_id: str = ""
 
-    def posted_by(self, notice: str) -> bool:
+    def is_for_notification(self, notice: str) -> bool:
         """Return whether this message was posted for the notification with the given key."""
         return self.block_id.endswith(_hash_text(notice))
 
@@ -56,10 +60,12 @@ class SlackApi:
     failures and invalid responses.
     """
 
-    def __init__(self, transport: Transport, *, channel: str, url: str, token: str) -> None:
+    def __init__(self, values: SettingValues, transport: Transport) -> None:
+        token, channel = values.text("token"), values.text("channel")
         self._call = transport.call
         self._throttle = partial(transport.throttle, f"{_hash_text(token)}/{channel}")
-        self._url = url.rstrip("/")
+        self._url = values.text("api_url").rstrip("/")
+        self._mask = Mask([token, *values.url_secrets()])
         self._headers = (("Authorization", f"Bearer {token}"),)
 
     async def post(
@@ -127,15 +133,15 @@ class SlackApi:
             "users.conversations",
             {"types": "public_channel,private_channel", "exclude_archived": "true", "limit": "999"},
         )
-        for known in _filter_json_objects(response.get("channels")):
-            if known.get("name") == name:
-                return str(known.get("id"))
+        for listed in _filter_json_objects(response.get("channels")):
+            if listed.get("name") == name:
+                return str(listed.get("id"))
         raise SlackError("channel_not_found", channel)
 
     async def _send_message(
         self, method: str, arguments: Mapping[str, Json], message: Message, block_id: str | None
     ) -> MessageRef:
-        """Send a message. If Slack rejects its blocks, try the fallback and then plain text."""
+        """Send a message; if Slack rejects its layout, retry with a simpler one, then as text."""
         blocks = [*message.blocks]
         if block_id is not None and blocks and isinstance(blocks[0], dict):
             blocks[0] = {**blocks[0], "block_id": block_id}
@@ -143,7 +149,7 @@ class SlackApi:
         if blocks or method == "chat.update":  # an edit keeps the blocks that it does not replace
             sent["blocks"] = blocks
         try:
-            response = await self._send(method, sent)
+            response = await self._request(method, str(sent.get("channel")), encode_json(sent))
         except SlackError as rejected:
             if rejected.code not in BAD_BLOCKS or not blocks:
                 raise
@@ -154,34 +160,21 @@ class SlackApi:
             raise NotificationError("the response is not from Slack's Web API: check api_url")
         return MessageRef(channel=channel, ts=ts)
 
-    async def _send(self, method: str, arguments: Mapping[str, Json]) -> dict[str, Any]:
-        return await self._request(
-            HttpRequest(
-                method="POST",
-                url=f"{self._url}/{method}",
-                headers=(*self._headers, ("Content-Type", "application/json; charset=utf-8")),
-                body=encode_json({**arguments}),
-                timeout=TIMEOUT,
-                max_body=_MAX_RESPONSE_BYTES,
-                excerpt=_MAX_RESPONSE_BYTES,
-            ),
-            str(arguments.get("channel")),
-        )
-
     async def _get_json(self, method: str, arguments: Mapping[str, str]) -> dict[str, Any]:
-        return await self._request(
-            HttpRequest(
-                method="GET",
-                url=f"{self._url}/{method}?{urlencode(arguments)}",
-                headers=self._headers,
-                timeout=TIMEOUT,
-                max_body=_MAX_RESPONSE_BYTES,
-                excerpt=_MAX_RESPONSE_BYTES,
-            ),
-            arguments.get("channel", "the channel"),
-        )
+        channel = arguments.get("channel", "the channel")
+        return await self._request(f"{method}?{urlencode(arguments)}", channel)
 
-    async def _request(self, request: HttpRequest, channel: str) -> dict[str, Any]:
+    async def _request(self, path: str, channel: str, body: bytes = b"") -> dict[str, Any]:
+        """POST a JSON body, or GET if there is none. ``channel`` is named in errors."""
+        request = HttpRequest(
+            method="POST" if body else "GET",
+            url=f"{self._url}/{path}",
+            headers=(*self._headers, JSON_CONTENT_TYPE) if body else self._headers,
+            body=body,
+            timeout=TIMEOUT,
+            max_body=_MAX_RESPONSE_BYTES,
+            excerpt=_MAX_RESPONSE_BYTES,
+        )
         outcome = await self._call(request)
         if (failure := transport_error(outcome)) is not None:
             raise failure
@@ -194,7 +187,7 @@ class SlackApi:
                 f"the response is not from Slack's Web API (HTTP {outcome.status}): check api_url"
             )
         if not response["ok"]:
-            raise SlackError(str(response.get("error"))[:100], channel)
+            raise SlackError(self._mask(str(response.get("error")))[:100], channel)
         return response
 
 

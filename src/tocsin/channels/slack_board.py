@@ -11,7 +11,7 @@ from typing import Final
 from tocsin.channels import texts
 from tocsin.channels.port import Transport
 from tocsin.channels.settings import SettingValues
-from tocsin.channels.slack import NOT_EDITABLE, Slack, create_api
+from tocsin.channels.slack import NOT_EDITABLE, Slack
 from tocsin.channels.slack_api import MESSAGE_GONE, MessageRef, SlackApi, slack_timestamp
 from tocsin.channels.slack_errors import SlackError
 from tocsin.channels.slack_text import (
@@ -71,16 +71,11 @@ _STATUS_LABELS: Final[Mapping[RowStatus, tuple[str, str]]] = {
 class SlackBoard:
     """Posts and updates a table of monitor statuses (a board) in one Slack channel."""
 
-    def __init__(self, api: SlackApi, channel: str) -> None:
-        self._api = api
-        self._channel = channel
-
-    @classmethod
-    def of(cls, settings: Mapping[str, Json], transport: Transport) -> "SlackBoard":
+    def __init__(self, settings: Mapping[str, Json], transport: Transport) -> None:
         """Create a board from the validated settings of a ``slack`` channel."""
-        return cls(
-            create_api(settings, transport), SettingValues(Slack.settings, settings).text("channel")
-        )
+        values = SettingValues(Slack.settings, settings)
+        self._api = SlackApi(values, transport)
+        self._channel = values.text("channel")
 
     async def send(self, snapshot: BoardSnapshot, state: BoardState | None) -> BoardState:
         """Post or edit the board's Slack message, and return the new state to save.
@@ -100,18 +95,18 @@ class SlackBoard:
                 key = f"{key} {snapshot.at}"
                 posted = None
         if posted is None:
-            posted = await self._post_once(self._channel, rendered, key, snapshot)
+            posted = await self._post_if_absent(self._channel, rendered, key, snapshot)
         if snapshot.last and (snapshot.expected or snapshot.down_count):
             content = build_message([Paragraph([_render_headline(snapshot)])])
-            await self._post_once(
+            await self._post_if_absent(
                 posted.channel, content, f"{key} summary", snapshot, thread=posted.ts
             )
         return replace(snapshot.state, reference=f"{posted.channel} {posted.ts}")
 
-    async def _post_once(
+    async def _post_if_absent(
         self, channel: str, content: Message, key: str, snapshot: BoardSnapshot, thread: str = ""
     ) -> MessageRef:
-        """Post a message unless it already exists. Posts are rare, so each is searched for."""
+        """Post a Slack message, unless a search finds that it has already been posted."""
         after = slack_timestamp(snapshot.opened_at - MINUTE)
         found = await self._api.find(channel, key=key, after=after, thread=thread)
         return found or await self._api.post(
@@ -125,19 +120,13 @@ def _message_ref(state: BoardState) -> MessageRef | None:
 
 
 def board_message(snapshot: BoardSnapshot) -> Message:
-    """Render monitor statuses as a Slack table, with a list in case Slack rejects the table."""
+    """Render monitor statuses as a Slack table, with a bullet list as the fallback."""
     head: list[Part] = [Paragraph([_render_headline(snapshot), _render_time_window(snapshot)])]
     tail: list[Part] = (
         [Paragraph([line])] if (line := _render_footer(snapshot, snapshot.omitted)) else []
     )
-    simple = build_message(
-        [
-            *head,
-            *_render_bullet_list(
-                snapshot, MAX_MARKUP_BYTES - len(render_mrkdwn([*head, *tail]).encode())
-            ),
-        ]
-    )
+    budget = MAX_MARKUP_BYTES - len(render_mrkdwn([*head, *tail]).encode())
+    simple = build_message([*head, *_render_bullet_list(snapshot, budget)])
     if not snapshot.rows:
         return build_message([*head, Paragraph([[Text("There are no monitors to show.")]]), *tail])
     return Message(
@@ -167,30 +156,28 @@ def _render_headline(snapshot: BoardSnapshot) -> Line:
         return [Text("🔴 "), Text(text, bold=True), Text(f": {', '.join(names)}{more}")]
     if snapshot.last and snapshot.all_clear:
         return [Text("✅ "), Text(f"{title}: all clear", bold=True), Text(f", {done}")]
-    sign = (
-        "🔴"
-        if snapshot.down_count
-        else "✅"
-        if snapshot.all_clear
-        else "🔄"
-        if snapshot.expected
-        else "⚪"
-    )
+    progress = "✅" if snapshot.all_clear else "🔄" if snapshot.expected else "⚪"
+    sign = "🔴" if snapshot.down_count else progress
     down = f"{snapshot.down_count:,} in trouble, " if snapshot.down_count else ""
     return [Text(f"{sign} "), Text(title, bold=True), Text(f": {down}{done}")]
 
 
 def _render_time_window(snapshot: BoardSnapshot) -> Line:
-    def written(instant: Millis) -> str:
+    def format_time(instant: Millis) -> str:
         return _format_time(instant, snapshot.at, zone)
 
     zone = snapshot.board.window.timezone
-    window = f"{written(snapshot.opened_at)} to {written(snapshot.closes_at)}, times in {zone}"
-    return [Text(f"{window}. Updated "), Timestamp(snapshot.at, f"{written(snapshot.at)} ({zone})")]
+    window = (
+        f"{format_time(snapshot.opened_at)} to {format_time(snapshot.closes_at)}, times in {zone}"
+    )
+    return [
+        Text(f"{window}. Updated "),
+        Timestamp(snapshot.at, f"{format_time(snapshot.at)} ({zone})"),
+    ]
 
 
 def _format_time(instant: Millis, now: Millis, zone: str) -> str:
-    """Format a timestamp as a time if today, with a weekday within six days, or else as a date."""
+    """Format a time as ``01:30`` if today, ``Thu 01:30`` within six days, or else as a date."""
     then, today = to_local_datetime(instant, zone), to_local_datetime(now, zone)
     if then.date() == today.date():
         return f"{then:%H:%M}"
@@ -207,12 +194,12 @@ def _render_footer(snapshot: BoardSnapshot, omitted: int) -> Line:
 
 
 def _render_table(snapshot: BoardSnapshot) -> Json:
-    """Build the table in the most detailed layout that fits Slack's limit."""
+    """Build the table of monitor statuses, with as much detail as Slack's size limit allows."""
     rows: list[Json] = []
     for name, error, linked in _LAYOUTS:
         cells = [_format_row_cells(row, snapshot, name, error) for row in snapshot.rows]
         urls = [row.url if linked else None for row in snapshot.rows]
-        size = sum(len(f"{cell}".encode("utf-16-le")) // 2 for row in cells for cell in row)
+        size = sum(texts.utf16_length(cell) for row in cells for cell in row)
         rows = [_render_table_row(row, url) for row, url in zip(cells, urls, strict=True)]
         if size + sum(len(url or "") for url in urls) <= _MAX_TABLE:
             break
@@ -224,11 +211,8 @@ def _format_row_cells(
     row: BoardRow, snapshot: BoardSnapshot, name: int, error: int
 ) -> Sequence[str]:
     sign, status = _STATUS_LABELS[row.status]
-    since = (
-        ""
-        if row.since is None
-        else _format_time(row.since, snapshot.at, snapshot.board.window.timezone)
-    )
+    zone = snapshot.board.window.timezone
+    since = "" if row.since is None else _format_time(row.since, snapshot.at, zone)
     took = "" if row.duration is None else texts.format_elapsed(row.duration)
     title = texts.truncate(texts.one_line(row.title[:_MAX_INPUT]), name) or row.id[:name]
     reason = texts.truncate(
@@ -256,8 +240,8 @@ def _render_bullet_list(snapshot: BoardSnapshot, budget: int) -> Sequence[Part]:
     budget -= 30  # for the count of the omitted rows
     for row in snapshot.rows:
         title, status, since, took, reason = _format_row_cells(row, snapshot, 60, 100)
-        facts = ", ".join(filter(None, (f"{status} {since}".strip(), took)))
-        line = [Text(title, bold=True), Text(f": {facts}{'. ' if reason else ''}{reason}")]
+        details = ", ".join(filter(None, (f"{status} {since}".strip(), took)))
+        line = [Text(title, bold=True), Text(f": {details}{'. ' if reason else ''}{reason}")]
         budget -= len(render_mrkdwn([BulletList([line])]).encode()) + 1
         if budget < 0:
             break

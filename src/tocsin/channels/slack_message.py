@@ -20,15 +20,15 @@ from tocsin.channels.slack_text import (
     parse_member,
     render_mrkdwn,
 )
-from tocsin.channels.tone import EMOJI, Tone, get_status_emoji
+from tocsin.channels.style import EMOJI, MessageStyle, get_status_emoji
 from tocsin.domain.alerts.incident import Closing, Severity, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.instant import Millis
 
 MAX_SUBJECTS: Final = 10
-"""Maximum number of subjects listed in a message."""
+"""Maximum number of jobs and monitors listed in a message."""
 MAX_ERROR: Final = 300
-"""Maximum length of a subject's error in a message."""
+"""Maximum length of a job's or monitor's error in a message."""
 _MAX_OUTPUT: Final = 500
 _ERROR_LINES: Final = 6
 _MAX_LISTED_ERROR: Final = 100
@@ -45,7 +45,7 @@ def incident_message(notice: Notification, default_mention: Mention | None) -> M
 
     ``default_mention`` is used for a critical incident if no affected job or monitor has a mention.
     """
-    if notice.standalone:
+    if notice.is_test_or_report:
         lines: list[Line] = [[Text(line)] for line in texts.body_text(notice).splitlines()]
         links = _render_links(notice, first=" · ") if notice.summary else []
         headline = [*_render_headline(notice), *links]
@@ -82,7 +82,7 @@ def _render_open_incident(
             head.append(_render_failing_since(down[0], notice))
         parts.append(Quote(_error_preview(texts.error_text(down[0]))))
     else:
-        subjects, omitted = texts.listed_subjects(notice, MAX_SUBJECTS)
+        subjects, omitted = texts.subjects_to_list(notice, MAX_SUBJECTS)
         listed = [
             _render_status_line(similar, notice, _MAX_LISTED_ERROR)
             for similar in _group_subjects(subjects, notice, _MAX_LISTED_ERROR)
@@ -92,16 +92,16 @@ def _render_open_incident(
         label, output = labelled
         parts += [Paragraph([[Text(f"{label}:")]]), Quote(output)]
     tail: list[Line] = [[Text(line)] for line in texts.format_hosts_and_hint(notice)]
-    if changed := _describe_shared_edit(notice):
+    if changed := _describe_common_job_edit(notice):
         tail.append([Text(f"Changed last: {changed}")])
     if (note := texts.format_acknowledgement(notice)) is not None:
         tail.append([Text("👀 "), *_localize_time(note, notice.incident.acknowledged_at, notice)])
-    tail += [[Text(failure)] for failure in texts.channel_failures(notice)]
+    tail += [[Text(failure)] for failure in texts.format_channel_errors(notice)]
     tail.append([Text(texts.format_incident_label(notice)), *_render_links(notice, first=" · ")])
     return build_message([*parts, Paragraph(tail)])
 
 
-def details_message(notice: Notification) -> Message | None:
+def error_details_reply(notice: Notification) -> Message | None:
     """Render a thread reply with errors that did not fit in the incident's message, or ``None``."""
     subjects = notice.incident.subjects
     if not notice.incident.open or notice.notification_type is NotificationType.TEST:
@@ -113,8 +113,8 @@ def details_message(notice: Notification) -> Message | None:
         return build_message(
             [Paragraph([[Text("Full error:")]]), Quote(texts.truncate(error, _MAX_DETAILS))]
         )
-    longest = max(len(texts.one_line(texts.error_text(subject))) for subject in subjects)
-    if len(subjects) <= MAX_SUBJECTS and longest <= _MAX_LISTED_ERROR:
+    max_length = max(len(texts.one_line(texts.error_text(subject))) for subject in subjects)
+    if len(subjects) <= MAX_SUBJECTS and max_length <= _MAX_LISTED_ERROR:
         return None
     lines: list[Line] = []
     budget, covered = _MAX_DETAILS, 0
@@ -144,7 +144,7 @@ def _group_subjects(
     return [group for groups in found.values() for group in groups]
 
 
-def thread_update(
+def thread_update_reply(
     notice: Notification,
     changed: Sequence[Subject],
     joined: Sequence[Subject],
@@ -169,7 +169,9 @@ def thread_update(
     error = MAX_ERROR if len(joined) + len(changed) < 4 else _MAX_LISTED_ERROR
     for similar in _group_subjects((*joined, *changed)[:MAX_SUBJECTS], notice, error):
         mark = (
-            get_status_emoji(notice) if similar[0].recovered_at is None else EMOJI[Tone.RECOVERED]
+            get_status_emoji(notice)
+            if similar[0].recovered_at is None
+            else EMOJI[MessageStyle.RECOVERED]
         )
         mentioned = _collect_mentions([subject for subject in similar if subject in joined])
         mention_line = _mention_line([one for one in mentioned if one not in covered])
@@ -187,12 +189,15 @@ def _collect_mentions(subjects: Iterable[Subject]) -> Sequence[Mention]:
 
 
 def _mention_line(mentions: Sequence[Mention]) -> Line:
-    return [piece for one in mentions[:_MAX_MENTIONS] for piece in (Text(" "), one)]
+    return [element for one in mentions[:_MAX_MENTIONS] for element in (Text(" "), one)]
 
 
 def _render_headline(notice: Notification) -> Line:
     note = _localize_time(texts.format_headline(notice), notice.incident.opened_at, notice)
-    return [Text(f"{get_status_emoji(notice)} "), *(replace(piece, bold=True) for piece in note)]
+    return [
+        Text(f"{get_status_emoji(notice)} "),
+        *(replace(element, bold=True) for element in note),
+    ]
 
 
 def _render_failing_since(subject: Subject, notice: Notification) -> Line:
@@ -232,7 +237,7 @@ def _short_error(subject: Subject, error: int) -> str:
     return texts.truncate(texts.one_line(texts.error_text(subject)), error)
 
 
-def _describe_shared_edit(notice: Notification) -> str:
+def _describe_common_job_edit(notice: Notification) -> str:
     found = {texts.describe_last_edit(subject, notice) for subject in notice.incident.down} - {""}
     return found.pop() if len(found) == 1 else ""
 

@@ -1,11 +1,14 @@
 """The settings of both Slack channel kinds, and their validation."""
 
 import re
+from collections.abc import Mapping
 from typing import Final
 
+from tocsin.channels.port import ChannelKind
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.slack_text import parse_mention
 from tocsin.domain.errors import FieldProblem
+from tocsin.domain.job import Json
 
 TOKEN: Final = Setting(
     name="token",
@@ -44,11 +47,18 @@ WEBHOOK_URL: Final = Setting(
 _CHANNEL = re.compile(r"#?[^\s#@<>&|/,]{1,80}")
 
 
-def validate_slack_settings(values: SettingValues, *settings: Setting) -> list[FieldProblem]:
-    """Return validation errors for a malformed Slack token, channel name or mention."""
-    checks = {TOKEN: _token_error, CHANNEL: _channel_error, MENTION: _mention_error}
-    found = ((one.name, checks[one](values.text(one.name))) for one in settings if one in checks)
-    return [FieldProblem(field=name, message=message) for name, message in found if message]
+class SlackKind(ChannelKind):
+    """The base class of both Slack channel kinds."""
+
+    def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
+        """Validate the settings, including the form of the token, channel name and mention."""
+        values = SettingValues(self.settings, settings)
+        checks = {TOKEN: _token_error, CHANNEL: _channel_error, MENTION: _mention_error}
+        return super().validate(settings) or [
+            FieldProblem(field=one.name, message=message)
+            for one in self.settings
+            if one in checks and (message := checks[one](values.text(one.name)))
+        ]
 
 
 def _token_error(token: str) -> str | None:
@@ -57,7 +67,7 @@ def _token_error(token: str) -> str | None:
     if token.startswith("xapp-"):
         return "is an app-level token; use the Bot User OAuth Token (xoxb-…)"
     if not token.isascii() or " " in token:
-        return "is not a token: copy the Bot User OAuth Token (xoxb-…)"
+        return "must be the Bot User OAuth Token (xoxb-…)"
     return None
 
 

@@ -14,7 +14,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 
 MAX_MARKUP_BYTES: Final = 3_000
-"""Bytes of a message's markup. ``chat.update`` rejects more than 4,000 bytes, not characters."""
+"""The maximum size of a message's markup. ``chat.update`` rejects more than 4,000 bytes."""
 _DATE: Final = "{date_short_pretty} at {time}"
 _BROADCASTS: Final = ("channel", "here", "everyone")
 _MEMBER = re.compile(r"(?:<@)?@?([UW][A-Z0-9]{6,30})>?")
@@ -150,8 +150,8 @@ def _escape_url(url: str) -> str:
     return url
 
 
-def _to_markup(piece: Inline) -> str:
-    match piece:
+def _to_markup(element: Inline) -> str:
+    match element:
         case Text(text=text, bold=bold):
             plain, inner = escape_mrkdwn(text), escape_mrkdwn(text.strip())
             return plain.replace(inner, f"*{inner}*") if bold and inner else plain
@@ -164,7 +164,7 @@ def _to_markup(piece: Inline) -> str:
                 return f"<!{who}>"
             return f"<!subteam^{who}>" if who.startswith("S") else f"<@{who}>"
         case _:
-            assert_never(piece)
+            assert_never(element)
 
 
 def _render_block_elements(part: Part) -> list[Json]:
@@ -189,13 +189,15 @@ def _render_block_elements(part: Part) -> list[Json]:
 def render_section(line: Line) -> Json:
     """Render a line as a rich text section."""
     elements: list[Json] = [
-        _render_inline_element(piece) for piece in line if not isinstance(piece, Text) or piece.text
+        _render_inline_element(element)
+        for element in line
+        if not isinstance(element, Text) or element.text
     ]
     return {"type": "rich_text_section", "elements": elements}
 
 
-def _render_inline_element(piece: Inline) -> Json:
-    match piece:
+def _render_inline_element(element: Inline) -> Json:
+    match element:
         case Text(text=text, bold=bold):
             plain: dict[str, Json] = {"type": "text", "text": text}
             return {**plain, "style": {"bold": True}} if bold else plain
@@ -212,4 +214,4 @@ def _render_inline_element(piece: Inline) -> Json:
                 return {"type": "usergroup", "usergroup_id": who}
             return {"type": "user", "user_id": who}
         case _:
-            assert_never(piece)
+            assert_never(element)

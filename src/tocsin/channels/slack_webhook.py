@@ -5,50 +5,28 @@ after a lost response posts a duplicate.
 """
 
 import re
-from collections.abc import Mapping
 
 from tocsin.channels.json_client import encode_json
 from tocsin.channels.port import NotificationError, Transport
-from tocsin.channels.settings import BaseChannelKind, SettingValues
-from tocsin.channels.slack_api import BAD_BLOCKS, TIMEOUT
+from tocsin.channels.settings import SettingValues
+from tocsin.channels.slack_api import BAD_BLOCKS, JSON_CONTENT_TYPE, TIMEOUT
 from tocsin.channels.slack_errors import SlackError, transport_error
 from tocsin.channels.slack_message import follow_up_message, incident_message
-from tocsin.channels.slack_settings import MENTION, WEBHOOK_URL, validate_slack_settings
-from tocsin.channels.slack_text import Mention, Message, parse_mention
-from tocsin.channels.tone import needs_attention
+from tocsin.channels.slack_settings import MENTION, WEBHOOK_URL, SlackKind
+from tocsin.channels.slack_text import Message, parse_mention
+from tocsin.channels.style import needs_attention
 from tocsin.delivery.http.message import HttpRequest
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.errors import FieldProblem
 from tocsin.domain.job import Json
-
-
-class SlackWebhook(BaseChannelKind):
-    """Posts to Slack through an incoming webhook."""
-
-    name = "slack_webhook"
-    title = "Slack (incoming webhook)"
-    settings = (WEBHOOK_URL, MENTION)
-
-    def check(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
-        """Validate the settings and return all problems."""
-        values = SettingValues(self.settings, settings)
-        return super().check(settings) or validate_slack_settings(values, *self.settings)
-
-    def make(self, settings: Mapping[str, Json], transport: Transport) -> "SlackWebhookChannel":
-        """Create a channel from validated settings."""
-        values = SettingValues(self.settings, settings)
-        return SlackWebhookChannel(
-            transport, values.text("url"), parse_mention(values.text("mention"))
-        )
 
 
 class SlackWebhookChannel:
     """Posts to one incoming webhook."""
 
-    def __init__(self, transport: Transport, url: str, mention: Mention | None) -> None:
+    def __init__(self, values: SettingValues, transport: Transport) -> None:
         self._transport = transport
-        self._url = url
-        self._mention = mention
+        self._url = values.text("url")
+        self._mention = parse_mention(values.text("mention"))
 
     async def notify(self, notice: Notification) -> None:
         """Post a notification, unless it is a minor update that should alert nobody."""
@@ -74,7 +52,7 @@ class SlackWebhookChannel:
             HttpRequest(
                 method="POST",
                 url=self._url,
-                headers=(("Content-Type", "application/json; charset=utf-8"),),
+                headers=[JSON_CONTENT_TYPE],
                 body=encode_json(payload),
                 timeout=TIMEOUT,
             )
@@ -94,3 +72,12 @@ class SlackWebhookChannel:
                 f"the response is not from Slack (HTTP {status}): copy the Webhook URL again",
                 permanent=status in {401, 403, 404, 410},
             )
+
+
+class SlackWebhook(SlackKind):
+    """Posts to Slack through an incoming webhook."""
+
+    name = "slack_webhook"
+    title = "Slack (incoming webhook)"
+    channel_class = SlackWebhookChannel
+    settings = (WEBHOOK_URL, MENTION)

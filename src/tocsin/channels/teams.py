@@ -8,31 +8,58 @@ from typing import Final
 from urllib.parse import parse_qsl, urlsplit
 
 from tocsin.channels.json_client import JsonClient, encode_json
-from tocsin.channels.port import Transport
-from tocsin.channels.settings import BaseChannelKind, Setting, SettingType, SettingValues
+from tocsin.channels.port import ChannelKind, Transport
+from tocsin.channels.settings import Setting, SettingType, SettingValues
+from tocsin.channels.style import MessageStyle, choose_style, get_status_emoji
 from tocsin.channels.texts import body_text, collect_links, format_footer, format_headline
-from tocsin.channels.tone import Tone, choose_tone, get_status_emoji
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.job import Json
 
 MAX_BYTES: Final = 26_000
 """Maximum message size. Teams allows 28 kB."""
 
-_STYLES: Mapping[Tone, str] = {
-    Tone.CRITICAL: "attention",
-    Tone.WARNING: "warning",
-    Tone.INFO: "accent",
-    Tone.RECOVERED: "good",
-    Tone.CLOSED: "emphasis",
-    Tone.TEST: "emphasis",
+_STYLES: Mapping[MessageStyle, str] = {
+    MessageStyle.CRITICAL: "attention",
+    MessageStyle.WARNING: "warning",
+    MessageStyle.INFO: "accent",
+    MessageStyle.RECOVERED: "good",
+    MessageStyle.CLOSED: "emphasis",
+    MessageStyle.TEST: "emphasis",
 }
 
 
-class Teams(BaseChannelKind):
+class TeamsChannel:
+    """Posts to one workflow. Cards cannot be edited, so each notification is a new card."""
+
+    def __init__(self, values: SettingValues, transport: Transport) -> None:
+        self._url = values.text("url")
+        advice = "the workflow is disabled or deleted; enable it, or set the URL of another"
+        signatures = [sig for name, sig in parse_qsl(urlsplit(self._url).query) if name == "sig"]
+        self._client = JsonClient(
+            "Teams",
+            transport,
+            secrets=signatures or values.url_secrets(),  # Beside a signature, ids are no secret.
+            advice={
+                400: advice,
+                401: "let anyone trigger the workflow",
+                403: "let anyone trigger the workflow",
+                404: advice,
+            },
+        )
+
+    async def notify(self, notice: Notification) -> None:
+        """Post a notification as a card, unless it is a minor update that should alert nobody."""
+        if notice.quiet:
+            return
+        await self._client.send("POST", self._url, _encode_within_limit(notice), now=notice.at)
+
+
+class Teams(ChannelKind):
     """Posts to a Microsoft Teams chat or channel."""
 
     name = "teams"
     title = "Microsoft Teams"
+    channel_class = TeamsChannel
     settings = (
         Setting(
             name="url",
@@ -45,37 +72,6 @@ class Teams(BaseChannelKind):
             secret=True,
         ),
     )
-
-    def make(self, settings: Mapping[str, Json], transport: Transport) -> "TeamsChannel":
-        """Create a channel from validated settings."""
-        return TeamsChannel(SettingValues(self.settings, settings), transport)
-
-
-class TeamsChannel:
-    """Posts to one workflow. Cards cannot be edited, so each notification is a new card."""
-
-    def __init__(self, values: SettingValues, transport: Transport) -> None:
-        self._url = values.text("url")
-        gone = "the workflow is disabled or deleted; enable it, or set the URL of another"
-        self._client = JsonClient(
-            "Teams",
-            transport,
-            secrets=[sig for name, sig in parse_qsl(urlsplit(self._url).query) if name == "sig"],
-            advice={
-                400: gone,
-                401: "let anyone trigger the workflow",
-                403: "let anyone trigger the workflow",
-                404: gone,
-            },
-        )
-
-    async def notify(self, notice: Notification) -> None:
-        """Post a notification as a card, unless it is a minor update that should alert nobody."""
-        if notice.quiet:
-            return
-        await self._client.send_bytes(
-            "POST", self._url, _encode_within_limit(notice), now=notice.at
-        )
 
 
 def _encode_within_limit(notice: Notification) -> bytes:
@@ -99,7 +95,7 @@ def _build_card_message(notice: Notification, subjects: int) -> Json:
         "body": [
             {
                 "type": "Container",
-                "style": _STYLES[choose_tone(notice)],
+                "style": _STYLES[choose_style(notice)],
                 "bleed": True,
                 "items": [
                     _build_text_block(

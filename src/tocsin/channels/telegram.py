@@ -3,24 +3,16 @@
 https://core.telegram.org/bots/api
 """
 
-import re
 from collections.abc import Mapping
 from dataclasses import replace
 from html import escape
 from typing import Final
 
+from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient, ResponseError
-from tocsin.channels.port import NotificationError, Transport
-from tocsin.channels.settings import BaseChannelKind, Setting, SettingType, SettingValues
-from tocsin.channels.texts import (
-    body_text,
-    collect_links,
-    format_footer,
-    format_headline,
-    is_reminder,
-    truncate,
-)
-from tocsin.channels.tone import get_status_emoji, needs_attention
+from tocsin.channels.port import ChannelKind, NotificationError, Transport
+from tocsin.channels.settings import Setting, SettingType, SettingValues
+from tocsin.channels.style import get_status_emoji, needs_attention
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.job import Json
 
@@ -31,51 +23,8 @@ MAX_BODY: Final = 3_150
 
 MAX_LINKS_LENGTH: Final = 2_000
 
-_MENTION = re.compile(r"(?<!\w)@(?=\w)")
 _GONE = ("message to edit not found", "message can't be edited", "message_id_invalid")
 _NOT_MODIFIED = "message is not modified"
-
-
-class Telegram(BaseChannelKind):
-    """Posts to a Telegram chat, group or channel."""
-
-    name = "telegram"
-    title = "Telegram"
-    settings = (
-        Setting(
-            name="token",
-            description="The token of your bot; @BotFather creates bots.",
-            required=True,
-            secret=True,
-            example="123456:ABC-DEF…",
-        ),
-        Setting(
-            name="chat",
-            description=(
-                "The id of a chat that the bot is in, or the @name of a public channel. "
-                "Ids of groups are negative."
-            ),
-            form=SettingType.ID,
-            required=True,
-            example="-1001234567890",
-        ),
-        Setting(
-            name="topic",
-            description="The id of a topic, in a group that has topics.",
-            form=SettingType.NUMBER,
-            lowest=1,
-        ),
-        Setting(
-            name="api_url",
-            description="For a self-hosted Bot API server.",
-            form=SettingType.URL,
-            default="https://api.telegram.org",
-        ),
-    )
-
-    def make(self, settings: Mapping[str, Json], transport: Transport) -> "TelegramChannel":
-        """Create a channel from validated settings."""
-        return TelegramChannel(SettingValues(self.settings, settings), transport)
 
 
 class TelegramChannel:
@@ -93,7 +42,7 @@ class TelegramChannel:
         self._client = JsonClient(
             "Telegram",
             transport,
-            secrets=[token],
+            secrets=[token, *values.url_secrets()],
             advice={
                 400: "check the chat, and that the bot is in it",
                 401: wrong_token,
@@ -109,7 +58,7 @@ class TelegramChannel:
         """
         if notice.ends_digest:
             return notice.reference
-        if notice.standalone:
+        if notice.is_test_or_report:
             await self._post(notice, _render_message(notice))
             return notice.reference
         chat, _, first = (notice.reference or "").rpartition("/")
@@ -125,7 +74,7 @@ class TelegramChannel:
             reply: Json = {"message_id": int(first), "allow_sending_without_reply": True}
             text = (
                 _render_headline(notice)
-                if closed or is_reminder(notice)
+                if closed or texts.is_reminder(notice)
                 else _render_message(notice)
             )
             # Recoveries are sent silently.
@@ -178,23 +127,62 @@ class TelegramChannel:
         return await self._client.send("POST", url, {**body, "chat_id": moved}, now=notice.at)
 
 
+class Telegram(ChannelKind):
+    """Posts to a Telegram chat, group or channel."""
+
+    name = "telegram"
+    title = "Telegram"
+    channel_class = TelegramChannel
+    settings = (
+        Setting(
+            name="token",
+            description="The token of your bot; @BotFather creates bots.",
+            required=True,
+            secret=True,
+            example="123456:ABC-DEF…",
+        ),
+        Setting(
+            name="chat",
+            description=(
+                "The id of a chat that the bot is in, or the @name of a public channel. "
+                "Ids of groups are negative."
+            ),
+            form=SettingType.ID,
+            required=True,
+            example="-1001234567890",
+        ),
+        Setting(
+            name="topic",
+            description="The id of a topic, in a group that has topics.",
+            form=SettingType.NUMBER,
+            lowest=1,
+        ),
+        Setting(
+            name="api_url",
+            description="For a self-hosted Bot API server.",
+            form=SettingType.URL,
+            default="https://api.telegram.org",
+        ),
+    )
+
+
 def _render_headline(notice: Notification) -> str:
-    return f"{get_status_emoji(notice)} <b>{escape_text(format_headline(notice))}</b>"
+    return f"{get_status_emoji(notice)} <b>{escape_text(texts.format_headline(notice))}</b>"
 
 
 def _render_message(notice: Notification) -> str:
-    text = truncate(body_text(notice, limit=MAX_SUBJECTS, error=MAX_ERROR), MAX_BODY)
+    text = texts.truncate(texts.body_text(notice, limit=MAX_SUBJECTS, error=MAX_ERROR), MAX_BODY)
     parts = [_render_headline(notice), escape_text(text)]
     link_texts = [
         f'<a href="{escape(link.url)}">{escape_text(link.title)}</a>'
-        for link in collect_links(notice, budget=MAX_LINKS_LENGTH)
+        for link in texts.collect_links(notice, budget=MAX_LINKS_LENGTH)
     ]
     if link_texts:
         parts.append(" · ".join(link_texts))
-    parts.append(f"<i>{escape_text(format_footer(notice))}</i>")
+    parts.append(f"<i>{escape_text(texts.format_footer(notice))}</i>")
     return "\n".join(parts)
 
 
 def escape_text(text: str) -> str:
     """Escape HTML, and break up ``@name`` so that it mentions nobody."""
-    return escape(_MENTION.sub("@\u2060", text), quote=False)
+    return escape(texts.disable_mentions(text), quote=False)

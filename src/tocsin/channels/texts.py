@@ -12,7 +12,14 @@ from datetime import datetime
 from functools import lru_cache
 from typing import Final
 
-from tocsin.domain.alerts.incident import Closing, Link, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import (
+    Closing,
+    Link,
+    Subject,
+    SubjectKind,
+    Trouble,
+    measure_downtime,
+)
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.excerpts import summary_line
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, parse_instant
@@ -20,7 +27,7 @@ from tocsin.domain.masking import mask_credentials
 from tocsin.domain.schedule.zones import to_local_datetime
 
 MAX_NAME: Final = 80
-"""Maximum length of a subject's name within a line."""
+"""Maximum length of a job's or monitor's name within a line."""
 
 _OUTPUT_LINES = 20
 _TRACEBACK = "Traceback (most recent call last)"
@@ -79,6 +86,11 @@ def clean_lines(text: str) -> str:
     return "\n".join(lines).strip("\n")
 
 
+def disable_mentions(text: str) -> str:
+    """Insert an invisible character into ``@name`` so that chat services notify nobody."""
+    return re.sub(r"(?<!\w)@(?=\w)", "@\u2060", text)
+
+
 def truncate(text: str, length: int) -> str:
     """Truncate a text with an ellipsis, without splitting a character from its accents.
 
@@ -100,7 +112,7 @@ def truncate(text: str, length: int) -> str:
 
 
 def truncate_start(text: str, length: int) -> str:
-    """Keep the end of a text within ``length`` UTF-16 units, from a line start if possible."""
+    """Cut off the start of a text to fit ``length`` UTF-16 units, preferably at a line break."""
     if utf16_length(text) <= length:
         return text
     end = text.encode("utf-16-le")[-2 * (length - 2) :].decode("utf-16-le", "ignore")
@@ -146,7 +158,7 @@ def get_timezone(notice: Notification) -> str:
 
 
 def format_time(instant: Millis, notice: Notification) -> str:
-    """Format an instant relative to the notification: ``Thu 01:30``, ``3 Dec 01:30``."""
+    """Format a time in the notification's zone: ``Thu 01:30`` if near, else ``3 Dec 01:30``."""
     where = get_timezone(notice)
     then, now = to_local_datetime(instant, where), to_local_datetime(notice.at, where)
     return f"{_format_day(then, now)} {then.hour:02}:{then.minute:02}"
@@ -218,7 +230,7 @@ def format_hosts_and_hint(notice: Notification) -> list[str]:
 
 
 def _list_failing_subjects(notice: Notification) -> list[Subject]:
-    subjects, _ = listed_subjects(notice, len(notice.incident.subjects))
+    subjects, _ = subjects_to_list(notice, len(notice.incident.subjects))
     return [one for one in subjects if notice.incident.open and one.recovered_at is None]
 
 
@@ -239,7 +251,7 @@ def _describe_failure(subject: Subject, notice: Notification) -> str:
     return _FIRST_FAILURE[subject.trouble].format(since)
 
 
-def listed_subjects(notice: Notification, limit: int) -> tuple[Sequence[Subject], int]:
+def subjects_to_list(notice: Notification, limit: int) -> tuple[Sequence[Subject], int]:
     """Return up to ``limit`` of an incident's jobs and monitors, and the number omitted.
 
     Failing ones come first. If the notification reports added failures, the newest come first.
@@ -252,7 +264,7 @@ def listed_subjects(notice: Notification, limit: int) -> tuple[Sequence[Subject]
 
 
 def is_reminder(notice: Notification) -> bool:
-    """Whether the notification repeats a known problem, as opposed to one that got worse."""
+    """Whether the notification is a reminder or escalation of a problem that has not worsened."""
     return (
         notice.notification_type in {NotificationType.REMINDER, NotificationType.ESCALATED}
         and not notice.worsened
@@ -264,6 +276,8 @@ def get_status_label(notice: Notification) -> str:
     incident = notice.incident
     if notice.notification_type is NotificationType.TEST:
         return "Test"
+    if notice.superseded:
+        return "Continued in a newer incident"
     if not incident.open:
         return _CLOSED[incident.closing or Closing.RECOVERED]
     if notice.notification_type is NotificationType.ACKNOWLEDGED:
@@ -298,27 +312,17 @@ def _summarize_incident(notice: Notification) -> str:
         text += f": {format_subject_name(down[0])}"
         if more := (incident.down_count or incident.subject_count) - 1:
             text += f" and {more:,} more"
-    if notice.digest:
+    if notice.digest or notice.superseded:
         return text
     if not incident.open:
-        return f"{text}, after {format_elapsed(_measure_downtime(notice))}"
+        period = incident.opened_at, incident.closed_at or notice.at
+        downtime = measure_downtime(incident.subjects, *period, all_listed=not incident.more)
+        return f"{text}, after {format_elapsed(downtime)}"
     if is_reminder(notice):
         return f"{text}, since {format_time(incident.opened_at, notice)}"
     if len(down) == 1 and down[0].count > 1 and down[0].trouble in _REPEATED_FAILURE:
         return f"{text}, {down[0].count:,} in a row"
     return text
-
-
-def _measure_downtime(notice: Notification) -> Millis:
-    """Return the time from a closed incident's first failure to its last recovery.
-
-    Both can be earlier than its opening and closing, such as when they were reported late.
-    """
-    incident = notice.incident
-    closed_at = incident.closed_at or notice.at
-    began = min([incident.opened_at, *(one.since for one in incident.subjects)])
-    ends = [one.recovered_at or closed_at for one in incident.subjects]
-    return (max(ends) if ends and not incident.more else closed_at) - began
 
 
 def body_text(
@@ -332,7 +336,7 @@ def body_text(
         return "\n".join(map(one_line, notice.summary.lines))
     if notice.notification_type is NotificationType.TEST:
         return "This is a test message. Nothing is wrong."
-    subjects, omitted = listed_subjects(notice, limit)
+    subjects, omitted = subjects_to_list(notice, limit)
     if len(notice.incident.subjects) == 1:
         lines = _single_subject_lines(subjects[0], notice, error)
     else:
@@ -348,13 +352,13 @@ def body_text(
         lines.append(f"and {omitted:,} more")
     if notice.incident.open and (note := format_acknowledgement(notice)):
         lines.append(note)
-    lines += [*format_hosts_and_hint(notice), *channel_failures(notice)]
+    lines += [*format_hosts_and_hint(notice), *format_channel_errors(notice)]
     if excerpt and (labelled := get_output_excerpt(notice, excerpt)):
         lines.append(":\n".join(labelled))
     return "\n".join(lines)
 
 
-def channel_failures(notice: Notification) -> list[str]:
+def format_channel_errors(notice: Notification) -> list[str]:
     """Return an error line for each of up to three channels that an open incident did not reach."""
     failures = notice.incident.unreached[:3] if notice.incident.open else ()
     return [
@@ -373,7 +377,6 @@ def describe_last_edit(subject: Subject, notice: Notification) -> str:
 
 
 def _single_subject_lines(subject: Subject, notice: Notification, error: int) -> list[str]:
-    """Return the message body lines for an incident that affects only one job or monitor."""
     description = describe_subject_status(subject, notice)
     lines = [_append_error(description[0].upper() + description[1:], subject, error)]
     if subject.recovered_at is not None:
@@ -438,3 +441,8 @@ def collect_links(notice: Notification, limit: int = 5, *, budget: int = 10_000)
             budget -= len(link.url) + len(link.title)
             fitting.append(link)
     return fitting
+
+
+def format_links(notice: Notification) -> list[str]:
+    """Return a notification's links as lines of plain text."""
+    return [f"{link.title}: {link.url}" for link in collect_links(notice)]

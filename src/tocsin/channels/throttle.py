@@ -1,4 +1,4 @@
-"""Rate limiting to one post per second and destination, as Slack requires."""
+"""Limits posts to one per second for each destination, as Slack requires."""
 
 import asyncio
 from collections import defaultdict
@@ -20,7 +20,7 @@ class Throttle:
         self._free_at: dict[str, float] = {}
 
     @asynccontextmanager
-    async def slot(self, destination: str) -> AsyncIterator[None]:
+    async def acquire(self, destination: str) -> AsyncIterator[None]:
         """Wait until the next post to the destination is allowed."""
         time = asyncio.get_running_loop().time
         async with self._locks[destination]:

@@ -33,14 +33,14 @@ class TransportFactory:
         """Return a transport that signs with the namespace's key."""
 
         def sign(key: str, at: Millis, body: bytes) -> str | None:
-            signer = None if self._signers is None else self._signers.of(namespace, None, at)
+            signer = None if self._signers is None else self._signers.get(namespace, None, at)
             return None if signer is None else signer.sign(key, at // 1_000, body)
 
         return Transport(
             call=self._call,
             addresses=self._resolve_allowed_addresses,
             sign=sign,
-            throttle=self._throttle.slot,
+            throttle=self._throttle.acquire,
         )
 
     async def _resolve_allowed_addresses(self, host: str, port: int) -> list[str]:

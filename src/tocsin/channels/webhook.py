@@ -1,13 +1,11 @@
 """The webhook channel: a JSON POST per notification, signed according to Standard Webhooks."""
 
-import re
 from collections.abc import Mapping
 from typing import Final
-from urllib.parse import unquote
 
 from tocsin.channels.json_client import JsonClient, encode_json
-from tocsin.channels.port import Transport
-from tocsin.channels.settings import BaseChannelKind, Setting, SettingType, SettingValues
+from tocsin.channels.port import ChannelKind, Transport
+from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.texts import format_headline, mask_credentials_cached
 from tocsin.delivery.signing import HEADER
 from tocsin.domain.alerts.incident import Incident, Subject
@@ -15,58 +13,10 @@ from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.job import Json
-from tocsin.domain.masking import mask_credentials
 
 MAX_SUBJECTS: Final = 100
 
 _RESERVED_HEADERS = ("webhook-id", "webhook-timestamp", HEADER)
-_PLAIN_WORD = re.compile(r"[A-Z]?[a-z]{0,15}\d{0,4}|k8s")
-
-
-class Webhook(BaseChannelKind):
-    """The generic webhook channel kind, which validates its settings and creates channels."""
-
-    name = "webhook"
-    title = "Webhook"
-    settings = (
-        Setting(
-            name="url",
-            description="The URL that receives notifications.",
-            form=SettingType.URL,
-            required=True,
-            example="https://hooks.example.com/tocsin",
-        ),
-        Setting(
-            name="headers",
-            description="Additional headers, such as Authorization.",
-            form=SettingType.HEADERS,
-            secret=True,
-            example='{"Authorization": "Bearer …"}',
-        ),
-    )
-
-    def credentials(self, settings: Mapping[str, Json]) -> frozenset[str]:
-        """Return the names of the secret settings, including ``url`` if it may hold a token."""
-        has_token = _url_tokens(SettingValues(self.settings, settings).text("url"))
-        return self.secrets | {"url"} if has_token else self.secrets
-
-    def check(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
-        """Validate the settings, and reject the headers that Tocsin sets itself."""
-        found = super().check(settings)
-        values = settings.get("headers")
-        taken = (
-            [name for name in values if name.lower() in _RESERVED_HEADERS]
-            if isinstance(values, dict)
-            else []
-        )
-        if taken:
-            message = f"{taken[0]} is set by Tocsin; leave it out"
-            found.append(FieldProblem(field="headers", message=message))
-        return found
-
-    def make(self, settings: Mapping[str, Json], transport: Transport) -> "WebhookChannel":
-        """Create a channel from validated settings."""
-        return WebhookChannel(SettingValues(self.settings, settings), transport)
 
 
 class WebhookChannel:
@@ -76,11 +26,10 @@ class WebhookChannel:
         self._url = values.text("url")
         self._headers = values.headers("headers")
         self._sign = transport.sign
-        tokens = _url_tokens(self._url)
         self._client = JsonClient(
             "the webhook",
             transport,
-            secrets=[*(value for _, value in self._headers), *tokens, *map(unquote, tokens)],
+            secrets=[*(value for _, value in self._headers), *values.url_secrets()],
             advice={
                 401: "set the headers that it requires",
                 403: "set the headers that it requires",
@@ -101,20 +50,41 @@ class WebhookChannel:
         signature = self._sign(notice.key, notice.at, body)
         if signature is not None:
             headers.append((HEADER, signature))
-        await self._client.send_bytes("POST", self._url, body, now=notice.at, headers=headers)
+        await self._client.send("POST", self._url, body, now=notice.at, headers=headers)
 
 
-def _url_tokens(url: str) -> list[str]:
-    """Return the parts of a URL's path and query that may be secret tokens.
+class Webhook(ChannelKind):
+    """The generic webhook channel kind, which validates its settings and creates channels."""
 
-    These are values of parameters with credential-like names, and parts that are not plain words.
-    """
-    parts, unmasked = (re.split("[/?&=#]", text)[3:] for text in (url, mask_credentials(url)))
-    return [
-        part
-        for part in parts
-        if part not in unmasked or not all(map(_PLAIN_WORD.fullmatch, re.split("[-_.]", part)))
-    ]
+    name = "webhook"
+    title = "Webhook"
+    channel_class = WebhookChannel
+    settings = (
+        Setting(
+            name="url",
+            description="The URL that receives notifications.",
+            form=SettingType.URL,
+            required=True,
+            example="https://hooks.example.com/tocsin",
+        ),
+        Setting(
+            name="headers",
+            description="Additional headers, such as Authorization.",
+            form=SettingType.HEADERS,
+            secret=True,
+            example='{"Authorization": "Bearer …"}',
+        ),
+    )
+
+    def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
+        """Validate the settings, and reject the headers that Tocsin sets itself."""
+        found = super().validate(settings)
+        values = settings.get("headers")
+        names = values if isinstance(values, dict) else ()
+        if taken := [name for name in names if name.lower() in _RESERVED_HEADERS]:
+            message = f"{taken[0]} is set by Tocsin; leave it out"
+            found.append(FieldProblem(field="headers", message=message))
+        return found
 
 
 def build_payload(notice: Notification) -> dict[str, Json]:
@@ -137,15 +107,11 @@ def build_payload(notice: Notification) -> dict[str, Json]:
             for one in notice.digest
         ]
     # Receivers get every change, so growth is not a separate event type.
-    notification_type = (
-        NotificationType.CHANGED
-        if notice.notification_type is NotificationType.GREW
-        else notice.notification_type
-    )
+    event = notice.notification_type
+    if event is NotificationType.GREW:
+        event = NotificationType.CHANGED
     return {
-        "type": "test"
-        if notification_type is NotificationType.TEST
-        else f"incident.{notification_type}",
+        "type": "test" if event is NotificationType.TEST else f"incident.{event}",
         "timestamp": format_instant(notice.at),
         "data": data,
     }

@@ -19,16 +19,18 @@ from tocsin.cli.apply import command as apply_command
 from tocsin.cli.apply import export
 from tocsin.cli.cluster import members, nodes, status
 from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.groups import HELP, AliasGroup, hide_flag_metavars, similar_option
+from tocsin.cli.common.groups import HELP_OPTIONS, AliasGroup, hide_flag_metavars, suggest_option
 from tocsin.cli.common.identity import (
     Key,
     Namespace,
     add_identity_options,
     clear_identity_options,
     set_identity_options,
-    with_identity,
+    with_identity_options,
 )
 from tocsin.cli.discover import command as discover
+from tocsin.cli.display.output import error_console
+from tocsin.cli.display.terminal import discard_output
 from tocsin.cli.exec import command as exec_command
 from tocsin.cli.executions import commands as executions
 from tocsin.cli.host import config, database, migrate, runner, serve, version
@@ -47,12 +49,12 @@ EPILOG = (
     "7 apply --check: something differs · 130 interrupted by Ctrl-C"
 )
 
-_NODE = "Server commands"
-_CLIENT = "Client commands"
+_SERVER_PANEL = "Server commands"
+_CLIENT_PANEL = "Client commands"
 
 
 class _RootGroup(AliasGroup):
-    """The root command group, which builds the options of ``serve`` lazily."""
+    """The top-level command group, which builds the ``serve`` command only when it is used."""
 
     def resolve_command(self, ctx: Any, args: list[str]) -> tuple[Any, Any, list[str]]:
         name, command, rest = super().resolve_command(ctx, args)
@@ -69,18 +71,18 @@ app = typer.Typer(
     no_args_is_help=True,
     pretty_exceptions_enable=False,
     rich_markup_mode="rich",
-    context_settings={"help_option_names": HELP},
+    context_settings={"help_option_names": HELP_OPTIONS},
 )
 
 
-def _print_version(wanted: bool) -> None:
-    if wanted:
-        version.print_version(as_json=False)
+def _print_version(requested: bool) -> None:
+    if requested:
+        version.version()
         raise typer.Exit
 
 
 @app.callback()
-def _root(
+def _handle_global_options(
     _version: Annotated[
         bool,
         typer.Option(
@@ -101,45 +103,42 @@ def _root(
         os.environ["TOCSIN_SERVER"] = server
 
 
-app.command("serve", help=serve.HELP, rich_help_panel=_NODE)(serve.placeholder)
-app.command("runner", help=RUNNER_HELP, rich_help_panel=_NODE)(runner.runner)
-app.command("migrate", rich_help_panel=_NODE)(migrate.migrate)
-app.add_typer(database.app, name="database", rich_help_panel=_NODE)
-app.add_typer(config.app, name="config", rich_help_panel=_NODE)
-app.command("version", rich_help_panel=_NODE)(version.version)
-app.add_typer(add_identity_options(jobs.app), name="jobs", rich_help_panel=_CLIENT)
-app.add_typer(add_identity_options(monitors.app), name="monitors", rich_help_panel=_CLIENT)
-app.add_typer(add_identity_options(executions.app), name="executions", rich_help_panel=_CLIENT)
-app.add_typer(add_identity_options(runners.app), name="runners", rich_help_panel=_CLIENT)
-app.add_typer(add_identity_options(incidents.app), name="incidents", rich_help_panel=_CLIENT)
-for _name, _app in (
-    ("channels", alert_settings.channels_app),
-    ("rules", alert_settings.rules_app),
-    ("silences", alert_settings.silences_app),
-    ("boards", alert_settings.boards_app),
-    ("digests", alert_settings.digests_app),
-    ("credentials", alert_settings.credentials_app),
-):
-    app.add_typer(add_identity_options(_app), name=_name, rich_help_panel=_CLIENT)
-app.add_typer(add_identity_options(pools.app), name="pools", rich_help_panel=_CLIENT)
-app.add_typer(add_identity_options(secrets.app), name="secrets", rich_help_panel=_CLIENT)
-app.add_typer(add_identity_options(secrets.signing_app), name="signing", rich_help_panel=_CLIENT)
-app.add_typer(add_identity_options(members.app), name="cluster", rich_help_panel=_CLIENT)
-app.add_typer(add_identity_options(nodes.app), name="nodes", rich_help_panel=_CLIENT)
-app.add_typer(add_identity_options(keys.app), name="keys", rich_help_panel=_CLIENT)
-app.command("exec", rich_help_panel=_CLIENT, context_settings=exec_command.CONTEXT)(
-    with_identity(exec_command.exec_command)
+app.command("serve", help=serve.HELP, rich_help_panel=_SERVER_PANEL)(serve.serve_placeholder)
+app.command("runner", help=RUNNER_HELP, rich_help_panel=_SERVER_PANEL)(runner.runner)
+app.command("migrate", rich_help_panel=_SERVER_PANEL)(migrate.migrate)
+app.add_typer(database.app, name="database", rich_help_panel=_SERVER_PANEL)
+app.add_typer(config.app, name="config", rich_help_panel=_SERVER_PANEL)
+app.command("version", rich_help_panel=_SERVER_PANEL)(version.version)
+for _name, _group in {
+    "jobs": jobs.app,
+    "monitors": monitors.app,
+    "executions": executions.app,
+    "runners": runners.app,
+    "incidents": incidents.app,
+    **alert_settings.GROUPS,
+    "pools": pools.app,
+    "secrets": secrets.app,
+    "signing": secrets.signing_app,
+    "cluster": members.app,
+    "nodes": nodes.app,
+    "keys": keys.app,
+}.items():
+    app.add_typer(add_identity_options(_group), name=_name, rich_help_panel=_CLIENT_PANEL)
+app.command("exec", rich_help_panel=_CLIENT_PANEL, context_settings=exec_command.CONTEXT)(
+    with_identity_options(exec_command.exec_command)
 )
-app.command("apply", rich_help_panel=_CLIENT)(with_identity(apply_command.apply))
-app.command("import", rich_help_panel=_CLIENT)(import_command.import_command)
-app.command("export", rich_help_panel=_CLIENT)(with_identity(export.export))
-app.command("discover", rich_help_panel=_CLIENT)(discover.discover)
-app.command("rehearse", rich_help_panel=_CLIENT)(with_identity(rehearse.rehearse))
-app.command("reliability", rich_help_panel=_CLIENT)(with_identity(reliability.reliability))
-app.command("status", rich_help_panel=_CLIENT)(with_identity(status.status))
-app.command("login", rich_help_panel=_CLIENT)(login.login)
-app.command("logout", rich_help_panel=_CLIENT)(login.logout)
-app.command("whoami", rich_help_panel=_CLIENT)(with_identity(login.whoami))
+app.command("apply", rich_help_panel=_CLIENT_PANEL)(with_identity_options(apply_command.apply))
+app.command("import", rich_help_panel=_CLIENT_PANEL)(import_command.import_command)
+app.command("export", rich_help_panel=_CLIENT_PANEL)(with_identity_options(export.export))
+app.command("discover", rich_help_panel=_CLIENT_PANEL)(discover.discover)
+app.command("rehearse", rich_help_panel=_CLIENT_PANEL)(with_identity_options(rehearse.rehearse))
+app.command("reliability", rich_help_panel=_CLIENT_PANEL)(
+    with_identity_options(reliability.reliability)
+)
+app.command("status", rich_help_panel=_CLIENT_PANEL)(with_identity_options(status.status))
+app.command("login", rich_help_panel=_CLIENT_PANEL)(login.login)
+app.command("logout", rich_help_panel=_CLIENT_PANEL)(login.logout)
+app.command("whoami", rich_help_panel=_CLIENT_PANEL)(with_identity_options(login.whoami))
 
 
 def main() -> None:
@@ -152,14 +151,12 @@ def run(args: Sequence[str]) -> int:
 
     Errors are printed on standard error; only bugs produce a traceback.
     """
-    _replace_unencodable()
+    _replace_unencodable_characters()
     exit_code = _run_command(args)
     for stream in (sys.stdout, sys.stderr):
         try:
             stream.flush()
         except BrokenPipeError:  # Python would report it at exit
-            from tocsin.cli.display.terminal import discard_output
-
             discard_output(stream)
     return exit_code
 
@@ -177,8 +174,8 @@ def _run_command(args: Sequence[str]) -> int:
             args=list(args), prog_name="tocsin", standalone_mode=False
         )
     except CommandFailed as failure:
-        if failure.hint is None and failure.seek_hint is not None:
-            failure.hint = failure.seek_hint()
+        if failure.hint is None and failure.compute_hint is not None:
+            failure.hint = failure.compute_hint()
         _print_failure(failure)
         return int(failure.exit_code)
     except typer.TyperException as error:
@@ -189,14 +186,13 @@ def _run_command(args: Sequence[str]) -> int:
     return result if isinstance(result, int) else int(ExitCode.OK)
 
 
-def _replace_unencodable() -> None:
+def _replace_unencodable_characters() -> None:
     for stream in (sys.stdout, sys.stderr):
         if hasattr(stream, "reconfigure"):
             stream.reconfigure(errors="replace")
 
 
 def _print_failure(failure: CommandFailed) -> None:
-    from tocsin.cli.display.output import error_console
 
     console = error_console()
     console.print("[bold red]Error:[/]", end=" ")
@@ -211,11 +207,13 @@ def _print_usage_error(error: typer.TyperException) -> int:
     message = error.format_message()
     context = getattr(error, "ctx", None)
     if context is not None and hasattr(error, "possibilities"):  # an option that does not exist
-        known = [one for option in context.command.get_params(context) for one in option.opts]
+        option_names = [
+            one for option in context.command.get_params(context) for one in option.opts
+        ]
         name = str(getattr(error, "option_name", ""))
-        meant = similar_option(name, known)
+        suggestion = suggest_option(name, option_names)
         message = f"No such option: {name}"
-        message += f". Did you mean {meant}?" if meant else ""
+        message += f". Did you mean {suggestion}?" if suggestion else ""
     if message.strip():  # empty if no command was given and the help was shown
         hint = f"Try '{context.command_path} --help'." if context is not None else None
         _print_failure(CommandFailed(message, hint=hint))

@@ -46,8 +46,8 @@ def __getattr__(name: str) -> object:
         return import_module("importlib.metadata").version(__name__.partition(".")[0])
     if name in __all__:
         light = ("errors", "models", "receive")
-        for place in (*light, "deferred", "_sync.client", "reporting", "_async.client"):
-            module = import_module(f".{place}", __name__)
+        for submodule in (*light, "deferred", "_sync.client", "reporting", "_async.client"):
+            module = import_module(f".{submodule}", __name__)
             if hasattr(module, name):
                 return getattr(module, name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -1,4 +1,4 @@
-"""Reporting on work that continues after a 202 response."""
+"""Helpers with which a target reports on work that continues after it responded with 202."""
 
 import json
 import logging
@@ -10,14 +10,14 @@ from typing import Any, Self
 
 import httpx
 
-from .definitions import plain
+from .definitions import plain, sanitize_text
 from .errors import Unreachable
 from .tls import default_context
 
 log = logging.getLogger("tocsin.client")
 
 HEARTBEAT_INTERVAL = 10.0
-"""Seconds between reports at most: a third of the shortest heartbeat timeout."""
+"""The maximum seconds between reports: a third of the shortest heartbeat timeout."""
 
 OUTPUT_INTERVAL = 1.0
 """Seconds between checks for new output, and between retries."""
@@ -27,7 +27,7 @@ MAX_UNSENT = 4 * MAX_APPEND
 """Bytes of output that are buffered; beyond that the oldest are omitted."""
 
 MAX_DETAILS = 40_000
-"""Bytes of ``details`` as JSON, so that the server accepts the result with its error."""
+"""The maximum size of ``details`` as JSON, which leaves space for an error in the result."""
 
 
 class DeferredRun:
@@ -56,11 +56,13 @@ class DeferredRun:
         self._stop_requested = self._stop_seen = self._failing = False
         self._failure: dict[str, Any] | None = None
         self._ended = threading.Event()
-        self._reporter = threading.Thread(target=self._report, name="tocsin-run", daemon=True)
+        self._reporter = threading.Thread(
+            target=self._report_periodically, name="tocsin-run", daemon=True
+        )
 
     @property
     def cancelled(self) -> bool:
-        """Whether to stop, because the execution was cancelled or the attempt has timed out."""
+        """Whether the work should stop, because it was cancelled or has timed out."""
         self._stop_seen = self._stop_requested
         return self._stop_seen
 
@@ -68,30 +70,30 @@ class DeferredRun:
         """Add text to the execution's output, without waiting for the server."""
         with self._lock:
             self._unsent += text.encode(errors="backslashreplace")
-            self._discard(self._offset + len(self._unsent) - MAX_UNSENT)
+            self._discard_output(self._offset + len(self._unsent) - MAX_UNSENT)
         return len(text)
 
     def flush(self) -> None:
         """Do nothing; a thread sends the output every second."""
 
     def fail(self, error: str, *, retry: bool = True) -> None:
-        """Make the result a failure; without ``retry``, the execution ends with it."""
-        self._failure = {"status": "failed", "error": _clean(error)[:1_000], "retry": retry}
+        """Mark the work as failed; with ``retry=False``, Tocsin does not retry the execution."""
+        self._failure = {"status": "failed", "error": sanitize_text(error)[:1_000], "retry": retry}
 
     def __enter__(self) -> Self:
         verify = default_context() if self._url.startswith("https:") else True
         self._http = httpx.Client(timeout=HEARTBEAT_INTERVAL, verify=verify)
-        self._post("heartbeat")  # Work that waited in a queue may already be cancelled.
+        self._send_report("heartbeat")  # Work that waited in a queue may already be cancelled.
         self._reporter.start()
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
         self._ended.set()
         self._reporter.join()
-        result = json.dumps(self._result(error)).encode()
+        result = json.dumps(self._build_result(error)).encode()
         give_up_at = time.monotonic() + self._timeout
         with closing(self._http):
-            while not (self._send_output() and self._post("result", result)):
+            while not (self._send_output() and self._send_report("result", result)):
                 if time.monotonic() >= give_up_at:
                     message = f"the result was not reported within {self._timeout:g} s"
                     if error is None:
@@ -114,7 +116,7 @@ class DeferredRun:
 
         await asyncio.to_thread(self.__exit__, kind, error, trace)
 
-    def _result(self, error: BaseException | None) -> dict[str, Any]:
+    def _build_result(self, error: BaseException | None) -> dict[str, Any]:
         if error is not None:  # Even SystemExit(0): a signal handler has interrupted the work.
             self.write("".join(traceback.format_exception(error)))
             if self._failure is None:
@@ -123,7 +125,7 @@ class DeferredRun:
         return {**outcome, "details": self._encodable_details()}
 
     def _encodable_details(self) -> dict[str, Any]:
-        """Return the details, or a note if they would make the server reject the result."""
+        """Return ``details`` as JSON values, or a note instead if the server would reject them."""
         try:
             text = json.dumps(plain(self.details), default=str, allow_nan=False)
             details: dict[str, Any] = json.loads(text)
@@ -134,37 +136,37 @@ class DeferredRun:
             return {"omitted": f"the details exceed {MAX_DETAILS:,} bytes, or contain U+0000"}
         return details
 
-    def _report(self) -> None:
+    def _report_periodically(self) -> None:
         reported_at = time.monotonic()
         while not self._ended.wait(OUTPUT_INTERVAL):
             now = time.monotonic()
             if self._unsent:
                 self._send_output()
             elif self._failing or now - reported_at >= HEARTBEAT_INTERVAL:
-                self._post("heartbeat")
+                self._send_report("heartbeat")
             else:
                 continue
             reported_at = now
 
     def _send_output(self) -> bool:
-        """Send what is buffered now; return false if that must be repeated."""
+        """Send the buffered output to the server; return false if sending must be retried."""
         end = self._offset + len(self._unsent)
         while self._offset < end:
             with self._lock:
                 offset, data = self._offset, bytes(self._unsent[:MAX_APPEND])
-            if not self._post(f"output?offset={offset}", data):
+            if not self._send_report(f"output?offset={offset}", data):
                 return False
             with self._lock:
-                self._discard(offset + len(data))
+                self._discard_output(offset + len(data))
         return True
 
-    def _discard(self, until: int) -> None:
+    def _discard_output(self, until: int) -> None:
         if until > self._offset:
             del self._unsent[: until - self._offset]
             self._offset = until
 
-    def _post(self, path: str, body: bytes = b"") -> bool:
-        """Send a report; return false if it must be repeated."""
+    def _send_report(self, path: str, body: bytes = b"") -> bool:
+        """Send a heartbeat, output or result to the server; return false if it must be retried."""
         try:
             response = self._http.post(f"{self._url}/{path}", content=body)
             status = response.status_code
@@ -181,8 +183,3 @@ class DeferredRun:
         else:
             self._failing = False
         return not self._failing
-
-
-def _clean(text: str) -> str:
-    """Escape NUL and invalid Unicode."""
-    return text.replace("\0", r"\0").encode(errors="backslashreplace").decode()

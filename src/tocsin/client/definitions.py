@@ -33,8 +33,13 @@ def plain(value: Any) -> Any:
 
 
 def given(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Drop ``None`` values."""
+    """Return a copy of a mapping without its ``None`` values."""
     return {name: value for name, value in values.items() if value is not None}
+
+
+def sanitize_text(text: str) -> str:
+    """Escape NUL and invalid Unicode, which the server rejects."""
+    return text.replace("\0", r"\0").encode(errors="backslashreplace").decode()
 
 
 class ScheduleFields(TypedDict, total=False):
@@ -135,10 +140,10 @@ _TARGET = (
 
 def job_of(fields: JobFields) -> dict[str, Any]:
     """Build a full or partial job definition for the API."""
-    made = _nest_schedule(fields)
-    if isinstance(made.get("body"), bytes):
-        made["body_base64"] = base64.b64encode(made.pop("body")).decode()
-    return _nest_fields(made, "target", _TARGET)
+    definition = _nest_schedule(fields)
+    if isinstance(definition.get("body"), bytes):
+        definition["body_base64"] = base64.b64encode(definition.pop("body")).decode()
+    return _nest_fields(definition, "target", _TARGET)
 
 
 def monitor_of(fields: MonitorFields) -> dict[str, Any]:
@@ -147,9 +152,11 @@ def monitor_of(fields: MonitorFields) -> dict[str, Any]:
 
 
 def changed_schedule(before: Mapping[str, Any] | None, part: Mapping[str, Any]) -> dict[str, Any]:
-    """Merge a change into a monitor's schedule; a new ``cron`` keeps the time zone."""
-    gone = {*_KINDS, "anchor"} if part.keys() & _KINDS else ()
-    return {name: value for name, value in (before or {}).items() if name not in gone} | dict(part)
+    """Apply a partial update to a monitor's schedule, keeping fields such as the time zone."""
+    replaced = {*_KINDS, "anchor"} if part.keys() & _KINDS else ()
+    return {name: value for name, value in (before or {}).items() if name not in replaced} | dict(
+        part
+    )
 
 
 def _nest_schedule(fields: Mapping[str, Any]) -> dict[str, Any]:
@@ -159,6 +166,6 @@ def _nest_schedule(fields: Mapping[str, Any]) -> dict[str, Any]:
     return _nest_fields(plain(fields), "schedule", _SCHEDULE)
 
 
-def _nest_fields(made: dict[str, Any], place: str, names: Iterable[str]) -> dict[str, Any]:
-    part = {name: made.pop(name) for name in names if name in made}
-    return made | {place: made.get(place, {}) | part} if part else made
+def _nest_fields(definition: dict[str, Any], section: str, names: Iterable[str]) -> dict[str, Any]:
+    part = {name: definition.pop(name) for name in names if name in definition}
+    return definition | {section: definition.get(section, {}) | part} if part else definition

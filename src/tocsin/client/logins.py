@@ -57,8 +57,8 @@ def _split_server_url(server: str) -> tuple[str, str, str]:
         host = "127.0.0.1"
     elif ":" in host:
         host = f"[{host}]"
-    shown = "" if port in {None, _PORTS.get(url.scheme)} else f":{port}"
-    return url.scheme, host, f"{shown}{url.path}"
+    port_text = "" if port in {None, _PORTS.get(url.scheme)} else f":{port}"
+    return url.scheme, host, f"{port_text}{url.path}"
 
 
 def read_logins() -> dict[str, str]:

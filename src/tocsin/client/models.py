@@ -14,10 +14,6 @@ def instant(text: str | None) -> datetime | None:
     return None if text is None else datetime.fromisoformat(text)
 
 
-def _parse_instant(text: str) -> datetime:
-    return datetime.fromisoformat(text)
-
-
 @dataclass(frozen=True, kw_only=True)
 class Attempt:
     """One attempt to call a job's target; an execution has several if it is retried."""
@@ -39,7 +35,7 @@ class Attempt:
         response = data.get("response")
         return cls(
             number=data["number"],
-            started_at=_parse_instant(data["started_at"]),
+            started_at=datetime.fromisoformat(data["started_at"]),
             duration_ms=data["duration_ms"],
             http_status=data.get("http_status"),
             error_kind=data.get("error_kind"),
@@ -81,7 +77,7 @@ class Execution:
             job_name=data["job_name"],
             state=data["state"],
             reason=data.get("reason"),
-            fire_time=_parse_instant(data["fire_time"]),
+            fire_time=datetime.fromisoformat(data["fire_time"]),
             finished_at=instant(data.get("finished_at")),
             attempts=tuple(Attempt.of(one) for one in data.get("attempts") or ()),
             http_status=data.get("http_status"),
@@ -148,7 +144,7 @@ class Monitor:
             id=data["id"],
             name=data["name"],
             health=data["health"],
-            since=_parse_instant(data["since"]),
+            since=datetime.fromisoformat(data["since"]),
             reason=data.get("reason"),
             error=data.get("error"),
             due_at=instant(data.get("due_at")),

@@ -64,7 +64,7 @@ class Received:
 
     @property
     def report_url(self) -> str:
-        """The URL for a ``DeferredRun``; raises ``ValueError`` unless the job is deferred."""
+        """The URL to pass to ``DeferredRun``; raises ``ValueError`` if the call has none."""
         if self._seen is not None:
             # A duplicate gets a 200, which would turn the retry of failed work into a success.
             raise ValueError("verify the calls of a deferred job without `seen`")
@@ -150,15 +150,15 @@ def verify(request: Any, *keys: str, seen: _Store = None) -> Received | Receivin
     ``TOCSIN_SIGNING_KEY`` and any embedded node. Raises ``BadSignature`` if verification fails, and
     ``Repeated`` if the call's id is already in ``seen``.
     """
-    known = _read_keys(keys)
+    signing_keys = _decode_signing_keys(keys)
     body = _get_request_body(request)
     if callable(body):
         _require_event_loop()
-        return Receiving(request, known, seen)
-    call = _verify_signature(body, request.headers, known, seen)
+        return Receiving(request, signing_keys, seen)
+    call = _verify_signature(body, request.headers, signing_keys, seen)
     if seen is not None and inspect.iscoroutinefunction(seen.add):
         _require_event_loop()
-        return Receiving(request, known, seen)
+        return Receiving(request, signing_keys, seen)
     _reject_duplicate_call(_record_call_id(seen, call.id), call.id)
     return call
 
@@ -168,7 +168,7 @@ def _get_request_body(request: Any) -> Any:
 
 
 def _require_event_loop() -> None:
-    """Raise ``TypeError`` outside an event loop, as an unawaited check verifies nothing."""
+    """Raise ``TypeError`` if no event loop is running, since verification must be awaited."""
     import asyncio
 
     try:
@@ -177,7 +177,7 @@ def _require_event_loop() -> None:
         raise TypeError("await verify(request) in an `async def` route or dependency") from None
 
 
-def _read_keys(given: Sequence[str]) -> Sequence[bytes]:
+def _decode_signing_keys(given: Sequence[str]) -> Sequence[bytes]:
     texts = given or [
         *os.environ.get(KEY_VARIABLE, "").replace(",", " ").split(),
         *(key for get_keys in own_keys for key in get_keys()),
@@ -200,28 +200,30 @@ def _verify_signature(
     body: bytes, headers: Mapping[str, str], keys: Sequence[bytes], seen: _Store
 ) -> Received:
     """Verify a Standard Webhooks signature and return the call."""
-    known = {name.lower(): value for name, value in headers.items()}
-    call_id, sent = known.get("webhook-id", ""), known.get("webhook-timestamp", "")
-    given = known.get("webhook-signature", "")
-    if not (given and _NUMBER.fullmatch(sent) and (call_id + given).isascii()):
+    lowered = {name.lower(): value for name, value in headers.items()}
+    call_id, sent = lowered.get("webhook-id", ""), lowered.get("webhook-timestamp", "")
+    signatures = lowered.get("webhook-signature", "")
+    if not (signatures and _NUMBER.fullmatch(sent) and (call_id + signatures).isascii()):
         raise BadSignature("the call is not signed")
     if abs(time.time() - int(sent)) > TOLERANCE:
         raise BadSignature(f"the time of the call is more than {TOLERANCE} s from this clock")
     signed = f"{call_id}.{sent}.".encode() + body
-    right = [f"v1,{base64.b64encode(hmac.digest(key, signed, 'sha256')).decode()}" for key in keys]
-    if not any(hmac.compare_digest(one, part) for one in right for part in given.split()):
+    expected = [
+        f"v1,{base64.b64encode(hmac.digest(key, signed, 'sha256')).decode()}" for key in keys
+    ]
+    if not any(hmac.compare_digest(one, part) for one in expected for part in signatures.split()):
         raise BadSignature("the call was signed with another key, or its body was changed")
-    attempt, fire_time = known.get("tocsin-attempt", ""), None
+    attempt, fire_time = lowered.get("tocsin-attempt", ""), None
     with suppress(ValueError):
-        fire_time = datetime.fromisoformat(known.get("tocsin-fire-time", ""))
+        fire_time = datetime.fromisoformat(lowered.get("tocsin-fire-time", ""))
     return Received(
         id=call_id,
-        job=known.get("tocsin-job-name", ""),
+        job=lowered.get("tocsin-job-name", ""),
         fire_time=fire_time,
         attempt=int(attempt) if _NUMBER.fullmatch(attempt) else 1,
         body=body,
         _seen=seen,
-        _report_url=known.get("tocsin-report-url"),
+        _report_url=lowered.get("tocsin-report-url"),
     )
 
 

@@ -1,26 +1,25 @@
 """The ``monitored`` decorator, which reports a function's runs."""
 
 import inspect
-import logging
 import os
 import threading
 import time
 import traceback
 import uuid
 from collections.abc import Callable, Mapping
-from concurrent.futures import Future, wait
-from contextlib import nullcontext
-from functools import wraps
+from concurrent.futures import Future
+from contextlib import suppress
+from functools import partial, wraps
 from typing import Any, ParamSpec, TypeVar, Unpack, cast
 
 from ._sync.client import Client
-from .definitions import MonitorFields, monitor_of
-from .errors import NotFound, TocsinError
+from .backlog import Destination, Report, backlog
+from .definitions import MonitorFields, monitor_of, sanitize_text
+from .found import find_server
+from .log import log
 
 P = ParamSpec("P")
 R = TypeVar("R")
-
-log = logging.getLogger("tocsin.client")
 
 embedded_clients: list[Client] = []
 """The clients of the nodes that run inside this process."""
@@ -46,7 +45,8 @@ def monitored(
         def run() -> None: ...
 
     The function starts without waiting for the server. Reporting errors are never raised, only
-    logged as warnings to ``tocsin.client``. Coroutine functions are supported.
+    logged as warnings to ``tocsin.client``. During an outage of the server, a thread retries the
+    reports while the process lives. Coroutine functions are supported.
     """
     if callable(cast("object", name)):
         raise TypeError('name the monitor: @monitored("nightly-import")')
@@ -59,7 +59,7 @@ def monitored(
             raise TypeError("a generator returns before it works: monitor what consumes it")
 
         @wraps(function)
-        async def later(*args: P.args, **kwargs: P.kwargs) -> Any:
+        async def async_wrapper(*args: P.args, **kwargs: P.kwargs) -> Any:
             import asyncio
 
             run = _MonitoredRun(name, definition, client)
@@ -67,10 +67,11 @@ def monitored(
                 with run:
                     return await cast("Any", function(*args, **kwargs))
             finally:
-                await asyncio.to_thread(run.wait)
+                with suppress(RuntimeError):  # no thread can start
+                    await asyncio.to_thread(run.wait)
 
         @wraps(function)
-        def now(*args: P.args, **kwargs: P.kwargs) -> R:
+        def sync_wrapper(*args: P.args, **kwargs: P.kwargs) -> R:
             run = _MonitoredRun(name, definition, client)
             try:
                 with run:
@@ -78,7 +79,11 @@ def monitored(
             finally:
                 run.wait()
 
-        wrapper = cast("Callable[P, R]", later) if inspect.iscoroutinefunction(function) else now
+        wrapper = (
+            cast("Callable[P, R]", async_wrapper)
+            if inspect.iscoroutinefunction(function)
+            else sync_wrapper
+        )
         for rewrap in getattr(function, REWRAP_HOOKS, ()):
             rewrap(wrapper)
         return wrapper
@@ -94,42 +99,62 @@ class _MonitoredRun:
             client = next(reversed(embedded_clients), None)
         self._name, self._definition, self._client = name, definition, client
         self._id = str(uuid.uuid4())
-        self._began = time.monotonic()
-        self._end: Future[dict[str, Any]] = Future()
-        self._reported: Future[None] = Future()
+        self._began, self._began_at = time.monotonic(), time.time()
+        self._end: Future[tuple[float, dict[str, Any]]] = Future()
+        self._released = threading.Event()
+        """Set when the function's caller need not wait any longer."""
 
     def __enter__(self) -> None:
-        threading.Thread(target=self._send_reports, name="tocsin-reports", daemon=True).start()
+        try:
+            threading.Thread(target=self._run_thread, name="tocsin-reports", daemon=True).start()
+        except RuntimeError as error:  # too many threads, or the interpreter is exiting
+            self._give_up(error)
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
-        self._end.set_result(
-            {"took": round(time.monotonic() - self._began, 3), **_build_end_report(error)}
-        )
+        took = round(time.monotonic() - self._began, 3)
+        self._end.set_result((time.time(), {"took": took, **_build_end_report(error)}))
 
     def wait(self) -> None:
-        if wait([self._reported], REPORT_TIMEOUT).not_done:
+        if not self._released.wait(REPORT_TIMEOUT):
             log.warning("the end is not reported to the monitor %s yet; going on", self._name)
 
-    def _send_reports(self) -> None:
+    def _run_thread(self) -> None:
         try:
-            with nullcontext(self._client) if self._client else Client(timeout=10.0) as client:
-                self._report(client, {"status": "started"})
-                self._report(client, self._end.result())
-        except (ValueError, OSError) as error:
-            log.warning("nothing is reported to the monitor %s: %s", self._name, error)
-        finally:
-            self._reported.set_result(None)
+            destination = self._find_destination()
+            with destination.connect() as client:
+                self._send_reports(destination, client)
+        except Exception as error:  # noqa: BLE001  # such as an invalid address
+            self._give_up(error)
+        self._released.set()
 
-    def _report(self, client: Client, said: Mapping[str, Any]) -> None:
-        report, name = client.monitors.report, self._name
-        try:
-            try:
-                # An empty definition would remove an existing monitor's schedule.
-                report(name, run=self._id, monitor=self._definition or None, **said)
-            except NotFound:
-                report(name, run=self._id, monitor=self._definition, **said)
-        except TocsinError as error:
-            log.warning("%s was not reported to the monitor %s: %s", said["status"], name, error)
+    def _give_up(self, error: Exception) -> None:
+        log.warning("nothing is reported to the monitor %s: %s", self._name, error)
+        self._released.set()
+
+    def _find_destination(self) -> Destination:
+        if self._client is not None:
+            return Destination(monitor=self._name, client=self._client)
+        namespace = os.environ.get("TOCSIN_NAMESPACE")
+        return Destination(monitor=self._name, server=find_server(None), namespace=namespace)
+
+    def _send_reports(self, destination: Destination, client: Client) -> None:
+        def send(report: Report) -> object:
+            """Deliver or queue a report; return why it was queued."""
+            waiting = backlog.has_reports(destination)
+            reason = "earlier reports are undelivered" if waiting else report.deliver(client)
+            if reason is not None:
+                backlog.add(report)
+            return reason
+
+        build = partial(Report, destination=destination, definition=self._definition, run=self._id)
+        start = build(status="started", at=self._began_at, details={})
+        send(start)
+        at, details = self._end.result()
+        end = build(status=details.pop("status"), at=at, details=details)
+        backlog.remove(start)  # The end has the duration, and must not wait behind its own start.
+        if reason := send(end):
+            message = "%s is not reported to the monitor %s yet, and will be retried: %s"
+            log.warning(message, end.status, self._name, reason)
 
 
 def _build_end_report(error: BaseException | None) -> dict[str, Any]:
@@ -137,11 +162,6 @@ def _build_end_report(error: BaseException | None) -> dict[str, Any]:
         return {"status": "succeeded"}
     return {
         "status": "failed",
-        "error": _sanitize_text(traceback.format_exception_only(error)).strip()[:1_000],
-        "message": _sanitize_text(traceback.format_exception(error))[-100_000:],
+        "error": sanitize_text("".join(traceback.format_exception_only(error))).strip()[:1_000],
+        "message": sanitize_text("".join(traceback.format_exception(error)))[-100_000:],
     }
-
-
-def _sanitize_text(lines: list[str]) -> str:
-    """Join lines, escaping NUL and invalid Unicode."""
-    return "".join(lines).replace("\0", r"\0").encode(errors="backslashreplace").decode()

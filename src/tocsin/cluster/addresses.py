@@ -24,9 +24,11 @@ class Address:
     @classmethod
     def parse(cls, text: str) -> Self:
         """Parse ``HOST`` or ``HOST:PORT``; raises ``ValueError`` if the address is invalid."""
-        word = text.strip().lower()
-        found = _ADDRESS.fullmatch(f"[{word}]" if ":" in word and _parse_ip(word) else word[:300])
-        if found is None or len(word) >= 300 or (found[1] and not _parse_ip(found[1])):
+        value = text.strip().lower()
+        found = _ADDRESS.fullmatch(
+            f"[{value}]" if ":" in value and _parse_ip(value) else value[:300]
+        )
+        if found is None or len(value) >= 300 or (found[1] and not _parse_ip(found[1])):
             raise ValueError(f"{text[:100]!r} is not an address such as 10.0.0.1 or host:{PORT}")
         host, port = (found[1] or found[2]).rstrip("."), int(found[3] or PORT)
         if not 0 < port < 65_534:
@@ -40,12 +42,12 @@ class Address:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
     @property
-    def raft(self) -> "Address":
+    def etcd_peer(self) -> "Address":
         """The etcd member's peer address."""
         return Address(self.host, self.port + 1)
 
     @property
-    def etcd(self) -> "Address":
+    def etcd_client(self) -> "Address":
         """The etcd member's client address, on loopback."""
         return Address(self.host if self.is_loopback else "127.0.0.1", self.port + 2)
 

@@ -1,4 +1,4 @@
-"""An in-process bus for change events, which reduce latency; polling catches any lost event."""
+"""An in-process bus for change events. Events only reduce latency: polling finds changes too."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ class JobsChanged(Value, frozen=True, kw_only=True):
     ``deleted``."""
     jobs: Sequence[Job]
     due_at: Millis | None = None
-    """The earliest instant at which one of them is due."""
+    """The earliest instant at which one of the jobs is due."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -46,14 +46,14 @@ class WorkDue:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class CommandsWaiting:
-    """Event: runners of a namespace have commands to take."""
+    """Event: command jobs of a namespace are waiting for a runner to take them."""
 
     namespace: str
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class EventsLost:
-    """Events from other nodes were lost; consumers must reload from the store."""
+    """Event: messages from other nodes were lost, so listeners must reload from the store."""
 
     count: int | None
     """The number lost, if known."""
@@ -81,7 +81,7 @@ class Bus:
         self._listeners += (listener,)
 
         def stop() -> None:
-            self._listeners = tuple(known for known in self._listeners if known is not listener)
+            self._listeners = tuple(other for other in self._listeners if other is not listener)
 
         return stop
 

@@ -17,6 +17,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from tocsin.files import write_private_file
+
 VALID = timedelta(days=30 * 365)
 
 _PEM = serialization.Encoding.PEM
@@ -52,11 +54,11 @@ def create_certificate_authority(folder: Path) -> None:
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     key = ec.generate_private_key(ec.SECP256R1())
     name = _build_x509_name(f"Tocsin cluster {os.urandom(4).hex()}")
-    draft = _certificate_builder(name, name, key).add_extension(
+    builder = _certificate_builder(name, name, key).add_extension(
         x509.BasicConstraints(True, 0), critical=True
     )
     write_private_file(folder / "ca.key", _encode_private_key(key))
-    write_private_file(folder / "ca.pem", draft.sign(key, hashes.SHA256()).public_bytes(_PEM))
+    write_private_file(folder / "ca.pem", builder.sign(key, hashes.SHA256()).public_bytes(_PEM))
 
 
 def issue_certificate(folder: Path, hosts: Iterable[str], into: Path) -> NodeTls:
@@ -89,16 +91,6 @@ def issue_certificate(folder: Path, hosts: Iterable[str], into: Path) -> NodeTls
 def certificate_paths(into: Path) -> NodeTls:
     """Return the node's TLS file paths."""
     return NodeTls(authority=into / "ca.pem", certificate=into / "node.pem", key=into / "node.key")
-
-
-def write_private_file(path: Path, data: bytes) -> None:
-    """Write a file atomically, with mode 0600."""
-    draft = path.with_name(f"{path.name}.new")
-    with os.fdopen(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
-        file.write(data)
-        file.flush()
-        os.fsync(file.fileno())
-    draft.replace(path)
 
 
 def _certificate_builder(

@@ -20,7 +20,7 @@ SERF_ADDRESS = "127.0.0.1:7373"
 
 
 @dataclass(kw_only=True, slots=True)
-class Seeds:
+class PeerDiscovery:
     """The parsed ``cluster`` setting: a fixed node list, or a discovery provider and its query."""
 
     listed: Mapping[str, Address] = field(default_factory=dict)
@@ -46,7 +46,7 @@ class Seeds:
                 return cls(listed=_parse_node_list(text))
         return cls(provider=provider.lower(), query=query)
 
-    def find(self) -> list[Address]:
+    def find_addresses(self) -> list[Address]:
         """Look up the nodes' addresses (blocking); return an empty list if discovery fails."""
         if not self.provider:
             return sorted(self.listed.values())
@@ -177,7 +177,7 @@ def _find_serf_members(agent: str) -> Iterable[Address]:
 
 
 def _call_serf(connection: socket.socket, command: str, body: object) -> _SerfResponse:
-    """Send a Serf RPC command; return the response header, or its body if ``body`` is ``None``."""
+    """Send a Serf RPC command; return the response's body, or its header if ``body`` is given."""
     messages = filter(None, [{"Command": command, "Seq": 0}, body])
     connection.sendall(b"".join(map(msgspec.msgpack.encode, messages)))
     received = b""

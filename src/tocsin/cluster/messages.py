@@ -21,6 +21,7 @@ from operator import attrgetter
 from typing import Any, TypeAlias
 
 import orjson
+from msgspec import Struct, json
 
 from tocsin.domain.execution import (
     EVENT_FIELDS,
@@ -34,14 +35,13 @@ from tocsin.domain.execution import (
 from tocsin.domain.instant import Millis
 
 MAX_MESSAGE = 7_900
-"""Bytes of a message at most: PostgreSQL takes 7,999 in a notification."""
+"""The maximum size of a message in bytes; a PostgreSQL notification holds 7,999."""
 
 MAX_ERROR = 500
 """Maximum characters of an error in an event."""
 
 
-@dataclass(frozen=True, slots=True)
-class JobItem:
+class JobChangedItem(Struct, frozen=True, array_like=True, tag="job"):
     """A message item reporting that a job changed."""
 
     change: str
@@ -57,33 +57,31 @@ class ExecutionItem:
     started: bool
 
 
-@dataclass(frozen=True, slots=True)
-class DueItem:
+class WorkDueItem(Struct, frozen=True, array_like=True, tag="due"):
     """A message item reporting that executions can be claimed at time ``at``."""
 
     at: Millis
 
 
-@dataclass(frozen=True, slots=True)
-class CommandsItem:
-    """A message item reporting that commands wait for a runner."""
+class CommandsWaitingItem(Struct, frozen=True, array_like=True, tag="commands"):
+    """A message item reporting that command jobs are waiting for a runner."""
 
     namespace: str
 
 
-@dataclass(frozen=True, slots=True)
-class LostItem:
+class DroppedItem(Struct, frozen=True, array_like=True, tag="lost"):
     """A message item reporting how many items the sender dropped on overflow."""
 
     count: int
 
 
-@dataclass(frozen=True, slots=True)
-class SubscribeItem:
+class SubscribeItem(Struct, frozen=True, array_like=True, tag="want"):
     """A message item that subscribes the sender to all execution events."""
 
 
-Item: TypeAlias = JobItem | ExecutionItem | DueItem | CommandsItem | LostItem | SubscribeItem
+Item: TypeAlias = (
+    JobChangedItem | ExecutionItem | WorkDueItem | CommandsWaitingItem | DroppedItem | SubscribeItem
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,19 +101,9 @@ _OWNER = 2 + len(EVENT_FIELDS)
 
 def encode_item(item: Item) -> bytes:
     """Encode a message item as JSON of bounded size."""
-    match item:
-        case JobItem(change, job_id, version):
-            return orjson.dumps(("job", change, job_id, version))
-        case ExecutionItem(execution, started):
-            return _encode_execution(execution, started)
-        case DueItem(at):
-            return orjson.dumps(("due", at))
-        case CommandsItem(namespace):
-            return orjson.dumps(("commands", namespace))
-        case LostItem(count):
-            return orjson.dumps(("lost", count))
-        case SubscribeItem():
-            return b'["want"]'
+    if isinstance(item, ExecutionItem):
+        return _encode_execution(item.execution, item.started)
+    return json.encode(item)
 
 
 def _encode_execution(execution: Execution, started: bool) -> bytes:
@@ -127,10 +115,10 @@ def _encode_execution(execution: Execution, started: bool) -> bytes:
     summary = (len(attempts), first.started_at, last.started_at, last.duration_ms, last.http_status)
     error = last.error
     if error is not None:
-        # Half a surrogate cannot be written as UTF-8.
+        # A lone surrogate cannot be encoded as UTF-8.
         error = error[:MAX_ERROR].encode("utf-8", "replace").decode()
     item = orjson.dumps(("run", started, *values, *summary, last.error_kind, error, last.node))
-    # An item of its own: nodes of version 0.1 skip unknown items, but reject longer ones.
+    # A separate item: nodes of version 0.1 skip unknown items, but reject longer ones.
     return b'%b,["delay",%d]' % (item, first.send_delay_ms) if first.send_delay_ms else item
 
 
@@ -155,8 +143,8 @@ _TAIL = b"]}"
 def decode_message(message: bytes, *, only_of: str | None = None) -> Message:
     """Decode a message from another node; raise ``ValueError`` if it is invalid.
 
-    If ``only_of`` is a node id, call starts and executions not owned by that node are skipped, to
-    save time.
+    If ``only_of`` is a node id, then to save time the result omits items about executions that this
+    node does not own, and items that report the start of a call.
     """
     try:
         content = orjson.loads(message)
@@ -179,13 +167,13 @@ def _decode_item(raw: Any, following: Any) -> Item | None:
         case ["run", bool(started), *shown]:
             return ExecutionItem(_decode_execution(shown, _decode_send_delay(following)), started)
         case ["job", str(change), str(job_id), int(version)]:
-            return JobItem(change, job_id, version)
+            return JobChangedItem(change, job_id, version)
         case ["due", int(at)]:
-            return DueItem(at)
+            return WorkDueItem(at)
         case ["commands", str(namespace)]:
-            return CommandsItem(namespace)
+            return CommandsWaitingItem(namespace)
         case ["lost", int(count)]:
-            return LostItem(count)
+            return DroppedItem(count)
         case ["want"]:
             return SubscribeItem()
         case [str(), *_]:
@@ -205,7 +193,7 @@ def _decode_send_delay(raw: Any) -> int:
 def _decode_execution(values: list[Any], send_delay: int) -> Execution:
     (
         execution_id, job_id, job_name, namespace, trigger, fire_time, due, state, reason,
-        available_at, finished_at, skipped_until, skipped_count, retry_of, owner, *tried,
+        available_at, finished_at, skipped_until, skipped_count, retry_of, owner, *summary,
     ) = values  # fmt: skip
     return Execution(
         id=execution_id,
@@ -225,14 +213,14 @@ def _decode_execution(values: list[Any], send_delay: int) -> Execution:
         retry_of=retry_of,
         skipped_until=skipped_until,
         skipped_count=skipped_count,
-        attempts=_decode_attempts(tried, send_delay) if tried else (),
+        attempts=_decode_attempts(summary, send_delay) if summary else (),
         finished_at=finished_at,
     )
 
 
-def _decode_attempts(tried: list[Any], send_delay: int) -> tuple[Attempt, ...]:
+def _decode_attempts(summary: list[Any], send_delay: int) -> tuple[Attempt, ...]:
     """Build an approximate attempt list from the attempt count, first start and last result."""
-    count, first_at, last_at, duration, http_status, error_kind, error, node = tried
+    count, first_at, last_at, duration, http_status, error_kind, error, node = summary
     last = Attempt(
         number=count,
         started_at=last_at,

@@ -11,13 +11,13 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from tocsin.cluster.wire import Exchange, PeerConnections
+from tocsin.cluster.wire import HttpExchange, PeerConnections
 from tocsin.domain.errors import (
     Conflict,
     FieldProblem,
     InvalidInput,
+    LeaseRevoked,
     NotLeader,
-    Revoked,
     StoreFull,
     StoreUnavailable,
     TocsinError,
@@ -31,7 +31,7 @@ NOT_LEADER_STATUS = 421
 """The HTTP status with which a non-leader rejects a request unprocessed."""
 
 STALL_TIMEOUT = 15.0
-"""Seconds without a byte after which a snapshot is given up."""
+"""Seconds without progress after which a snapshot download fails."""
 
 MAX_PEER_BODY = 1 << 28
 
@@ -39,7 +39,7 @@ MAX_PEER_BODY = 1 << 28
 def encode_error(error: TocsinError) -> tuple[int, dict[str, Any]]:
     """Convert an error to the HTTP status and JSON body that are sent to the calling node."""
     payload: dict[str, Any] = {"code": error.code, "message": str(error)}
-    if isinstance(error, Revoked):
+    if isinstance(error, LeaseRevoked):
         payload["incarnation"] = error.incarnation
     if isinstance(error, InvalidInput):
         payload["problems"] = list(map(asdict, error.problems))
@@ -47,8 +47,8 @@ def encode_error(error: TocsinError) -> tuple[int, dict[str, Any]]:
 
 
 def _decode_error(status: int, payload: dict[str, Any]) -> TocsinError:
-    if payload["code"] == Revoked.code:
-        return Revoked(payload["incarnation"])
+    if payload["code"] == LeaseRevoked.code:
+        return LeaseRevoked(payload["incarnation"])
     if payload["code"] == InvalidInput.code:
         return InvalidInput([FieldProblem(**one) for one in payload["problems"]])
     kinds: dict[str, type[TocsinError]] = {StoreFull.code: StoreFull, Conflict.code: Conflict}
@@ -63,17 +63,17 @@ class PeerClient:
         self._wire = wire
         self._token = token
 
-    async def ask(self, address: str, what: str, given: Any, *, timeout: float) -> Any:
+    async def call(self, address: str, method: str, params: Any, *, timeout: float) -> Any:
         """Make a JSON RPC call to another node; return its result or raise its error."""
-        async with self._request(address, what) as exchange, asyncio.timeout(timeout):
-            await exchange.send(json.dumps(given).encode())
+        async with self._request(address, method) as exchange, asyncio.timeout(timeout):
+            await exchange.send(json.dumps(params).encode())
             return await _read_response(address, exchange)
 
-    async def fetch(self, address: str, into: Path) -> None:
+    async def download_snapshot(self, address: str, into: Path) -> None:
         """Download a node's snapshot to a file."""
         # Poll, to distinguish a slow node from a dead one.
-        name = await self.ask(address, "begin_snapshot", None, timeout=STALL_TIMEOUT)
-        while not await self.ask(address, "await_snapshot", name, timeout=STALL_TIMEOUT):
+        name = await self.call(address, "begin_snapshot", None, timeout=STALL_TIMEOUT)
+        while not await self.call(address, "await_snapshot", name, timeout=STALL_TIMEOUT):
             pass
         try:
             with os.fdopen(os.open(into, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as to:
@@ -87,25 +87,25 @@ class PeerClient:
             raise kind(f"{into} cannot be written: {error.strerror}") from error
 
     async def _stream_snapshot(self, address: str, name: str) -> AsyncGenerator[bytes, None]:
-        whole = hashlib.sha256()
+        checksum = hashlib.sha256()
         async with self._request(address, "snapshot") as exchange:
             async with asyncio.timeout(STALL_TIMEOUT):
                 await exchange.send(json.dumps(name).encode())
-                await exchange.head()
+                await exchange.read_headers()
                 if exchange.status != 200:
                     await _read_response(address, exchange)
             while chunk := await asyncio.wait_for(exchange.read(), STALL_TIMEOUT):
-                whole.update(chunk)
+                checksum.update(chunk)
                 yield chunk
-        if (CHECKSUM, whole.hexdigest().encode()) not in exchange.headers:
+        if (CHECKSUM, checksum.hexdigest().encode()) not in exchange.headers:
             raise StoreUnavailable(f"the snapshot from {address} arrived damaged")
 
-    def _request(self, address: str, what: str) -> AbstractAsyncContextManager[Exchange]:
+    def _request(self, address: str, method: str) -> AbstractAsyncContextManager[HttpExchange]:
         headers = [(b"host", address.encode()), (TOKEN, self._token().encode())]
-        return self._wire.request(address, "POST", (PATH + what).encode(), headers)
+        return self._wire.request(address, "POST", (PATH + method).encode(), headers)
 
 
-async def _read_response(address: str, exchange: Exchange) -> Any:
+async def _read_response(address: str, exchange: HttpExchange) -> Any:
     body = bytearray()
     while len(body) < MAX_PEER_BODY and (chunk := await exchange.read()):
         body += chunk

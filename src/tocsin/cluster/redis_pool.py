@@ -38,7 +38,7 @@ def make_pool(url: str, *, connect_timeout: float, read_timeout: float | None) -
 
 
 class _SentinelPool(SentinelConnectionPool):
-    """A pool that owns its connections to the sentinels."""
+    """A Redis connection pool that also closes its connections to the sentinels."""
 
     async def get_master_address(self) -> Any:
         try:

@@ -17,10 +17,10 @@ from tocsin.cluster.relay import Transport
 log = structlog.stdlib.get_logger("tocsin.cluster")
 
 PAUSE = 1.0
-"""Seconds between two tries to connect."""
+"""Seconds between connection attempts."""
 
 TIMEOUT = 1.0
-"""Seconds that Redis has for a message, or for a connection."""
+"""The timeout in seconds for publishing a message or connecting."""
 
 PING_EVERY = 5.0
 IDLE_TIMEOUT = 15.0
@@ -55,7 +55,7 @@ class RedisTransport:
         self._listening: asyncio.Task[None] | None = None
         self._loss_logged = False
         self.up = False
-        """Whether it is connected now."""
+        """Whether Redis is connected now."""
         self.receive: Callable[[bytes], None] = lambda _message: None
         self.missed: Callable[[], None] = lambda: None
 
@@ -76,7 +76,7 @@ class RedisTransport:
             try:
                 async with asyncio.timeout(TIMEOUT):
                     await self._publish_message(message)
-            except Exception as error:  # noqa: BLE001  # whatever it is, there is another way
+            except Exception as error:  # noqa: BLE001  # the fallback is used after any error
                 self._on_disconnected(error)
             else:
                 return
@@ -91,12 +91,11 @@ class RedisTransport:
             await self._client.publish(self._old_channel, message)
 
     async def _listen_forever(self) -> None:
-        """Listen and reconnect until cancelled."""
         while True:
             try:
                 async with self._client.pubsub() as listener:
                     await self._listen(listener)
-            except Exception as error:  # noqa: BLE001  # without news it would go on for ever
+            except Exception as error:  # noqa: BLE001  # the listener must survive any error
                 self._on_disconnected(error)
             await asyncio.sleep(PAUSE)
 

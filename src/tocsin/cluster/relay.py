@@ -5,8 +5,8 @@ without forwarding them. Messages may be lost, duplicated or late; polling catch
 
 A transport's ``send`` broadcasts up to ``MAX_MESSAGE`` bytes of UTF-8 without NUL, and may be slow.
 If ``send`` raises, receivers see a sequence gap. The transport passes incoming messages to
-``Relay.receive`` in the event loop (echoes are ignored), and calls ``Relay.missed`` if messages may
-have been lost.
+``Relay.receive`` in the event loop (echoes are ignored), and calls ``Relay.report_lost_messages``
+if messages may have been lost.
 
 Priority goes to job changes, due times, and executions that this node ended while another node
 owned them. Other execution events are sent only while some node subscribes, to save work. On
@@ -35,13 +35,13 @@ from tocsin.cluster.bus import (
     WorkDue,
 )
 from tocsin.cluster.messages import (
-    CommandsItem,
-    DueItem,
+    CommandsWaitingItem,
+    DroppedItem,
     ExecutionItem,
     Item,
-    JobItem,
-    LostItem,
+    JobChangedItem,
     SubscribeItem,
+    WorkDueItem,
     build_message,
     decode_message,
     encode_item,
@@ -58,16 +58,16 @@ LINGER = 0.02
 """Seconds to wait for more events before sending a batch."""
 
 MAX_PER_SECOND = 200
-"""Messages in a second at most; a tenth of that may go at once."""
+"""The maximum messages per second; a tenth of that may be sent in a burst."""
 
 MAX_URGENT = 10_000
-"""Job changes and ended executions that wait to be sent, or to be read from the store."""
+"""The queue limit for job changes and ended executions, when sending and when receiving."""
 
 MAX_WAITING = 2_000
-"""Other executions that wait to be sent; beyond that the oldest are left out."""
+"""The queue limit for other events to send; the oldest are dropped on overflow."""
 
 SEND_TIMEOUT = 5.0
-"""Seconds that a transport may take for a message."""
+"""The timeout in seconds for sending a message."""
 
 LOSS_REPORT_INTERVAL = 1.0
 """Seconds between loss reports, each of which makes readers reload."""
@@ -85,10 +85,10 @@ SUBSCRIPTION_GRACE = 60.0
 """Seconds that a node stays subscribed after its last reader leaves."""
 
 READ_BATCH = 500
-"""Jobs that are read from the store at once."""
+"""The number of changed jobs to read from the store at once."""
 
 READ_RETRY_DELAY = 0.1
-"""Seconds until a job is read again whose change has not reached this node's store yet."""
+"""Seconds before rereading a job whose change has not reached this node's store yet."""
 
 MAX_READS = 20
 
@@ -151,7 +151,7 @@ class Relay:
         self._subscribed_until = float("-inf")
         self._subscribed_at = float("-inf")
         self._numbers: dict[str, int] = {}
-        self._to_read: deque[tuple[JobItem, int]] = deque()
+        self._to_read: deque[tuple[JobChangedItem, int]] = deque()
         self._some_to_read = asyncio.Event()
         self._at_transport = asyncio.Lock()
         self._failed = False
@@ -189,11 +189,11 @@ class Relay:
         self._subscribe_pending = True
         self._has_items.set()
 
-    def missed(self) -> None:
+    def report_lost_messages(self) -> None:
         """Notify local listeners that messages from other nodes may have been lost."""
         self._publish_locally(EventsLost(count=None))
 
-    # --- from here to the others
+    # --- sending
 
     def _on_event(self, event: ChangeEvent) -> None:
         if self._bus.relaying:
@@ -201,18 +201,18 @@ class Relay:
         match event:
             case JobsChanged(change=change, jobs=jobs, due_at=due_at):
                 if due_at is not None:
-                    self._queue_due_time(due_at)
+                    self._enqueue_work_due(due_at)
                 urgent = change not in {"created", "completed"}
                 if urgent or self._has_subscribers:
-                    items = [JobItem(change, job.id, job.version) for job in jobs]
-                    (self._queue_urgent_items if urgent else self._put)(items)
+                    items = [JobChangedItem(change, job.id, job.version) for job in jobs]
+                    self._enqueue(items, urgent=urgent)
             case ExecutionsChanged(executions=executions):
                 self._on_executions(executions)
             case CallsStarted(executions=executions):
                 if self._has_subscribers:
-                    self._put([ExecutionItem(one, started=True) for one in executions])
+                    self._enqueue([ExecutionItem(one, started=True) for one in executions])
             case WorkDue(at=at):
-                self._queue_due_time(at)
+                self._enqueue_work_due(at)
             case CommandsWaiting(namespace=namespace):
                 self._commands.add(namespace)
                 self._has_items.set()
@@ -222,7 +222,7 @@ class Relay:
                 assert_never(event)
 
     def _on_executions(self, executions: Sequence[Execution]) -> None:
-        own, wanted = self._own(), self._has_subscribers
+        own, subscribed = self._own(), self._has_subscribers
         urgent: list[Item] = []
         rest: list[Item] = []
         for execution in executions:
@@ -232,38 +232,31 @@ class Relay:
                     urgent.append(ExecutionItem(execution, started=False))
                     continue
             elif execution.state is State.PENDING:
-                self._queue_due_time(execution.available_at or execution.due)
-            if wanted:
+                self._enqueue_work_due(execution.available_at or execution.due)
+            if subscribed:
                 rest.append(ExecutionItem(execution, started=False))
         if urgent:
-            self._queue_urgent_items(urgent)
+            self._enqueue(urgent, urgent=True)
         if rest:
-            self._put(rest)
+            self._enqueue(rest)
 
     @property
     def _is_subscribed(self) -> bool:
-        """Whether this node is subscribed to the other nodes' execution events."""
         return self._monotonic() < self._subscribed_until
 
     @property
     def _has_subscribers(self) -> bool:
         return self._monotonic() < self._subscribers_until
 
-    def _queue_due_time(self, at: Millis) -> None:
+    def _enqueue_work_due(self, at: Millis) -> None:
         if self._claims_alone():
             return
         self._due = at if self._due is None else min(self._due, at)
         self._has_items.set()
 
-    def _queue_urgent_items(self, items: Sequence[Item]) -> None:
-        self._enqueue_dropping_oldest(self._urgent, items, MAX_URGENT)
-
-    def _put(self, items: Sequence[Item]) -> None:
-        self._enqueue_dropping_oldest(self._waiting, items, MAX_WAITING)
-
-    def _enqueue_dropping_oldest(
-        self, queue: deque[Item], items: Sequence[Item], limit: int
-    ) -> None:
+    def _enqueue(self, items: Sequence[Item], *, urgent: bool = False) -> None:
+        """Queue items for sending, and drop the oldest ones if the queue overflows."""
+        queue, limit = (self._urgent, MAX_URGENT) if urgent else (self._waiting, MAX_WAITING)
         queue.extend(items)
         while len(queue) > limit:
             queue.popleft()
@@ -271,7 +264,7 @@ class Relay:
         self._has_items.set()
 
     def next_message(self) -> bytes | None:
-        """Build the next message, urgent items first; ``None`` if idle."""
+        """Build the next message from the queued items, urgent ones first; ``None`` if none."""
         head = encode_message_prefix(self._sender, self._number)
         parts: list[bytes] = []
         size = 0
@@ -295,16 +288,16 @@ class Relay:
             return encode_item(SubscribeItem())
         if self._due is not None:
             due, self._due = self._due, None
-            return encode_item(DueItem(due))
+            return encode_item(WorkDueItem(due))
         if self._carry is not None:
             part, self._carry = self._carry, None
             return part
         if self._commands:
-            return encode_item(CommandsItem(self._commands.pop()))
+            return encode_item(CommandsWaitingItem(self._commands.pop()))
         now = self._monotonic()
         if self._dropped and now - self._loss_reported_at >= LOSS_REPORT_INTERVAL:
             count, self._dropped, self._loss_reported_at = self._dropped, 0, now
-            return encode_item(LostItem(count))
+            return encode_item(DroppedItem(count))
         if self._urgent:
             return encode_item(self._urgent.popleft())
         if self._waiting:
@@ -313,18 +306,16 @@ class Relay:
 
     async def _run_send_loop(self) -> None:
         while True:
-            try:
+            with suppress(TimeoutError):
                 async with asyncio.timeout(SUBSCRIBE_INTERVAL):
                     await self._has_items.wait()
-            except TimeoutError:
-                pass
             if not (self._subscribe_pending or self._commands):
                 await asyncio.sleep(LINGER)
             self._has_items.clear()
             self._renew_subscription()
             while (message := self.next_message()) is not None:
                 await self._send(message)
-                await asyncio.sleep(self._pause())
+                await asyncio.sleep(self._rate_limit_delay())
 
     def _renew_subscription(self) -> None:
         now = self._monotonic()
@@ -336,7 +327,7 @@ class Relay:
                 self._publish_locally(EventsLost(count=None))
             self._subscribe_pending = True
 
-    def _pause(self) -> float:
+    def _rate_limit_delay(self) -> float:
         """Charge one message to the rate limit; return the seconds to wait before the next."""
         now = self._monotonic()
         refilled = self._credit + (now - self._credit_at) * self._rate
@@ -347,32 +338,32 @@ class Relay:
         try:
             async with self._at_transport, asyncio.timeout(SEND_TIMEOUT):
                 await self._transport.send(message)
-        except Exception as error:  # noqa: BLE001  # a hint that is lost is lost
+        except Exception as error:  # noqa: BLE001  # delivery is best effort
             if not self._failed:
                 log.warning("relay.failed", error=str(error) or type(error).__name__)
             self._failed = True
         else:
             self._failed = False
 
-    # --- from others to here
+    # --- receiving
 
     def receive(self, message: bytes) -> None:
         """Decode another node's message and publish its events locally; never raises."""
         try:
-            told = decode_message(message, only_of=None if self._is_subscribed else self._own())
+            decoded = decode_message(message, only_of=None if self._is_subscribed else self._own())
         except ValueError as error:
             log.debug("relay.not_understood", error=str(error))
             return
-        if told.sender == self._sender:
+        if decoded.sender == self._sender:
             return
-        expected = self._numbers.pop(told.sender, told.number)
-        self._numbers[told.sender] = told.number + 1
+        expected = self._numbers.pop(decoded.sender, decoded.number)
+        self._numbers[decoded.sender] = decoded.number + 1
         if len(self._numbers) > MAX_SENDERS:
             del self._numbers[next(iter(self._numbers))]
-        if told.number > expected:
+        if decoded.number > expected:
             self._publish_locally(EventsLost(count=None))
         # Merge consecutive items of one kind into one event.
-        for kind, items in groupby(told.items, key=_item_group_key):
+        for kind, items in groupby(decoded.items, key=_item_group_key):
             self._handle_items(kind, list(items))
 
     def _handle_items(self, kind: object, items: list[Item]) -> None:
@@ -384,13 +375,13 @@ class Relay:
             match item:
                 case ExecutionItem(execution):
                     self._publish_locally(CallsStarted(executions=(execution,)))
-                case JobItem():
+                case JobChangedItem():
                     self._queue_job_read(item, 0)
-                case DueItem(at):
+                case WorkDueItem(at):
                     self._publish_locally(WorkDue(at=at))
-                case CommandsItem(namespace):
+                case CommandsWaitingItem(namespace):
                     self._publish_locally(CommandsWaiting(namespace=namespace))
-                case LostItem(count):
+                case DroppedItem(count):
                     self._publish_locally(EventsLost(count=count))
                 case SubscribeItem():
                     self._subscribers_until = self._monotonic() + SUBSCRIPTION_TTL
@@ -404,7 +395,7 @@ class Relay:
         finally:
             self._bus.relaying = False
 
-    def _queue_job_read(self, items: JobItem, reads: int) -> None:
+    def _queue_job_read(self, items: JobChangedItem, reads: int) -> None:
         if len(self._to_read) >= MAX_URGENT:
             self._publish_locally(EventsLost(count=1))
             return
@@ -417,18 +408,18 @@ class Relay:
             self._some_to_read.clear()
             while self._to_read:
                 count = min(READ_BATCH, len(self._to_read))
-                await self._read([self._to_read.popleft() for _ in range(count)])
+                await self._publish_changed_jobs([self._to_read.popleft() for _ in range(count)])
 
-    async def _read(self, batch: Sequence[tuple[JobItem, int]]) -> None:
+    async def _publish_changed_jobs(self, batch: Sequence[tuple[JobChangedItem, int]]) -> None:
         try:
             jobs = await self._read_jobs([items.job_id for items, _ in batch])
-        except Exception as error:  # noqa: BLE001  # the store says so itself, elsewhere
+        except Exception as error:  # noqa: BLE001  # store errors are reported elsewhere
             log.debug("relay.not_read", error=str(error))
             self._publish_locally(EventsLost(count=len(batch)))
             return
-        for change, alike in groupby(batch, key=lambda one: one[0].change):
+        for change, group in groupby(batch, key=lambda one: one[0].change):
             found = []
-            for items, reads in alike:
+            for items, reads in group:
                 job = jobs.get(items.job_id)
                 if job is not None and job.version >= items.version:
                     found.append(job)

@@ -17,7 +17,7 @@ _INVALID = "is not a URL such as redis+sentinel://HOST1:26379,HOST2:26379/SERVIC
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SentinelUrl:
-    """The sentinels to query, and the name under which they monitor the primary."""
+    """A parsed Redis Sentinel URL: the sentinels' addresses and the name of the Redis primary."""
 
     sentinels: tuple[tuple[str, int], ...]
     service: str

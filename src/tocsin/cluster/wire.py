@@ -31,8 +31,8 @@ IDLE_TIMEOUT = 30.0
 Header = tuple[bytes, bytes]
 
 
-class Exchange:
-    """A chunked request and its response."""
+class HttpExchange:
+    """One HTTP request to another node, with a chunked body, and its response."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, head: bytes):
         self._reader = reader
@@ -46,7 +46,7 @@ class Exchange:
         self.complete = False
 
     async def send(self, data: bytes, *, more: bool = False) -> None:
-        """Send a body chunk; a disconnect surfaces when the response is read."""
+        """Send part of the request body; a lost connection is reported by the next read."""
         chunk = b"%x\r\n%b\r\n" % (len(data), data) if data else b""
         unsent, self._unsent = self._unsent, b""
         if not self._writer.is_closing():
@@ -54,8 +54,8 @@ class Exchange:
             self._sent = not more
             await self._writer.drain()
 
-    async def head(self) -> None:
-        """Wait for ``status`` and ``headers``."""
+    async def read_headers(self) -> None:
+        """Wait until the response's ``status`` and ``headers`` have arrived."""
         while not self.status:
             await self._read_more()
 
@@ -105,7 +105,7 @@ class Exchange:
         """Mark the response as complete (parser callback)."""
         self.complete = True
 
-    def end(self) -> None:
+    def release_parser(self) -> None:
         """Break the reference cycle with the parser, since GC runs rarely."""
         del self._parser
 
@@ -123,8 +123,8 @@ class PeerConnections:
     @asynccontextmanager
     async def request(
         self, address: str, method: str, target: bytes, headers: Iterable[Header]
-    ) -> AsyncIterator[Exchange]:
-        """Start an HTTP request to a node, and yield the ``Exchange`` to stream it with.
+    ) -> AsyncIterator[HttpExchange]:
+        """Start an HTTP request to a node, and yield the ``HttpExchange`` to stream it with.
 
         Raises ``NotLeader`` if connecting fails, so nothing was sent, and ``StoreUnavailable`` if
         the connection fails later.
@@ -132,8 +132,8 @@ class PeerConnections:
         reader, writer = await self._connect(address)
         lines = b"".join(b"%b: %b\r\n" % (name, value) for name, value in headers)
         head = b"%b %b HTTP/1.1\r\n%b" % (method.encode(), target, lines)
-        exchange = Exchange(reader, writer, head + b"transfer-encoding: chunked\r\n\r\n")
-        watching = asyncio.create_task(self._watch(address, exchange))
+        exchange = HttpExchange(reader, writer, head + b"transfer-encoding: chunked\r\n\r\n")
+        watching = asyncio.create_task(self._fail_if_unreachable(address, exchange))
         try:
             yield exchange
         except (OSError, httptools.HttpParserError) as error:
@@ -142,13 +142,13 @@ class PeerConnections:
             ) from error
         finally:
             watching.cancel()
-            exchange.end()
+            exchange.release_parser()
             if exchange.reusable and len(self._idle[address]) < MAX_IDLE:
                 self._idle[address].append((reader, writer, time.monotonic()))
             else:
                 exchange.abort()
 
-    async def _watch(self, address: str, exchange: Exchange) -> None:
+    async def _fail_if_unreachable(self, address: str, exchange: HttpExchange) -> None:
         """Fail a request to an unreachable peer, which TCP would take 15 minutes to detect.
 
         A peer that is merely busy still accepts probe connections.
@@ -179,10 +179,10 @@ class PeerConnections:
             ):
                 return reader, writer
             writer.transport.abort()
-        place = Address.parse(address)
+        peer = Address.parse(address)
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT):
-                return await asyncio.open_connection(place.host, place.port, ssl=self._tls)
+                return await asyncio.open_connection(peer.host, peer.port, ssl=self._tls)
         except OSError as error:
             raise NotLeader(
                 f"the node at {address} cannot be reached: {_describe_error(error)}"
@@ -190,10 +190,10 @@ class PeerConnections:
 
 
 async def _is_reachable(address: str) -> bool:
-    place, loop = Address.parse(address), asyncio.get_running_loop()
+    peer, loop = Address.parse(address), asyncio.get_running_loop()
     try:
         async with asyncio.timeout(CONNECT_TIMEOUT):
-            transport, _ = await loop.create_connection(asyncio.Protocol, place.host, place.port)
+            transport, _ = await loop.create_connection(asyncio.Protocol, peer.host, peer.port)
     except OSError as error:
         # A stopping node refuses new connections, but still responds on existing ones.
         return isinstance(error, ConnectionRefusedError)

@@ -6,7 +6,6 @@ from typing import TypeAlias
 from tocsin.delivery.credentials import Credentials, MissingSecret, resolve_secret_values
 from tocsin.delivery.request import (
     CompiledTarget,
-    encode_input_body,
     placeholder_values,
     standard_headers,
 )
@@ -16,7 +15,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.report_token import REPORT_HEADER
 from tocsin.domain.secret_mask import Mask
-from tocsin.domain.targets.http import BodyKind, HttpTarget
+from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.secrets.vault import Vault
 
 MAX_CACHED_TARGETS = 20_000
@@ -43,9 +42,9 @@ class RequestComposer:
         self._compiled: dict[str, tuple[int, CompiledTarget]] = {}
         self._compiled_bytes = 0
         """Bytes added since the cache was cleared, including replaced versions."""
-        self._opened: dict[tuple[str, Credentials], _ResolvedCredentials] = {}
-        self._opened_at = 0
-        """The vault's ``changes`` when the cache was filled."""
+        self._resolved: dict[tuple[str, Credentials], _ResolvedCredentials] = {}
+        self._vault_version = 0
+        """The version of the secrets when the cache was filled."""
 
     def compile(self, job: Job, target: HttpTarget) -> CompiledTarget:
         """Return a job's HTTP target with its templates parsed, cached per job version."""
@@ -68,7 +67,7 @@ class RequestComposer:
             self._compiled[job.id] = (job.version, compiled)
         return compiled
 
-    def fill(
+    def render(
         self, compiled: CompiledTarget, execution: Execution
     ) -> tuple[str, Headers, bytes, Mask | None]:
         """Return the next attempt's URL, headers and body, and a ``Mask`` for their secrets.
@@ -86,10 +85,7 @@ class RequestComposer:
                 compiled.credentials, execution
             )
             values = {**values, **secrets}
-        if execution.input is None:
-            kind, body = compiled.target.body_kind, compiled.body(values)
-        else:
-            kind, body = BodyKind.JSON, encode_input_body(execution.input)
+        kind, body = compiled.execution_body(execution, values)
         headers = compiled.headers(values, kind)
         headers += authorization
         return compiled.url(values), headers, body, mask
@@ -99,32 +95,32 @@ class RequestComposer:
     ) -> _ResolvedCredentials:
         vault = self._vault
         if vault is None:
-            raise MissingSecret("this node keeps no secrets")
-        if self._opened_at != vault.changes or len(self._opened) > MAX_CACHED_CREDENTIALS:
-            self._opened.clear()
-            self._opened_at = vault.changes
+            raise MissingSecret("this node has no access to secrets")
+        if self._vault_version != vault.changes or len(self._resolved) > MAX_CACHED_CREDENTIALS:
+            self._resolved.clear()
+            self._vault_version = vault.changes
         key = (execution.namespace, credentials)
-        opened = self._opened.get(key)
-        if opened is None:
+        resolved = self._resolved.get(key)
+        if resolved is None:
             secrets = resolve_secret_values(vault, execution.namespace, credentials.names)
             values = placeholder_values(execution, len(execution.attempts) + 1) | secrets
             authorization = credentials.authorization(values)
-            opened = (secrets, authorization, credentials.mask(secrets, authorization))
+            resolved = (secrets, authorization, credentials.mask(secrets, authorization))
             if credentials.constant:
-                self._opened[key] = opened
-        return opened
+                self._resolved[key] = resolved
+        return resolved
 
 
 def signed_headers(execution: Execution, body: bytes, signer: Signer | None, at: Millis) -> str:
-    """Return the standard header lines, with a signature if there is a signer."""
-    own = standard_headers(execution, len(execution.attempts) + 1, at)
+    """Return the headers that Tocsin adds to every call, signed if ``signer`` is given."""
+    headers = standard_headers(execution, len(execution.attempts) + 1, at)
     if signer is None:
-        return own
-    return f"{own}{HEADER}: {signer.sign(execution.id, at // 1_000, body)}\r\n"
+        return headers
+    return f"{headers}{HEADER}: {signer.sign(execution.id, at // 1_000, body)}\r\n"
 
 
-def report_headers(url: str, target: HttpTarget) -> Headers:
-    """Return the headers that tell a deferred target where, and how often, to report."""
+def deferred_work_headers(url: str, target: HttpTarget) -> Headers:
+    """Return the headers that tell a target where and how often to report on long-running work."""
     timeout = None if target.deferred is None else target.deferred.heartbeat_timeout
     if timeout is None:
         return [(REPORT_HEADER, url)]

@@ -1,27 +1,27 @@
-"""Deriving from upcoming fires which HTTPS connections will be needed, and when."""
+"""Prediction of which HTTPS connections upcoming job runs will need, and when."""
 
 from collections import Counter
 from collections.abc import Callable, Sequence
 from time import monotonic
 
 from tocsin.delivery.http import CallFailed
-from tocsin.delivery.http.preconnect import Demand, Preconnector
-from tocsin.delivery.http.url import Url, fresh_url, parse_url
+from tocsin.delivery.http.preconnect import ConnectionRequest, Preconnector
+from tocsin.delivery.http.url import Url, parse_url, single_use_url
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.job import DeliveryMode, Job
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.engine.clock import Clock
 from tocsin.store.port.maintenance import UpcomingFire
 
-FEW = 32
-"""So many connections can be opened after their fires are claimed, by the node that will call."""
+SMALL_BURST = 32
+"""Up to this many connections are opened only after a node has claimed their executions."""
 
 
 class ConnectionDemand:
-    """Requests a connection for each upcoming HTTPS call that can start on time.
+    """Asks for connections to be opened in advance for upcoming HTTPS calls.
 
-    Plain HTTP is left out: it saves one round trip only, and a simple server that handles one
-    connection at a time would be blocked by an idle one.
+    Plain HTTP is excluded: connecting early would save only one round trip, and an idle connection
+    would block a simple server that handles one connection at a time.
     """
 
     def __init__(
@@ -35,7 +35,7 @@ class ConnectionDemand:
         per_instant: int,
         uses_default_tls: Callable[[str, str], bool],
     ) -> None:
-        """``uses_default_tls`` takes a namespace and the name of a credential."""
+        """Set the limits on how early, and for how many calls, connections are opened."""
         self._preconnector = preconnector
         self._clock = clock
         self._lead = lead
@@ -43,12 +43,12 @@ class ConnectionDemand:
         self._per_origin = per_origin
         self._per_instant = per_instant
         self._uses_default_tls = uses_default_tls
-        self._claimed: dict[Millis, _InstantDemand] = {}
+        self._claimed: dict[Millis, _SimultaneousCalls] = {}
         self._pruned_at: Millis = 0
 
-    def claimed(self, job: Job, at: Millis) -> None:
+    def preconnect_claimed(self, job: Job, at: Millis) -> None:
         """Request a connection for a call that this node will start at ``at``."""
-        url = self._url_of(job)
+        url = self._https_origin(job)
         if url is None:
             return
         now = self._clock.now()
@@ -59,7 +59,7 @@ class ConnectionDemand:
             self._claimed = {due: one for due, one in self._claimed.items() if due > now}
         instant = self._claimed.get(at)
         if instant is None:
-            instant = self._claimed[at] = _InstantDemand()
+            instant = self._claimed[at] = _SimultaneousCalls()
         rank = instant.calls[url.origin] = instant.calls.get(url.origin, 0) + 1
         # Call slots are shared evenly, so the more origins there are, the fewer each gets.
         share = -(-self._per_instant // len(instant.calls))
@@ -67,38 +67,46 @@ class ConnectionDemand:
             rank <= min(share, self._per_origin) and instant.total < self._per_instant
         ):
             instant.total += 1
-            self._preconnector.expect(Demand(url, monotonic() + left / 1_000, rank, False))
+            self._preconnector.expect(
+                ConnectionRequest(url, monotonic() + left / 1_000, rank, False)
+            )
 
-    def upcoming(self, fires: Sequence[UpcomingFire]) -> frozenset[int]:
-        """Request connections for unclaimed fires, in order of time; return the lanes involved."""
+    def preconnect_upcoming(self, fires: Sequence[UpcomingFire]) -> frozenset[int]:
+        """Request connections for upcoming runs that no node has claimed yet, earliest first.
+
+        Returns the ids of the per-origin queues (lanes) that have HTTPS calls among them.
+        """
         offset = monotonic() - self._clock.now() / 1_000
         calls: Counter[tuple[str, Millis]] = Counter()
-        found: list[tuple[Demand, UpcomingFire]] = []
+        found: list[tuple[ConnectionRequest, UpcomingFire]] = []
         for fire in fires:
-            url = self._url_of(fire.job)
+            url = self._https_origin(fire.job)
             if url is None:
                 continue
             fresh = fire.job.spec.delivery is DeliveryMode.AT_MOST_ONCE
             # A fresh connection serves one call, so calls at different times add up.
             key = (url.origin, 0 if fresh else fire.due_at)
             calls[key] += 1
-            demand = Demand(
-                fresh_url(url) if fresh else url, offset + fire.due_at / 1_000, calls[key], fresh
+            demand = ConnectionRequest(
+                single_use_url(url) if fresh else url,
+                offset + fire.due_at / 1_000,
+                calls[key],
+                fresh,
             )
             found.append((demand, fire))
         found.sort(key=lambda one: (one[1].due_at, one[0].rank))
         totals: Counter[Millis] = Counter()
-        wanted = []
+        selected = []
         for demand, fire in found:
             totals[fire.due_at] += 1
             if demand.rank <= self._per_origin and totals[fire.due_at] <= self._per_instant:
-                wanted.append((demand, fire))
-        few = len(wanted) <= FEW and self._horizon > 0
-        self._preconnector.forecast(demand for demand, fire in wanted if fire.exact or not few)
+                selected.append((demand, fire))
+        few = len(selected) <= SMALL_BURST and self._horizon > 0
+        self._preconnector.forecast(demand for demand, fire in selected if fire.exact or not few)
         return frozenset(fire.lane for _, fire in found)
 
-    def _url_of(self, job: Job) -> Url | None:
-        """Return the origin to connect to for a job, if any."""
+    def _https_origin(self, job: Job) -> Url | None:
+        """Return the HTTPS origin to connect to in advance for a job, or ``None``."""
         target = job.spec.target
         if not isinstance(target, HttpTarget) or target.url[4:5] not in "sS":
             return None
@@ -112,8 +120,8 @@ class ConnectionDemand:
             return None
 
 
-class _InstantDemand:
-    """The claimed calls of one instant by origin, and how many connections they have requested."""
+class _SimultaneousCalls:
+    """Counts the calls that start at the same time, and the connections requested for them."""
 
     __slots__ = ("calls", "total")
 

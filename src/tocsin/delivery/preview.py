@@ -6,14 +6,13 @@ from typing import Final
 
 from tocsin.delivery.request import (
     CompiledTarget,
-    encode_input_body,
     placeholder_values,
     standard_headers,
 )
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
-from tocsin.domain.targets.http import BodyKind, HttpTarget
+from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.jobs.trials import RedactedRequest
 
 MASK: Final = "••••••"
@@ -36,15 +35,13 @@ class _MaskedValues(dict[str, str]):
 def preview_request(
     job: Job, execution: Execution, number: int, at: Millis, *, sampled: bool = False
 ) -> RedactedRequest | None:
-    """Render an attempt's masked request; ``None`` for non-HTTP targets."""
+    """Render an attempt's HTTP request with secrets masked; ``None`` for other target kinds."""
     target = job.spec.target
     if not isinstance(target, HttpTarget):
         return None
     compiled = CompiledTarget(target)
     values: Mapping[str, str] = _MaskedValues(placeholder_values(execution, number))
-    brought = execution.input is not None
-    kind = BodyKind.JSON if brought else target.body_kind
-    body = encode_input_body(execution.input) if brought else compiled.body(values)
+    kind, body = compiled.execution_body(execution, values)
     headers = [
         *compiled.headers(values, kind),
         *_standard_header_pairs(execution, number, at, sampled),

@@ -2,7 +2,7 @@
 
 import base64
 from collections.abc import Mapping
-from functools import lru_cache
+from functools import lru_cache, partial
 from urllib.parse import quote
 
 import orjson
@@ -85,7 +85,7 @@ class CompiledTarget:
         """Whether the target has placeholders."""
         self.credentials = None
         if secret:
-            self.credentials = Credentials.of(target)
+            self.credentials = Credentials.from_target(target)
         elif secret_headers or target.auth is not None:
             self.credentials = _cached_credentials(target.auth, secret_headers)
         self.head: RequestHead | None = None
@@ -102,7 +102,7 @@ class CompiledTarget:
         """Return the target URL with its placeholders filled in and percent-encoded."""
         if isinstance(self._url, str):
             return self._url
-        return self._url.render(values, encode=_percent_encode)
+        return self._url.render(values, encode=partial(quote, safe=""))
 
     def body(self, values: Mapping[str, str]) -> bytes:
         """Return the request body with its placeholders filled in."""
@@ -111,6 +111,14 @@ class CompiledTarget:
         if isinstance(self._body, bytes):
             return self._body
         return self._body.render(values).encode()
+
+    def execution_body(
+        self, execution: Execution, values: Mapping[str, str]
+    ) -> tuple[BodyKind, bytes]:
+        """Return an execution's body and its kind. A manual run's input replaces the job's body."""
+        if execution.input is None:
+            return self.target.body_kind, self.body(values)
+        return _JSON, _encode_json(execution.input)
 
     def headers(self, values: Mapping[str, str], kind: BodyKind) -> list[tuple[str, str]]:
         """Render the job's headers, adding a default ``Content-Type`` for the body ``kind``."""
@@ -126,11 +134,11 @@ class CompiledTarget:
 
 
 def placeholder_values(execution: Execution, number: int) -> dict[str, str]:
-    """Return an attempt's placeholder values."""
+    """Return the values of template placeholders, such as ``job_id``, for one attempt."""
     return {
-        "fire_time": _fire_time(execution.period),
-        "fire_time_ms": str(execution.period),
-        "fire_time_s": str(execution.period // 1_000),
+        "fire_time": _fire_time(execution.logical_time),
+        "fire_time_ms": str(execution.logical_time),
+        "fire_time_s": str(execution.logical_time // 1_000),
         "execution_id": execution.id,
         "job_id": execution.job_id,
         "job_name": execution.job_name,
@@ -139,10 +147,10 @@ def placeholder_values(execution: Execution, number: int) -> dict[str, str]:
 
 
 def standard_headers(execution: Execution, number: int, now: Millis) -> str:
-    """The header lines that every call carries.
+    """Return the header lines that Tocsin adds to every outgoing call.
 
-    The id is that of the execution, the same on each attempt, so that a receiver can drop
-    repeats. Nothing in them needs a check: ids, digits, and a name that was checked when the job
+    The id is that of the execution, the same on each attempt, so that a receiver can drop repeats.
+    The values need no validation: they are ids, digits, and a name that was checked when the job
     was saved.
     """
     execution_id = execution.id
@@ -152,28 +160,19 @@ def standard_headers(execution: Execution, number: int, now: Millis) -> str:
         f"Idempotency-Key: {execution_id}\r\n"
         f"Tocsin-Job-Id: {execution.job_id}\r\n"
         f"Tocsin-Job-Name: {execution.job_name}\r\n"
-        f"Tocsin-Fire-Time: {_fire_time(execution.period)}\r\n"
+        f"Tocsin-Fire-Time: {_fire_time(execution.logical_time)}\r\n"
         f"Tocsin-Attempt: {number}\r\n"
         f"traceparent: {traceparent(execution_id, number)}\r\n"
     )
 
 
 _fire_time = lru_cache(1_024)(format_instant)
-"""Many fires share an instant, and each attempt asks for it again."""
-
-
-def encode_input_body(value: Json) -> bytes:
-    """Encode the input of a manually triggered run as a JSON request body."""
-    return _encode_json(value)
+"""A cached timestamp formatter, because many executions have the same fire time."""
 
 
 def _encode_json(value: Json) -> bytes:
     # A copy: what orjson returns holds on to a buffer of some KiB, however short it is.
     return bytes(memoryview(orjson.dumps(value)))
-
-
-def _percent_encode(value: str) -> str:
-    return quote(value, safe="")
 
 
 def _compile_template(text: str) -> str | Template:
@@ -187,8 +186,8 @@ def _compile_template(text: str) -> str | Template:
 def _cached_credentials(
     auth: TargetAuth | None, headers: tuple[tuple[str, str], ...]
 ) -> Credentials | None:
-    """Return cached ``Credentials`` for targets that use secrets only in auth and headers."""
-    return Credentials.of(HttpTarget(url="", auth=auth, headers=headers))
+    """Return the ``Credentials`` that an auth setting and headers refer to, caching the result."""
+    return Credentials.from_target(HttpTarget(url="", auth=auth, headers=headers))
 
 
 def _render_json(value: Json, values: Mapping[str, str]) -> Json:

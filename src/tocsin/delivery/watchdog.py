@@ -9,7 +9,7 @@ from tocsin.domain.instant import Millis
 
 log = structlog.stdlib.get_logger("tocsin.watchdog")
 
-EVERY = 60.0
+PING_INTERVAL = 60.0
 """Seconds between two pings."""
 
 TIMEOUT = 20.0
@@ -40,7 +40,7 @@ class Watchdog:
         if not arrived and not self._failed:
             log.warning(
                 "watchdog.not_reached",
-                error=outcome.error or f"answered {outcome.status}",
+                error=outcome.error or f"HTTP {outcome.status}",
                 meaning="the watchdog service will report this node as down",
             )
         self._failed = not arrived

@@ -52,12 +52,13 @@ _OPERATOR = _VIEWER | {
     Action.ACKNOWLEDGE,
 }
 _EDITOR = _OPERATOR | {Action.DEFINE}
+_OLD_ADMIN = _EDITOR | {Action.ADMIN}
 
 ROLE_ACTIONS: dict[Role, frozenset[Action]] = {
     Role.VIEWER: _VIEWER,
     Role.OPERATOR: _OPERATOR,
     Role.EDITOR: _EDITOR,
-    Role.ADMIN: _EDITOR | {Action.COMMAND, Action.ADMIN},
+    Role.ADMIN: _OLD_ADMIN | {Action.COMMAND},
 }
 """The actions of each role."""
 
@@ -71,16 +72,17 @@ class Grant:
 
     role: Role
     namespace: str = DEFAULT_NAMESPACE
-    """A name, or ``ALL_NAMESPACES``."""
+    """A namespace name, or ``ALL_NAMESPACES``."""
     tags: frozenset[str] | None = None
-    """Only jobs that carry one of these; ``None``: all of the namespace."""
+    """Limits access to jobs with one of these tags; ``None`` allows the whole namespace."""
     actions: frozenset[Action] | None = None
     """A subset of ``GRANTABLE_ACTIONS``; ``None`` means the role's actions."""
 
     @property
-    def allowed(self) -> frozenset[Action]:
-        """The permitted actions: those of ``actions`` if set, or else the role's."""
-        if self.actions is None:
+    def allowed_actions(self) -> frozenset[Action]:
+        """The permitted actions: the explicit ``actions`` list if set, otherwise the role's."""
+        # An admin key that lists all actions of version 0.1.0 was meant to have no limit.
+        if self.actions is None or (self.role is Role.ADMIN and self.actions >= _OLD_ADMIN):
             return ROLE_ACTIONS[self.role]
         return GRANTABLE_ACTIONS[self.role] & self.actions
 
@@ -91,7 +93,7 @@ class Grant:
 
     def allows(self, action: Action) -> bool:
         """Whether the action is permitted."""
-        return action in self.allowed
+        return action in self.allowed_actions
 
     def allows_namespace(self, namespace: str) -> bool:
         """Whether the grant covers a namespace."""
@@ -104,14 +106,14 @@ class Grant:
     def covers(self, other: "Grant") -> bool:
         """Whether this grant includes all permissions of another."""
         return (
-            other.allowed <= self.allowed
+            other.allowed_actions <= self.allowed_actions
             and self.allows_namespace(other.namespace)
             and (self.tags is None or (other.tags is not None and other.tags <= self.tags))
         )
 
 
 UNLIMITED = Grant(role=Role.ADMIN, namespace=ALL_NAMESPACES)
-"""Full access: the first key, and every request if authentication is off."""
+"""Full access, which the first API key has, as does every request if authentication is off."""
 
 
 def is_namespace(text: str) -> bool:

@@ -17,7 +17,7 @@ class Actor(Value, frozen=True, kw_only=True):
     """The author of an audited action."""
 
     type: str
-    """``key``, ``user``, ``system`` (a start, the command line) or ``anonymous`` (auth is off)."""
+    """``key``, ``user``, ``system`` (Tocsin itself) or ``anonymous`` (authentication is off)."""
     id: str | None = None
     name: str = ""
 

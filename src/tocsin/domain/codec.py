@@ -10,16 +10,19 @@ from typing import Any, Generic, NamedTuple, TypeVar, get_args, get_origin
 import orjson
 from msgspec.structs import asdict, fields
 
-from tocsin.domain.codes import CodeRule
+from tocsin.domain.alerts.incident import Link
 from tocsin.domain.duration import Duration, format_duration, parse_duration
 from tocsin.domain.execution import Attempt, ErrorKind, RedirectStep, ResponseExcerpt, Timings
 from tocsin.domain.instant import format_instant, parse_instant
 from tocsin.domain.job import JobSpec, Json
 from tocsin.domain.schedule import Schedule, schedule_from_json
+from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.registry import target_class
+from tocsin.domain.value import Value
 
 T = TypeVar("T")
+S = TypeVar("S", bound=Value)
 
 
 def json_text(value: Any) -> str:
@@ -48,15 +51,19 @@ def _with_decode_cache(codec: _Codec[T]) -> _Codec[T]:
 _CODECS: dict[object, _Codec[Any] | None] = {
     **dict.fromkeys((str, int, float, bool, Mapping)),
     tuple: _Codec(list, tuple),
+    tuple[Link, ...]: _Codec(
+        lambda links: [{"title": link.title, "url": link.url} for link in links],
+        lambda data: tuple(Link(title=link["title"], url=link["url"]) for link in data),
+    ),
     Duration: _Codec(format_duration, parse_duration),
-    CodeRule: _with_decode_cache(_Codec(lambda rule: list(rule.tokens), CodeRule)),
+    StatusCodeSet: _with_decode_cache(_Codec(lambda rule: list(rule.tokens), StatusCodeSet)),
     Schedule: _Codec(Schedule.to_json, schedule_from_json),
     Target: _Codec(methodcaller("to_json"), lambda data: target_class(data).from_json(data)),
 }
 """Codecs by field type; ``None`` for types that are already JSON."""
 
 
-def _allow_none(convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
+def _nullable_codec(convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
     return lambda value: None if value is None else convert(value)
 
 
@@ -66,18 +73,20 @@ def _field_codec(hint: Any) -> _Codec[Any] | None:
             return _CODECS[key]
     if type(None) in get_args(hint):
         codec = _field_codec(get_args(hint)[0])
-        return codec and _Codec(_allow_none(codec.encode), _allow_none(codec.decode))
+        return codec and _Codec(_nullable_codec(codec.encode), _nullable_codec(codec.decode))
     if issubclass(hint, Enum):
         return _Codec(attrgetter("_value_"), {member.value: member for member in hint}.__getitem__)
-    return _with_decode_cache(_struct_codec(hint))
+    return _with_decode_cache(_Codec(*struct_codec(hint)))
 
 
 _OMITTED_IF_NONE = frozenset({"pool"})
-"""Fields added after 0.1.0. Jobs that do not use them keep their stored text."""
+"""Fields added after 0.1.0, omitted when unset so that existing jobs keep their stored text."""
 
 
-def _struct_codec(cls: Any) -> _Codec[Any]:
-    """Derive a codec from a struct's fields.
+def struct_codec(
+    cls: type[S],
+) -> tuple[Callable[[S], dict[str, Any]], Callable[[Mapping[str, Any]], S]]:
+    """Derive a JSON encoder and decoder from a struct's fields.
 
     In decoding, a missing field gets its default, and a field of a newer version is ignored.
     """
@@ -86,7 +95,7 @@ def _struct_codec(cls: Any) -> _Codec[Any]:
     converted = [(name, *codec) for name, codec in codecs.items() if codec]
     optional = names & _OMITTED_IF_NONE
 
-    def encode(value: Any) -> dict[str, Any]:
+    def encode(value: S) -> dict[str, Any]:
         data = asdict(value)
         for name, convert, _ in converted:
             data[name] = convert(data[name])
@@ -95,7 +104,7 @@ def _struct_codec(cls: Any) -> _Codec[Any]:
                 del data[name]
         return data
 
-    def decode(data: Mapping[str, Any]) -> Any:
+    def decode(data: Mapping[str, Any]) -> S:
         values = {**data}
         for name, _, convert in converted:
             if name in values:
@@ -104,12 +113,10 @@ def _struct_codec(cls: Any) -> _Codec[Any]:
             values = {name: values[name] for name in names.intersection(values)}
         return cls(**values)
 
-    return _Codec(encode, decode)
+    return encode, decode
 
 
-spec_to_json: Callable[[JobSpec], dict[str, Any]]
-spec_from_json: Callable[[Mapping[str, Any]], JobSpec]
-spec_to_json, spec_from_json = _struct_codec(JobSpec)
+spec_to_json, spec_from_json = struct_codec(JobSpec)
 
 
 def spec_text(spec: JobSpec) -> str:
@@ -119,18 +126,16 @@ def spec_text(spec: JobSpec) -> str:
 
 def attempts_to_json(attempts: Sequence[Attempt]) -> list[Json]:
     """Encode attempts as JSON."""
-    return [_attempt_to_json(attempt) for attempt in attempts]
+    return list(map(_attempt_to_json, attempts))
 
 
 _started_at = lru_cache(maxsize=64)(format_instant)
-"""Cached, because calls in a burst start together."""
+"""Formats start times with a cache, because many attempts start at the same instant."""
 
 
 def _attempt_to_json(attempt: Attempt) -> Json:
     timings, response = attempt.timings, attempt.response
-    # Omitted without a proxy: it takes space, and older nodes cannot read it.
-    proxied = {} if timings is None or timings.proxy_ms is None else {"proxy_ms": timings.proxy_ms}
-    encoded: dict[str, Json] = {
+    encoded: dict[str, Any] = {
         "number": attempt.number,
         "started_at": _started_at(attempt.started_at),
         "duration_ms": attempt.duration_ms,
@@ -143,7 +148,6 @@ def _attempt_to_json(attempt: Attempt) -> Json:
         else {
             "dns_ms": timings.dns_ms,
             "connect_ms": timings.connect_ms,
-            **proxied,
             "tls_ms": timings.tls_ms,
             "first_byte_ms": timings.first_byte_ms,
             "total_ms": timings.total_ms,
@@ -152,6 +156,9 @@ def _attempt_to_json(attempt: Attempt) -> Json:
         if response is None
         else {"excerpt": response.excerpt, "truncated": response.truncated},
     }
+    # Omitted without a proxy: it takes space, and older nodes cannot read it.
+    if timings is not None and timings.proxy_ms is not None:
+        encoded["timings"]["proxy_ms"] = timings.proxy_ms
     if attempt.send_delay_ms:
         encoded["send_delay_ms"] = attempt.send_delay_ms
     if attempt.steps:

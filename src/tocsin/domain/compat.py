@@ -3,4 +3,4 @@
 NAMES = ("distributed-scheduler", "job-scheduler", "scheduled-db", "task-scheduler")
 
 ROOT = "/compat/"
-"""The URL prefix of all dialects."""
+"""The URL prefix of all emulated scheduler APIs."""

@@ -2,18 +2,19 @@
 
 from bisect import bisect_left
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 
 from tocsin.domain.execution import Execution, State
-from tocsin.domain.instant import Millis
-
-MINUTE: Millis = 60_000
+from tocsin.domain.instant import MINUTE, Millis
 
 BOUNDS_MS = (
     0, 1, 2, 3, 4, 5, 7, 10, 15, 20, 30, 50, 75, 100, 150, 250, 500, 1_000, 2_500, 5_000,
     10_000, 30_000, 60_000, 300_000, 3_600_000,
 )  # fmt: skip
-"""The upper bounds of the lateness histogram in milliseconds; a last bucket takes the rest."""
+"""The upper bounds of the lateness histogram's buckets, in ms. One more bucket is unbounded."""
+
+# Alias for speed: see domain/value.py.
+_SUCCEEDED = State.SUCCEEDED
 
 
 @dataclass(kw_only=True, slots=True)
@@ -33,17 +34,17 @@ class ExecutionCounters:
 
         A record of several skipped fire times counts once for each.
         """
-        match execution.state:
-            case State.SUCCEEDED:
-                self.succeeded += 1
-            case State.FAILED:
-                self.failed += 1
-            case State.CANCELLED:
-                self.cancelled += 1
-            case State.SKIPPED:
-                self.skipped += execution.skipped_count or 1
-            case State.PENDING | State.CLAIMED:
-                return
+        state = execution.state
+        if state is _SUCCEEDED:
+            self.succeeded += 1
+        elif state is State.FAILED:
+            self.failed += 1
+        elif state is State.CANCELLED:
+            self.cancelled += 1
+        elif state is State.SKIPPED:
+            self.skipped += execution.skipped_count or 1
+        else:
+            return
         self.attempts += len(execution.attempts)
         late = lateness(execution)
         if late is not None:
@@ -75,14 +76,7 @@ class ExecutionCounters:
 
     def to_json(self) -> dict[str, int | list[int]]:
         """Encode the counters as JSON for storage."""
-        return {
-            "succeeded": self.succeeded,
-            "failed": self.failed,
-            "cancelled": self.cancelled,
-            "skipped": self.skipped,
-            "attempts": self.attempts,
-            "lateness": self.lateness,
-        }
+        return {one.name: getattr(self, one.name) for one in fields(self)}
 
     @classmethod
     def from_json(cls, data: Mapping[str, int | list[int]]) -> "ExecutionCounters":
@@ -92,14 +86,14 @@ class ExecutionCounters:
 
 def count_outcomes(executions: Iterable[Execution]) -> ExecutionCounters:
     """Count the outcomes, attempts and lateness of a batch of executions."""
-    tally = ExecutionCounters()
+    counters = ExecutionCounters()
     for execution in executions:
-        tally.add(execution)
-    return tally
+        counters.add(execution)
+    return counters
 
 
 def lateness(execution: Execution) -> Millis | None:
-    """Return how late the first attempt's request left; ``None`` without attempts."""
+    """Return how long after its due time the first request was sent; ``None`` without attempts."""
     if not execution.attempts:
         return None
     first = execution.attempts[0]

@@ -1,4 +1,4 @@
-"""Named credentials: how to authenticate to a set of origins."""
+"""Named credentials, which authenticate a job's requests to specific hosts."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -21,7 +21,7 @@ CredentialType: TypeAlias = Literal[
 ]
 
 CAPABILITY = "credential"
-"""Keeps a job from nodes that would call its URL without the credential."""
+"""The node capability for credentials, so that older nodes never call the URL without one."""
 
 TOKEN_REJECTED = "sent the credential"  # noqa: S105
 """Part of the error of an attempt whose token was rejected and discarded."""
@@ -48,7 +48,7 @@ _AWS_SIGNING_NAMES = {"lambda-url": "lambda", "appsync-api": "appsync", "email":
 
 
 class Credential(Value, frozen=True, kw_only=True):
-    """A credential's definition. ``CredentialIn`` describes the fields."""
+    """A stored way to authenticate requests; the API schema ``CredentialIn`` lists its fields."""
 
     type: CredentialType
     origins: tuple[str, ...]
@@ -78,12 +78,12 @@ class Credential(Value, frozen=True, kw_only=True):
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Self:
-        """Decode a validated definition."""
+        """Decode a validated credential definition."""
         return convert({name: value for name, value in data.items() if value is not None}, cls)
 
     @property
     def provider(self) -> str:
-        """``oauth2``, ``google``, ``aws`` or ``tls``."""
+        """The provider of the credential: ``oauth2``, ``google``, ``aws`` or ``tls``."""
         return self.type.partition("_")[0]
 
     def require_library(self) -> None:
@@ -102,7 +102,7 @@ class Credential(Value, frozen=True, kw_only=True):
         return replace(self, **{name: text.render(values) for name, text in texts.items()})
 
     def allows(self, url: str) -> bool:
-        """Whether a valid URL has one of the origins."""
+        """Whether the credential may be sent to a URL, that is, to one of its ``origins``."""
         return origin_of(url) in map(origin_of, self.origins)
 
     def audience_for(self, url: str) -> str:
@@ -113,7 +113,7 @@ class Credential(Value, frozen=True, kw_only=True):
         return origin_of(url) if "{{" in without_query else without_query
 
     def aws_scope(self, url: str) -> tuple[str, str]:
-        """Return the service and the region to sign for; each is empty if unknown."""
+        """Return the AWS service and region for signing a request to a URL; empty if unknown."""
         host = _AWS_HOST.fullmatch(urlsplit(url).hostname or "")
         if host is None:
             return self.service, self.region
@@ -131,10 +131,10 @@ class CredentialUse(Value, frozen=True, kw_only=True):
     name: str
     url: str
     type: CredentialType | None = None
-    """The only type that fits: ``tls`` for a request with its own ``Authorization`` header."""
+    """The required credential type; ``tls`` if the request has its own ``Authorization`` header."""
 
-    def problem(self, credential: Credential | None) -> tuple[str, str] | None:
-        """Return a message and an error code if the credential is missing or does not fit."""
+    def find_problem(self, credential: Credential | None) -> tuple[str, str] | None:
+        """Return an error message and code if the credential is missing or unusable for the URL."""
         subject = f"the credential {self.name}"
         if credential is None:
             remedy = f"create it with `tocsin credentials set {self.name} FILE`"
@@ -170,18 +170,18 @@ def origin_of(url: str) -> str:
 
 
 class IdentityGrants:
-    """The namespaces that may use the node's own cloud identities."""
+    """Which namespaces may authenticate with the server's own AWS or Google identity."""
 
     def __init__(self, setting: str = "") -> None:
-        """Parse ``aws:billing,google:*``; raises ``ValueError``."""
+        """Parse ``CLOUD:NAMESPACE`` pairs such as ``aws:billing``, or raise ``ValueError``."""
         self._grants = {one.strip() for one in setting.split(",")} - {""}
         for grant in self._grants:
             cloud, _, name = grant.partition(":")
             if cloud not in _CLOUD_LIBRARIES or not (name == ALL_NAMESPACES or is_namespace(name)):
                 raise ValueError(f"{grant!r} is not aws:NAMESPACE or google:NAMESPACE")
 
-    def problem(self, namespace: str, credential: Credential) -> str | None:
-        """Return a message if the credential uses an identity that the namespace may not."""
+    def find_problem(self, namespace: str, credential: Credential) -> str | None:
+        """Return an error if a credential uses a node identity that the namespace may not use."""
         grant, wildcard = (f"{credential.provider}:{one}" for one in (namespace, ALL_NAMESPACES))
         if not credential.node_identity or self._grants & {grant, wildcard}:
             return None

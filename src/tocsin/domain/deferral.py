@@ -1,4 +1,4 @@
-"""The settings of a target whose attempts finish later, outside of any node."""
+"""The settings of a target whose work continues elsewhere and reports its result later."""
 
 from enum import StrEnum
 from typing import Any, Final, Self
@@ -15,13 +15,13 @@ class OnSilence(StrEnum):
     """What happens to an attempt whose heartbeat is overdue."""
 
     FAIL = "fail"
-    """It fails with a timeout, and may be retried."""
+    """The attempt fails with a timeout, and may be retried."""
     WAIT = "wait"
-    """It stays running and opens an incident. An unknown outcome is never retried."""
+    """The attempt keeps running and opens an incident. An unknown outcome is never retried."""
 
 
 class Deferral(Value, frozen=True, kw_only=True):
-    """The time limits of a deferred attempt."""
+    """The time limits of an attempt that an external worker completes and reports later."""
 
     deadline: Millis | None = HOUR
     """The maximum duration, from the call or from when a worker accepted the attempt."""
@@ -30,10 +30,10 @@ class Deferral(Value, frozen=True, kw_only=True):
     pickup_timeout: Millis | None = None
     """If set, no call is made: the attempt waits this long for a worker to accept it."""
     waits_for: str = "a worker"
-    """The worker that is needed, for messages."""
+    """A description of the required worker, for error messages."""
 
     def to_json(self) -> dict[str, Any]:
-        """Encode the settings that users choose."""
+        """Encode the user-configurable time limits as JSON."""
         deadline, timeout = self.deadline, self.heartbeat_timeout
         return {
             "deadline": deadline and format_duration(deadline),
@@ -43,7 +43,7 @@ class Deferral(Value, frozen=True, kw_only=True):
 
     @classmethod
     def from_json(cls, data: dict[str, Any]) -> Self:
-        """Decode the output of ``to_json``."""
+        """Decode the time limits from the output of ``to_json``."""
         deadline, timeout = data["deadline"], data["heartbeat_timeout"]
         return cls(
             deadline=deadline and parse_duration(deadline),

@@ -1,4 +1,4 @@
-"""Deferred attempts, which belong to no node and end with a report from their worker.
+"""Deferred attempts: attempts that an external worker completes and reports later.
 
 Each transition is a pure function from one ``DeferredRun`` to the next, and is safe to repeat.
 """
@@ -32,28 +32,28 @@ from tocsin.domain.value import Value
 ACCEPTED = 202
 
 REVIEW_INTERVAL: Millis = MINUTE
-"""How often a running attempt is compared with its job's maximum duration."""
+"""How often a running attempt is checked against its job's maximum duration."""
 
 RESPONSE_GRACE: Millis = 15 * SECOND
-"""Time for a node to store the response, after the call's timeout."""
+"""The extra time after a call's timeout in which the node may still store the response."""
 
 _NO_RESPONSE = frozenset({None, 502, 504})
-"""With these statuses, a gateway reports that it got no response either."""
+"""The statuses that leave a call's outcome unknown: no response, or a gateway error."""
 
 
 class Phase(StrEnum):
     """The progress of a deferred attempt."""
 
     WAITING = "waiting"
-    """No worker has accepted it yet."""
+    """No worker has accepted the attempt yet."""
     CALLING = "calling"
-    """The request is on its way."""
+    """The HTTP request is in progress."""
     RUNNING = "running"
     ENDED = "ended"
 
 
 class DeferredAttempt(Value, frozen=True, kw_only=True):
-    """The stored state of a deferred attempt. It joins ``Execution.attempts`` when it ends."""
+    """The stored state of an attempt that an external worker is completing."""
 
     execution_id: str
     number: int
@@ -62,21 +62,23 @@ class DeferredAttempt(Value, frozen=True, kw_only=True):
     deferral: Deferral
     phase: Phase
     node: str
-    """The name of the node that handed it over."""
+    """The name of the node that passed the attempt to its worker."""
     worker: str | None = None
     token_hash: str | None = None
     secrets: tuple[str, ...] = ()
     """The names of the secrets that the worker received."""
+    encrypted_tokens: str = ""
+    """The tokens of the job's credential that the worker received, for masking its reports."""
     started_at: Millis
     start_by: Millis
-    """When it must have left the phase ``waiting`` or ``calling``."""
+    """The deadline for leaving the phase ``waiting`` or ``calling``."""
     review_at: Millis
     excused_until: Millis = 0
     """No timeout applies before this instant, because Tocsin could not receive reports."""
     heartbeat_at: Millis | None = None
     silent: bool = False
     overran: bool = False
-    """Whether an alert was raised for an overdue heartbeat, and for its duration."""
+    """Whether an alert was raised for a missing heartbeat (``silent``) or for running too long."""
     silence_message: str = ""
     reported: bool = False
     """Whether the worker's result has arrived."""
@@ -86,11 +88,11 @@ class DeferredAttempt(Value, frozen=True, kw_only=True):
     output_offset: int = 0
     """The number of output bytes that the worker has sent or skipped."""
     held_output: str = ""
-    """The encrypted end of the output, if it is an incomplete character or may begin a secret."""
+    """Encrypted trailing output that is withheld, as it may be part of a character or a secret."""
     details: dict[str, Any] = field(default_factory=dict)
-    """Shown to users, and copied to the attempt's record."""
+    """Details that are shown to users, and copied to the attempt's final record."""
     state: dict[str, Any] = field(default_factory=dict)
-    """Private to the kind of target."""
+    """State that only the target kind interprets, such as the progress of each runner."""
 
     @property
     def deadline_at(self) -> Millis | None:
@@ -101,7 +103,7 @@ class DeferredAttempt(Value, frozen=True, kw_only=True):
         return self.started_at + deadline
 
 
-class Result(Value, frozen=True, kw_only=True):
+class WorkerResult(Value, frozen=True, kw_only=True):
     """The outcome of a deferred attempt; a success unless ``error_kind`` is set."""
 
     error_kind: ErrorKind | None = None
@@ -117,7 +119,7 @@ class Result(Value, frozen=True, kw_only=True):
 
 
 class DeferredRun(Value, frozen=True, kw_only=True):
-    """A deferred attempt with its execution and the job's current definition."""
+    """An attempt that an external worker completes, together with its execution and its job."""
 
     attempt: DeferredAttempt
     execution: Execution
@@ -125,7 +127,7 @@ class DeferredRun(Value, frozen=True, kw_only=True):
     """``None`` if the job was purged or is unreadable."""
     signals: tuple[Signal, ...] = ()
     output: tuple[NewOutput, ...] = ()
-    """Alerts and output that a transition produced, for the store to write."""
+    """The alerts (``signals``) and output of the last state change, for the store to write."""
 
     @property
     def should_stop(self) -> bool:
@@ -136,7 +138,7 @@ class DeferredRun(Value, frozen=True, kw_only=True):
 def new_attempt(
     execution: Execution, job: Job, *, node: str, token_hash: str | None, now: Millis
 ) -> DeferredAttempt:
-    """Build the next attempt of a claimed execution whose target has a ``deferral``."""
+    """Build the next attempt of an execution whose work an external worker will complete."""
     target = job.spec.target
     deferral = target.deferral
     assert deferral is not None  # noqa: S101  # the caller has checked
@@ -157,16 +159,16 @@ def new_attempt(
     )
 
 
-def with_attempt(run: DeferredRun, **changes: Any) -> DeferredRun:
-    """Return the run with changed fields of its attempt."""
+def update_attempt(run: DeferredRun, **changes: Any) -> DeferredRun:
+    """Return a copy of the run with the given fields of its attempt changed."""
     return replace(run, attempt=replace(run.attempt, **changes))
 
 
-def accept(run: DeferredRun, worker: str, now: Millis) -> DeferredRun:
+def assign_worker(run: DeferredRun, worker: str, now: Millis) -> DeferredRun:
     """Assign a waiting attempt to a worker; any other attempt is left unchanged."""
     if run.attempt.phase is not Phase.WAITING:
         return run
-    return with_attempt(
+    return update_attempt(
         run, phase=Phase.RUNNING, worker=worker, started_at=now, heartbeat_at=now, silent=False
     )
 
@@ -174,29 +176,29 @@ def accept(run: DeferredRun, worker: str, now: Millis) -> DeferredRun:
 def heartbeat(
     run: DeferredRun, now: Millis, details: Mapping[str, Any] | None = None
 ) -> DeferredRun:
-    """Record that the worker is alive, and merge ``details`` into the attempt's."""
+    """Record that the worker is alive, and add the ``details`` that it reported to the attempt."""
     attempt = run.attempt
     if attempt.phase in {Phase.WAITING, Phase.ENDED}:
         return run
     merged = {**attempt.details, **(details or {})}
-    return with_attempt(run, phase=Phase.RUNNING, heartbeat_at=now, silent=False, details=merged)
+    return update_attempt(run, phase=Phase.RUNNING, heartbeat_at=now, silent=False, details=merged)
 
 
 def record_response(
     run: DeferredRun, call: Attempt, *, written: bool, retry_after: Millis | None, now: Millis
 ) -> DeferredRun:
-    """Apply the outcome of the HTTP call; any response but 202 is the attempt's result."""
+    """Record the target's HTTP response: 202 keeps the attempt open, any other status ends it."""
     attempt = run.attempt
     if attempt.phase is Phase.ENDED:
         return run
     status = call.http_status
-    run = with_attempt(run, http_status=status, response=call.response, timings=call.timings)
+    run = update_attempt(run, http_status=status, response=call.response, timings=call.timings)
     unknown = written and call.error_kind is not None and status in _NO_RESPONSE
     if status == ACCEPTED:
         return heartbeat(run, now)
-    if unknown and (attempt.phase is Phase.RUNNING or waits_in_silence(attempt)):
-        return with_attempt(run, phase=Phase.RUNNING)
-    result = Result(
+    if unknown and (attempt.phase is Phase.RUNNING or waits_for_lost_worker(attempt)):
+        return update_attempt(run, phase=Phase.RUNNING)
+    result = WorkerResult(
         error_kind=call.error_kind,
         error=call.error,
         retry=True if call.error_kind is ErrorKind.LOST else None,
@@ -206,11 +208,11 @@ def record_response(
     return end_attempt(run, result, now)
 
 
-def finish(run: DeferredRun, result: Result, now: Millis) -> DeferredRun:
-    """Apply the worker's result. Only the first one counts."""
+def finish(run: DeferredRun, result: WorkerResult, now: Millis) -> DeferredRun:
+    """Apply the result that the worker reported. Repeated results are ignored."""
     if run.attempt.reported:
         return run
-    run = with_attempt(run, reported=True)
+    run = update_attempt(run, reported=True)
     if run.attempt.phase is Phase.ENDED:
         return _record_late_result(run, result, now)
     if result.error_kind is ErrorKind.CANCELLED and not run.execution.cancelling:
@@ -228,20 +230,20 @@ def cancel(run: DeferredRun, reason: Reason, now: Millis, *, force: bool = False
         error = "cancelled without confirmation; the work may still be running"
     else:
         return run
-    return end_attempt(run, Result(error_kind=ErrorKind.CANCELLED, error=error), now)
+    return end_attempt(run, WorkerResult(error_kind=ErrorKind.CANCELLED, error=error), now)
 
 
-def mark_silent(run: DeferredRun, message: str, now: Millis) -> DeferredRun:
+def mark_worker_missing(run: DeferredRun, message: str, now: Millis) -> DeferredRun:
     """Keep the attempt open although its worker is missing, and raise an alert once."""
     attempt = run.attempt
     if attempt.silent or attempt.phase is Phase.ENDED:
         return run
-    run = with_attempt(run, silent=True, silence_message=message)
-    return replace(run, signals=(*run.signals, silence_signal(run.attempt, now)))
+    run = update_attempt(run, silent=True, silence_message=message)
+    return replace(run, signals=(*run.signals, missing_worker_signal(run.attempt, now)))
 
 
-def silence_signal(attempt: DeferredAttempt, now: Millis) -> Signal:
-    """Build the alert signal for a silent attempt."""
+def missing_worker_signal(attempt: DeferredAttempt, now: Millis) -> Signal:
+    """Build the alert for an attempt whose worker is missing or has stopped sending heartbeats."""
     trouble = Trouble.MISSED if attempt.phase is Phase.WAITING else Trouble.STALE
     return Signal(
         kind=SubjectKind.JOB,
@@ -256,12 +258,12 @@ def silence_signal(attempt: DeferredAttempt, now: Millis) -> Signal:
     )
 
 
-def waits_in_silence(attempt: DeferredAttempt) -> bool:
-    """Whether an unknown outcome keeps the attempt open instead of failing it."""
+def waits_for_lost_worker(attempt: DeferredAttempt) -> bool:
+    """Whether the attempt stays open, instead of failing, if its worker stops reporting."""
     return attempt.deferral.on_silence is OnSilence.WAIT
 
 
-def end_attempt(run: DeferredRun, result: Result, now: Millis) -> DeferredRun:
+def end_attempt(run: DeferredRun, result: WorkerResult, now: Millis) -> DeferredRun:
     """End an open attempt, and finish its execution or schedule a retry."""
     execution, job = run.execution, run.job
     ended = _ended_attempt(run.attempt, result, now)
@@ -286,10 +288,10 @@ def end_attempt(run: DeferredRun, result: Result, now: Millis) -> DeferredRun:
         )
         if after.live and (reason := cancellation_reason(after, job)) is not None:
             after = close_execution(after, State.CANCELLED, reason, now)
-    return replace(with_attempt(run, phase=Phase.ENDED), execution=after)
+    return replace(update_attempt(run, phase=Phase.ENDED), execution=after)
 
 
-def _ended_attempt(attempt: DeferredAttempt, result: Result, now: Millis) -> Attempt:
+def _ended_attempt(attempt: DeferredAttempt, result: WorkerResult, now: Millis) -> Attempt:
     details = {**attempt.details, **(result.details or {})}
     if attempt.worker is not None:
         details.setdefault("worker", attempt.worker)
@@ -307,8 +309,8 @@ def _ended_attempt(attempt: DeferredAttempt, result: Result, now: Millis) -> Att
     )
 
 
-def _record_late_result(run: DeferredRun, result: Result, now: Millis) -> DeferredRun:
-    """Note a result on an attempt that has ended. A success replaces a retry that still waits."""
+def _record_late_result(run: DeferredRun, result: WorkerResult, now: Millis) -> DeferredRun:
+    """Record a result that arrived after the attempt ended. A success cancels a pending retry."""
     execution, number = run.execution, run.attempt.number
     if number > len(execution.attempts):
         return run
@@ -318,12 +320,12 @@ def _record_late_result(run: DeferredRun, result: Result, now: Millis) -> Deferr
         attempts[number - 1] = _ended_attempt(run.attempt, result, now)
         after = close_execution(execution, State.SUCCEEDED, None, now, attempts=tuple(attempts))
         return replace(run, execution=after)
-    late = {**(result.details or {}), "status": _status(result), "error": result.error}
+    late = {**(result.details or {}), "status": _result_status(result), "error": result.error}
     attempts[number - 1] = replace(ended, details={**(ended.details or {}), "late_result": late})
     return replace(run, execution=replace(execution, attempts=tuple(attempts)))
 
 
-def _status(result: Result) -> str:
+def _result_status(result: WorkerResult) -> str:
     if result.error_kind is None:
         return State.SUCCEEDED.value
     return (State.CANCELLED if result.error_kind is ErrorKind.CANCELLED else State.FAILED).value

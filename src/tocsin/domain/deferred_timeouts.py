@@ -1,19 +1,20 @@
-"""The timeouts of deferred attempts: start, heartbeat, deadline and maximum duration."""
+"""The start, heartbeat and duration timeouts of attempts that external workers complete."""
 
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.job_signals import overrun_signal
 from tocsin.domain.alerts.policy import AlertPolicy
+from tocsin.domain.command_runs import silent_runners
 from tocsin.domain.deferred import (
     REVIEW_INTERVAL,
     DeferredAttempt,
     DeferredRun,
     Phase,
-    Result,
+    WorkerResult,
     end_attempt,
-    mark_silent,
-    waits_in_silence,
-    with_attempt,
+    mark_worker_missing,
+    update_attempt,
+    waits_for_lost_worker,
 )
 from tocsin.domain.duration import format_duration
 from tocsin.domain.execution import ErrorKind
@@ -21,14 +22,21 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.settle import rescue_execution
 
 OUTAGE_GRACE: Millis = MINUTE
-"""Time to resend a result after an outage of Tocsin, if there is no heartbeat timeout."""
+"""The time that a worker without heartbeats has to resend a result after an outage of Tocsin."""
+
+_NAMED_RUNNERS = 3
 
 
 def next_check(attempt: DeferredAttempt) -> Millis | None:
     """Return when ``check_timeouts`` is next needed; ``None`` if the attempt has ended."""
     if attempt.phase is Phase.ENDED:
         return None
-    limits = (attempt.review_at, attempt.deadline_at, _start_by(attempt), _silent_at(attempt))
+    limits = (
+        attempt.review_at,
+        attempt.deadline_at,
+        _start_deadline(attempt),
+        _heartbeat_deadline(attempt),
+    )
     return max(attempt.excused_until, min(at for at in limits if at is not None))
 
 
@@ -45,21 +53,21 @@ def check_timeouts(
     if available_since > attempt.started_at:
         excused_until = available_since + (attempt.deferral.heartbeat_timeout or OUTAGE_GRACE)
         if now < excused_until:
-            return with_attempt(run, excused_until=excused_until)
-    run = with_attempt(run, review_at=now + REVIEW_INTERVAL)
+            return update_attempt(run, excused_until=excused_until)
+    run = update_attempt(run, review_at=now + REVIEW_INTERVAL)
     if _has_passed(attempt.deadline_at, now):
         limit = format_duration(attempt.deferral.deadline or 0)
-        retry = False if waits_in_silence(attempt) else None
+        retry = False if waits_for_lost_worker(attempt) else None
         return _time_out(run, f"no result within the deadline of {limit}", now, retry=retry)
-    if _has_passed(_start_by(attempt), now):
-        return _on_not_started(run, now)
-    if _has_passed(_silent_at(attempt), now):
-        return _on_silence(run, now)
+    if _has_passed(_start_deadline(attempt), now):
+        return _on_start_timeout(run, now)
+    if _has_passed(_heartbeat_deadline(attempt), now):
+        return _on_heartbeat_timeout(run, now)
     return _check_duration(run, policy, now)
 
 
 def rewind_attempt(attempt: DeferredAttempt, now: Millis) -> DeferredAttempt:
-    """Move the times that were recorded while the clock was ahead back to ``now``."""
+    """Correct an attempt's timestamps that lie in the future because the clock was set back."""
     ahead = max(0, attempt.started_at - now)
     grace = attempt.deferral.heartbeat_timeout or OUTAGE_GRACE
     return replace(
@@ -76,11 +84,11 @@ def _has_passed(at: Millis | None, now: Millis) -> bool:
     return at is not None and at <= now
 
 
-def _start_by(attempt: DeferredAttempt) -> Millis | None:
+def _start_deadline(attempt: DeferredAttempt) -> Millis | None:
     return None if attempt.phase is Phase.RUNNING else attempt.start_by
 
 
-def _silent_at(attempt: DeferredAttempt) -> Millis | None:
+def _heartbeat_deadline(attempt: DeferredAttempt) -> Millis | None:
     timeout = attempt.deferral.heartbeat_timeout
     if timeout is None or attempt.silent or attempt.phase is Phase.CALLING:
         return None
@@ -88,32 +96,39 @@ def _silent_at(attempt: DeferredAttempt) -> Millis | None:
 
 
 def _time_out(run: DeferredRun, error: str, now: Millis, *, retry: bool | None) -> DeferredRun:
-    return end_attempt(run, Result(error_kind=ErrorKind.TIMEOUT, error=error, retry=retry), now)
+    return end_attempt(
+        run, WorkerResult(error_kind=ErrorKind.TIMEOUT, error=error, retry=retry), now
+    )
 
 
-def _on_not_started(run: DeferredRun, now: Millis) -> DeferredRun:
+def _on_start_timeout(run: DeferredRun, now: Millis) -> DeferredRun:
     attempt, deferral = run.attempt, run.attempt.deferral
     if attempt.phase is Phase.WAITING:
         waited = format_duration(deferral.pickup_timeout or 0)
         error = f"not started: waited {waited} for {deferral.waits_for}"
         return _time_out(run, error, now, retry=False)
     # The node stopped during the call, which may have arrived.
-    if waits_in_silence(attempt):
-        return with_attempt(run, phase=Phase.RUNNING)
+    if waits_for_lost_worker(attempt):
+        return update_attempt(run, phase=Phase.RUNNING)
     if run.execution.cancelling:
         return _time_out(run, "the cancellation was not confirmed", now, retry=False)
     after = rescue_execution(run.execution, run.job, node=attempt.node, now=now)
-    return replace(with_attempt(run, phase=Phase.ENDED), execution=after)
+    return replace(update_attempt(run, phase=Phase.ENDED), execution=after)
 
 
-def _on_silence(run: DeferredRun, now: Millis) -> DeferredRun:
+def _on_heartbeat_timeout(run: DeferredRun, now: Millis) -> DeferredRun:
     attempt = run.attempt
     timeout = format_duration(attempt.deferral.heartbeat_timeout or 0)
     if attempt.phase is Phase.WAITING:
-        return mark_silent(run, f"waiting for {attempt.deferral.waits_for} for {timeout}", now)
+        return mark_worker_missing(
+            run, f"waiting for {attempt.deferral.waits_for} for {timeout}", now
+        )
     error = f"no heartbeat for {timeout}"
-    if waits_in_silence(attempt):
-        return mark_silent(run, f"{error}; the work may still be running", now)
+    if names := silent_runners(run, now):
+        others = len(names) - _NAMED_RUNNERS
+        error += f" from {', '.join(names[:_NAMED_RUNNERS])}" + f" and {others} more" * (others > 0)
+    if waits_for_lost_worker(attempt):
+        return mark_worker_missing(run, f"{error}; the work may still be running", now)
     return _time_out(run, error, now, retry=None)
 
 
@@ -124,4 +139,4 @@ def _check_duration(run: DeferredRun, policy: AlertPolicy, now: Millis) -> Defer
     signal = overrun_signal(run.job, attempt.started_at, policy, now)
     if signal is None:
         return run
-    return replace(with_attempt(run, overran=True), signals=(*run.signals, signal))
+    return replace(update_attempt(run, overran=True), signals=(*run.signals, signal))

@@ -57,12 +57,12 @@ def parse_duration(value: str | int | float) -> Millis:
     elif isinstance(value, float) and math.isfinite(value):
         exact = round(value * 1_000) if abs(value) <= MAX_DURATION else -1
     else:
-        raise ValueError(f"is not {_ACCEPTED}")
+        raise ValueError(f"must be {_ACCEPTED}")
     if not 0 <= exact <= MAX_DURATION:
         raise ValueError(f"is out of range: 0s to {format_duration(MAX_DURATION)} is accepted")
     ms = int(exact)
     if ms != exact:
-        raise ValueError(f"{value!r} is finer than a millisecond, the smallest step there is")
+        raise ValueError(f"{value!r} must be a whole number of milliseconds")
     return ms
 
 
@@ -91,7 +91,7 @@ def _parse_duration_text(text: str) -> Decimal:
         raise NoFixedLengthError(
             f"{text!r} has years or months, which have no fixed length: expected {_ACCEPTED}"
         )
-    raise ValueError(f"{text!r} is not {_ACCEPTED}")
+    raise ValueError(f"{text!r} is invalid: expected {_ACCEPTED}")
 
 
 def _parse_decimal(text: str) -> Decimal:
@@ -105,7 +105,7 @@ def format_duration(duration: Millis) -> str:
     The result round-trips through `parse_duration`. Raises ``ValueError`` for a negative duration.
     """
     if duration < 0:
-        raise ValueError("a duration is never negative")
+        raise ValueError("a duration must not be negative")
     if duration == 0:
         return "0s"
     text = ""

@@ -25,7 +25,7 @@ from tocsin.domain.networks import (
 
 _NAME = re.compile(r"(\*\.)?[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?")
 _PORTS = re.compile(r"(\d{1,5})(?:-(\d{1,5}))?")
-_ONLY_ALLOWED = "only what is on the allow list may be called (TOCSIN_EGRESS_DENY has *)"
+_ONLY_ALLOWED = "only addresses on the allow list may be called (TOCSIN_EGRESS_DENY has *)"
 _LOOPBACK = (parse_address("127.0.0.1"), parse_address("::1"))
 
 
@@ -34,10 +34,10 @@ class HostRule:
     """An allow or deny entry: a network, host or wildcard domain, with an optional port."""
 
     text: str
-    """The original text."""
+    """The rule as it was configured, for error messages."""
     network: Network | None = None
     name: str | None = None
-    """Lower case; a leading dot matches subdomains."""
+    """The host name in lower case; a leading dot matches subdomains."""
     port: int | None = None
 
     def matches(self, host: str, port: int, addresses: Iterable[Address]) -> bool:
@@ -55,7 +55,7 @@ def parse_host_rules(text: str) -> tuple[HostRule, ...]:
     return tuple(_parse_host_rule(one.strip()) for one in text.split(",") if one.strip())
 
 
-def read_ports(text: str) -> tuple[range, ...]:
+def parse_ports(text: str) -> tuple[range, ...]:
     """Parse comma-separated ports and port ranges; raises ``ValueError`` for an invalid entry."""
     found = []
     for one in text.split(","):
@@ -117,7 +117,7 @@ def _allow_list_hint(host: str, port: int, address: Address | None) -> str:
 
 
 def _parse_single_port(text: str, whole: str) -> int:
-    ports = read_ports(text)
+    ports = parse_ports(text)
     if len(ports) != 1 or len(ports[0]) != 1:
         raise ValueError(f"{whole!r} has a port that is not a number from 1 to 65535")
     return ports[0].start
@@ -132,10 +132,10 @@ class EgressRules:
     only_allowed: bool = False
     """Whether only the allow list is reachable."""
     ports: tuple[range, ...] = ()
-    """Empty: every port."""
+    """The allowed ports; empty allows all."""
 
     @classmethod
-    def read(
+    def parse(
         cls, *, allow: str = "", deny: str = "", ports: str = "", own: str = ""
     ) -> "EgressRules":
         """Parse the egress settings; raises ``ValueError`` for an invalid entry.
@@ -147,7 +147,7 @@ class EgressRules:
             allow=parse_host_rules(f"{allow},{own}"),
             deny=parse_host_rules(",".join(one for one in denied if one != "*")),
             only_allowed="*" in denied,
-            ports=read_ports(ports),
+            ports=parse_ports(ports),
         )
 
     def why_forbidden(self, host: str, port: int, address: str) -> str | None:
@@ -171,8 +171,8 @@ class EgressRules:
         if address is not None:
             return self._check_address(host, port, address)
         if host == "localhost" or host.endswith(".localhost"):
-            whys = [self._check_address(host, port, one) for one in _LOOPBACK]
-            return None if None in whys else whys[0]
+            reasons = [self._check_address(host, port, one) for one in _LOOPBACK]
+            return None if None in reasons else reasons[0]
         for rule in self.deny:
             if rule.network is None and rule.matches(host, port, ()):
                 return f"{rule.text} is on the deny list (TOCSIN_EGRESS_DENY)"
@@ -197,10 +197,10 @@ class EgressRules:
         special = why_not_public(address)
         for rule in self.allow:
             # An ambiguous address must be allowed in every interpretation.
-            holds = rule.matches(host, port, (address,)) or (
+            matches = rule.matches(host, port, (address,)) or (
                 bool(inner) and all(rule.matches(host, port, (one,)) for one in inner)
             )
-            if holds and (
+            if matches and (
                 rule.network is not None or not (special and requires_network_rule(address))
             ):
                 return None if rule.port is not None else self._check_port(port)

@@ -5,7 +5,7 @@ All errors derive from ``TocsinError``, and storage errors from ``StoreError``. 
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -42,17 +42,10 @@ class InvalidInput(TocsinError):
         """Whether the only problem is a duplicate name."""
         return all(problem.code == "name_taken" for problem in self.problems)
 
-    def under(self, prefix: str) -> "InvalidInput":
+    def with_prefix(self, prefix: str) -> "InvalidInput":
         """Return a copy with ``prefix`` added to each field path."""
         return InvalidInput(
-            [
-                FieldProblem(
-                    field=f"{prefix}.{p.field}" if p.field else prefix,
-                    message=p.message,
-                    code=p.code,
-                )
-                for p in self.problems
-            ]
+            [replace(p, field=f"{prefix}.{p.field}" if p.field else prefix) for p in self.problems]
         )
 
 
@@ -69,7 +62,7 @@ class Forbidden(TocsinError):
 
 
 class Conflict(TocsinError):
-    """The present state forbids the change; nothing was changed."""
+    """The resource's current state does not allow the change; nothing was changed."""
 
     code = "conflict"
 
@@ -139,7 +132,7 @@ class SchemaMismatch(StoreError):
     code = "schema_mismatch"
 
 
-class Revoked(StoreError):
+class LeaseRevoked(StoreError):
     """Another node revoked this process's lease, so the process lost its claimed executions."""
 
     code = "revoked"

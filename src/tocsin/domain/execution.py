@@ -111,9 +111,9 @@ class RedirectStep(Value, frozen=True, kw_only=True):
 
     method: str
     url: str
-    """Without query values, which may be credentials."""
+    """The URL without its query values, which may be credentials."""
     status: int | None
-    """``None`` if there was no response."""
+    """The HTTP status; ``None`` if there was no response."""
 
 
 class Attempt(Value, frozen=True, kw_only=True):
@@ -152,13 +152,13 @@ class Execution(Value, frozen=True, kw_only=True):
     state: State
     reason: Reason | None = None
     queued: bool = False
-    """Whether it waits for older executions of its job to end (overlap ``queue``)."""
+    """Whether the execution waits for older ones of its job to end (overlap ``queue``)."""
     available_at: Millis | None = None
-    """While pending: when it may be claimed; ``None`` while it waits for its job's pool."""
+    """When a pending execution may be claimed; ``None`` while it waits for its job's pool."""
     lane: int
     exact: bool
     owner: str | None = None
-    """The incarnation that claimed it last."""
+    """The id of the node process that last claimed the execution."""
     retry_of: str | None = None
     original_fire_time: Millis | None = None
     """For a manual retry: the fire time of the first execution in its chain of retries."""
@@ -171,7 +171,7 @@ class Execution(Value, frozen=True, kw_only=True):
     finished_at: Millis | None = None
 
     @property
-    def period(self) -> Millis:
+    def logical_time(self) -> Millis:
         """The fire time sent to the target; a manual retry uses the original execution's."""
         if self.retry_of is None:
             return self.fire_time
@@ -181,7 +181,7 @@ class Execution(Value, frozen=True, kw_only=True):
 
     @property
     def waits_for_pool(self) -> bool:
-        """Whether the execution is due, and in the queue of its job's pool."""
+        """Whether the execution is due but is waiting for capacity in its job's pool."""
         return self.state is _PENDING and self.available_at is None
 
     @property
@@ -191,12 +191,12 @@ class Execution(Value, frozen=True, kw_only=True):
 
     @property
     def deferred(self) -> bool:
-        """Whether its attempt was handed over to a worker, so that no node owns it."""
+        """Whether an external worker is completing the attempt, so that no node owns it."""
         return self.state is _CLAIMED and self.owner is None
 
     @property
     def cancelling(self) -> bool:
-        """Whether it was cancelled, but its worker has not confirmed that yet."""
+        """Whether the execution was cancelled, but its worker has not confirmed that yet."""
         return self.state is _CLAIMED and self.reason is not None
 
 
@@ -236,7 +236,7 @@ def fire_time_from_id(execution_id: str) -> Millis:
 
 
 _VARIANT = {digit: "89ab"[int(digit, 16) & 3] for digit in "0123456789abcdef"}
-"""RFC 9562, section 5.8: the version nibble is 8, the two bits of the variant are 10."""
+"""Maps a hex digit to a UUID variant digit, whose top two bits are 10 (RFC 9562, 5.8)."""
 
 
 @lru_cache(maxsize=512)  # Many jobs share a fire time.
@@ -253,12 +253,12 @@ def lost_attempt(execution: Execution, *, node: str, now: Millis) -> Attempt:
         started_at=started,
         duration_ms=float(now - started),
         error_kind=ErrorKind.LOST,
-        error=f"the node {node} went away with this call in its hands; it may have arrived",
+        error=f"the node {node} stopped during this call; the target may have received it",
         node=node,
     )
 
 
-def attempts_towards_limit(attempts: tuple[Attempt, ...]) -> int:
+def count_attempts_used(attempts: tuple[Attempt, ...]) -> int:
     """Count the attempts that apply to ``max_attempts``, excluding those whose node died."""
     return sum(attempt.error_kind is not ErrorKind.LOST for attempt in attempts)
 

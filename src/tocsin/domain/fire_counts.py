@@ -32,7 +32,7 @@ class FireCounter:
             self._others[alike] = (schedule, times + 1)
 
     def counts(self) -> Iterator[list[int]]:
-        """Yield the number of fires in each time step, once per group of equivalent schedules."""
+        """Yield a list of fire counts per time step for each group of similar schedules."""
         for interval, offsets in self._intervals.items():
             yield self._count_interval(interval, sorted(offsets))
         for schedule, times in self._others.values():

@@ -1,7 +1,7 @@
 """Parsing and RFC 3339 formatting of instants (integer milliseconds since the Unix epoch)."""
 
 import re
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache
 from typing import TypeAlias
 
@@ -20,6 +20,7 @@ HOUR: Millis = 60 * MINUTE
 DAY: Millis = 24 * HOUR
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+EPOCH_ORDINAL = _EPOCH.toordinal()
 _MILLISECOND = timedelta(milliseconds=1)
 _ACCEPTED = "an RFC 3339 instant with an offset, such as 2026-12-24T18:00:00Z"
 _MAX_TEXT = 64
@@ -37,26 +38,31 @@ def format_optional(instant: Millis | None) -> str | None:
     return None if instant is None else format_instant(instant)
 
 
+def day_to_date(day: int) -> date:
+    """Convert days since 1970-01-01 to a date."""
+    return date.fromordinal(day + EPOCH_ORDINAL)
+
+
 def parse_instant(text: str) -> Millis:
     """Parse an RFC 3339 timestamp, truncating it to milliseconds.
 
     Raises ``ValueError`` if the text is malformed, has no UTC offset, names a nonexistent date, or
     lies outside the years 1970 to 9999 in UTC.
     """
-    plain = _parse_canonical(text)
+    plain = _parse_utc_fast(text)
     if plain is not None:
         return plain
     if len(text) > _MAX_TEXT:
         raise ValueError(f"is too long: expected {_ACCEPTED}")
     match = _RFC_3339.fullmatch(text)
     if match is None:
-        raise ValueError(f"{text!r} is not {_ACCEPTED}")
-    date, hour, minute, second, fraction, offset = match.groups()
+        raise ValueError(f"{text!r} is invalid: expected {_ACCEPTED}")
+    day, hour, minute, second, fraction, offset = match.groups()
     if offset is None:
         raise ValueError(f"{text!r} has no offset: end it with Z or an offset such as +02:00")
     offset = "+00:00" if offset in "Zz" else offset
     try:
-        moment = datetime.fromisoformat(f"{date}T{hour}:{minute}:{second}{offset}")
+        moment = datetime.fromisoformat(f"{day}T{hour}:{minute}:{second}{offset}")
     except ValueError:
         raise ValueError(f"{text!r} is a date that does not exist") from None
     instant = (moment - _EPOCH) // _MILLISECOND
@@ -76,7 +82,7 @@ _MINUTE_OF = {text: minute * MINUTE for minute, text in enumerate(_MINUTES)}
 _SECOND_OF = {f"{text}Z": second * SECOND for second, text in enumerate(_SECONDS)}
 
 
-def _parse_canonical(text: str) -> Millis | None:
+def _parse_utc_fast(text: str) -> Millis | None:
     """Parse a whole-second UTC instant on a fast path; ``None`` for other forms."""
     minute, second = _MINUTE_OF.get(text[11:17]), _SECOND_OF.get(text[17:])
     if minute is None or second is None:

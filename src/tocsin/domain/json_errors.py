@@ -21,7 +21,7 @@ def reject_repeated_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     return values
 
 
-def explain_foreign_syntax(text: str, at: int) -> str | None:
+def explain_non_json_syntax(text: str, at: int) -> str | None:
     """Return an error message if the JSON has a comment or typographic quote at ``at``.
 
     Parsing the text as YAML instead would misread these too.
@@ -47,7 +47,7 @@ def explain_json_error(text: str, at: int) -> str | None:
     for word, right in _PYTHON.items():
         if rest.startswith(word):
             return f"write {right} instead of {word}"
-    return explain_foreign_syntax(text, at)
+    return explain_non_json_syntax(text, at)
 
 
 def locate_decode_error(error: UnicodeDecodeError) -> tuple[int, int]:

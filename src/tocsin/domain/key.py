@@ -21,7 +21,7 @@ class Rate:
     seconds: int
 
     @classmethod
-    def read(cls, text: str) -> "Rate | None":
+    def parse(cls, text: str) -> "Rate | None":
         """Parse a rate limit such as ``100/minute``; return ``None`` for ``off``."""
         if text == "off":
             return None
@@ -48,11 +48,11 @@ class KeyOrigin(StrEnum):
     """How a key was created."""
 
     API = "api"
-    """By another key."""
+    """The key was created through the API."""
     FIRST = "first"
-    """At the first start; at most one such key exists."""
+    """The key was created at the first start; at most one such key exists."""
     RECOVERY = "recovery"
-    """On the command line, with nothing but access to the database."""
+    """The key was created on the command line, with direct access to the database."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -70,10 +70,10 @@ class ApiKey:
     """The name of the actor that created the key."""
     origin: KeyOrigin = KeyOrigin.API
     rate_limit: str | None = None
-    """Such as ``100/minute`` or ``off``; ``None``: the server's default."""
+    """The rate limit, such as ``100/minute`` or ``off``; ``None`` uses the server's default."""
     expires_at: Millis | None = None
     last_used_at: Millis | None = None
-    """Rounded down to about a minute."""
+    """When the key was last used, rounded down to about a minute."""
     revoked_at: Millis | None = None
     old_hash: str | None = None
     """The hash before the last rotation."""
@@ -82,7 +82,7 @@ class ApiKey:
 
     @property
     def actor(self) -> Actor:
-        """The key in the audit log."""
+        """The identity under which the audit log records this key's actions."""
         return Actor(type="key", id=self.id, name=self.name)
 
     def outlives(self, other: "ApiKey") -> bool:
@@ -126,7 +126,7 @@ class Session:
     expires_at: Millis
     address: str
     identity: str | None = None
-    """After single sign-on, the user as JSON. ``key_id`` then names no key."""
+    """The user as JSON, if signed in by single sign-on. ``key_id`` then refers to no key."""
 
 
 def secret_hash(secret: str) -> str:

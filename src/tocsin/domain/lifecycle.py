@@ -9,17 +9,23 @@ from typing import Any
 
 from tocsin.domain.codec import json_text, spec_to_json
 from tocsin.domain.errors import Conflict, InvalidInput
-from tocsin.domain.execution import Execution, Reason, State, execution_id
+from tocsin.domain.execution import Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job, JobSpec, JobStatus, same_spec
-from tocsin.domain.planning import MAX_FIRES_PER_PLAN, Timer, timer_at
+from tocsin.domain.planning import (
+    MAX_FIRES_PER_PLAN,
+    Timer,
+    build_timer,
+    fire_times_until,
+    skipped_execution,
+)
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value
 
 _ACTIVE = JobStatus.ACTIVE
 
 AT_GRACE: Millis = MINUTE
-"""How far in the past a new ``at`` may be if the job sets no misfire grace."""
+"""How far in the past a new one-off job may be due, if it sets no misfire grace."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -37,7 +43,7 @@ class NewJob(Value, frozen=True, kw_only=True):
     timer: Timer | None
     encoded: Mapping[str, Any] | None = None
     written: str | None = None
-    """The definition's ``spec_to_json`` and ``spec_text``, so that it is encoded only once."""
+    """The definition as a JSON object (``encoded``) and as text, so it is encoded only once."""
 
     @property
     def view(self) -> "JobView":
@@ -53,11 +59,11 @@ class JobView(Value, frozen=True, kw_only=True):
     next_fire_at: Millis | None
     """The next fire time, before jitter."""
     last_execution: Execution | None
-    """The newest execution by id whose fire time is not later than the ``now`` of the reader."""
+    """The job's newest execution, excluding those with a future fire time."""
     failing_since: Millis | None = None
     """When the first of its consecutive failures ended; ``None`` if the last run did not fail."""
     failures: int = 0
-    """How many of its executions failed in a row, up to the newest that ran."""
+    """The number of consecutive failures, up to the latest execution that ran."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -66,8 +72,8 @@ class JobChange:
 
     job: Job
     timer: Timer | None
-    word: str
-    """The kind of change, for listeners."""
+    event: str
+    """The event name that listeners receive, such as ``paused``."""
     cancel_waiting: Reason | None = None
     closing: tuple[Execution, ...] = ()
 
@@ -76,7 +82,7 @@ def plan_create(definition: JobDefinition, *, job_id: str, namespace: str, now: 
     """Build a new job; raises ``InvalidInput`` if it would never fire."""
     spec = definition.spec
     fire_at = first_fire(spec.schedule, spec.misfire.grace, now=now)
-    timer = timer_at(job_id, spec, fire_at)
+    timer = build_timer(job_id, spec, fire_at)
     return new_job(definition.name, spec, spec_to_json(spec), timer, namespace=namespace, now=now)
 
 
@@ -145,21 +151,22 @@ def plan_edit(
     """
     old, spec = view.job, definition.spec
     name = definition.name or old.name
-    asleep = old.status in (JobStatus.COMPLETED, JobStatus.CANCELLED)
+    ended = old.status in (JobStatus.COMPLETED, JobStatus.CANCELLED)
     rescheduled = spec.schedule != old.spec.schedule
     unchanged = same_spec(spec, old.spec) and name == old.name
-    if unchanged and not (asleep and wake):
+    if unchanged and not (ended and wake):
         return None
 
-    # An unchanged schedule keeps its timer, so overdue fires still run.
+    # An unchanged schedule keeps its timer, so overdue fires still run. ``last_planned`` may lie
+    # beyond the timer if the clock was set back.
     fire_at = view.next_fire_at if old.status is JobStatus.ACTIVE and not rescheduled else None
-    if fire_at is None or (last_planned is not None and fire_at <= last_planned):
+    if fire_at is None:
         fire_at = next_fire(spec, now=now, last_planned=last_planned)
     if fire_at is None and rescheduled:
         raise _never_fires_error(spec.schedule)
 
     status = old.status
-    if asleep and fire_at is not None and (wake or rescheduled):
+    if ended and fire_at is not None and (wake or rescheduled):
         status = JobStatus.ACTIVE
     elif status is JobStatus.ACTIVE and fire_at is None:
         status = JobStatus.COMPLETED
@@ -169,8 +176,8 @@ def plan_edit(
     runs = status is JobStatus.ACTIVE and fire_at is not None
     return JobChange(
         job=job,
-        timer=timer_at(job.id, spec, fire_at) if runs and fire_at is not None else None,
-        word="updated",
+        timer=build_timer(job.id, spec, fire_at) if runs and fire_at is not None else None,
+        event="updated",
         closing=skip_overdue(view, Reason.CHANGED, now) if rescheduled else (),
     )
 
@@ -182,17 +189,11 @@ def plan_pause(view: JobView, *, now: Millis) -> JobChange | None:
         return None
     if old.status is not JobStatus.ACTIVE and not _has_future_fire(old, now):
         raise _wrong_status_error(old, "paused", "only an active job can be")
-    return JobChange(
-        job=_next_version(replace(old, status=JobStatus.PAUSED), now),
-        timer=None,
-        word="paused",
-        cancel_waiting=Reason.PAUSED,
-        closing=skip_overdue(view, Reason.PAUSED, now),
-    )
+    return _plan_stop(view, JobStatus.PAUSED, Reason.PAUSED, now)
 
 
 def _has_future_fire(job: Job, now: Millis) -> bool:
-    """Whether a job is marked completed although its last run, claimed early, is not yet due."""
+    """Whether a job is already marked completed although its last fire time is still ahead."""
     schedule, at = job.spec.schedule, job.spec.schedule.at
     return job.status is JobStatus.COMPLETED and (
         schedule.next_after(now) is not None or (at is not None and schedule.due(at, job.id) > now)
@@ -218,12 +219,13 @@ def plan_resume(view: JobView, *, now: Millis, last_planned: Millis | None) -> J
     if fire_at is None and at is not None:
         passed = old.spec.schedule.next_after(at - 1)
         if passed is not None and (last_planned is None or last_planned < passed):
-            closing = (_skipped_execution(old, passed, Reason.PAUSED, now),)
+            due = old.spec.schedule.due(passed, old.id)
+            closing = (skipped_execution(old, [passed], due, Reason.PAUSED, now),)
     status = JobStatus.COMPLETED if fire_at is None else JobStatus.ACTIVE
     return JobChange(
         job=_next_version(replace(old, status=status), now),
-        timer=None if fire_at is None else timer_at(old.id, old.spec, fire_at),
-        word="completed" if fire_at is None else "resumed",
+        timer=None if fire_at is None else build_timer(old.id, old.spec, fire_at),
+        event="completed" if fire_at is None else "resumed",
         closing=closing,
     )
 
@@ -232,30 +234,18 @@ def plan_cancel(view: JobView, *, now: Millis) -> JobChange | None:
     """Plan the cancellation of a job and its waiting executions."""
     if view.job.status is JobStatus.CANCELLED:
         return None
-    return JobChange(
-        job=_next_version(replace(view.job, status=JobStatus.CANCELLED), now),
-        timer=None,
-        word="cancelled",
-        cancel_waiting=Reason.REQUESTED,
-        closing=skip_overdue(view, Reason.REQUESTED, now),
-    )
+    return _plan_stop(view, JobStatus.CANCELLED, Reason.REQUESTED, now)
 
 
 def plan_delete(view: JobView, *, now: Millis) -> JobChange:
     """Mark a job deleted, keeping its history."""
-    return JobChange(
-        job=_next_version(replace(view.job, status=JobStatus.DELETED), now),
-        timer=None,
-        word="deleted",
-        cancel_waiting=Reason.DELETED,
-        closing=skip_overdue(view, Reason.DELETED, now),
-    )
+    return _plan_stop(view, JobStatus.DELETED, Reason.DELETED, now)
 
 
 def rebase_change(
     view: JobView, change: JobChange, *, fire_at: Millis, last_planned: Millis | None, now: Millis
 ) -> JobChange | None:
-    """Recompute a job change after the engine concurrently advanced the timer to ``fire_at``."""
+    """Recompute a planned job change because the job's next fire time moved in the meantime."""
     moved = JobView(job=view.job, next_fire_at=fire_at, last_execution=view.last_execution)
     if change.cancel_waiting is not None:
         return replace(change, closing=skip_overdue(moved, change.cancel_waiting, now))
@@ -271,16 +261,8 @@ def skip_overdue(view: JobView, reason: Reason, now: Millis) -> tuple[Execution,
     job, first = view.job, view.next_fire_at
     if job.status is not JobStatus.ACTIVE or first is None or first > now:
         return ()
-    last, count = first, 1
-    while count < MAX_FIRES_PER_PLAN:
-        following = job.spec.schedule.next_after(last)
-        if following is None or following > now:
-            break
-        last, count = following, count + 1
-    skipped = _skipped_execution(job, first, reason, now)
-    if count > 1:
-        skipped = replace(skipped, skipped_until=last, skipped_count=count)
-    return (skipped,)
+    overdue = fire_times_until(job, first, now, limit=MAX_FIRES_PER_PLAN)
+    return (skipped_execution(job, overdue, job.spec.schedule.due(first, job.id), reason, now),)
 
 
 def view_after_change(view: JobView, change: JobChange, ended: Sequence[Execution]) -> JobView:
@@ -289,29 +271,18 @@ def view_after_change(view: JobView, change: JobChange, ended: Sequence[Executio
     for execution in ended:
         if newest is None or execution.id >= newest.id:
             newest = execution
-    return JobView(
-        job=change.job,
-        next_fire_at=None if change.timer is None else change.timer.fire_at,
-        last_execution=newest,
-        failing_since=view.failing_since,
-        failures=view.failures,
-    )
+    fire_at = None if change.timer is None else change.timer.fire_at
+    return replace(view, job=change.job, next_fire_at=fire_at, last_execution=newest)
 
 
-def _skipped_execution(job: Job, fire_time: Millis, reason: Reason, now: Millis) -> Execution:
-    return Execution(
-        id=execution_id(job.id, fire_time),
-        job_id=job.id,
-        job_name=job.name,
-        namespace=job.namespace,
-        job_version=job.version,
-        fire_time=fire_time,
-        due=job.spec.schedule.due(fire_time, job.id),
-        state=State.SKIPPED,
-        reason=reason,
-        lane=job.spec.lane,
-        exact=job.spec.exact,
-        finished_at=now,
+def _plan_stop(view: JobView, status: JobStatus, reason: Reason, now: Millis) -> JobChange:
+    """Plan pausing, cancelling or deleting a job, which also ends its waiting executions."""
+    return JobChange(
+        job=_next_version(replace(view.job, status=status), now),
+        timer=None,
+        event=status.value,
+        cancel_waiting=reason,
+        closing=skip_overdue(view, reason, now),
     )
 
 
@@ -322,12 +293,13 @@ def _next_version(job: Job, now: Millis) -> Job:
 def _never_fires_error(schedule: Schedule) -> InvalidInput:
     return InvalidInput.of(
         "schedule",
-        f"has no fire to come ({schedule.describe()}); move it, or its ends_at, into the future",
+        f"has no future run ({schedule.describe()}); move it, or its ends_at, into the future",
         "never_fires",
     )
 
 
-def _wrong_status_error(job: Job, verb: str, why: str) -> Conflict:
+def _wrong_status_error(job: Job, verb: str, reason: str) -> Conflict:
     return Conflict(
-        f"job {job.name!r} is {job.status.value} and cannot be {verb}: {why}", code="wrong_status"
+        f"job {job.name!r} is {job.status.value} and cannot be {verb}: {reason}",
+        code="wrong_status",
     )

@@ -56,7 +56,7 @@ _KEYWORDS = (
     *("bearer", "hooks", "/bot", "curl", "mysql", "mariadb", "xox", "xapp", "_", "glpat", "aiza"),
     "eyj",
 )
-"""Every rule needs one of these. Most errors have none, and skip the patterns."""
+"""Every pattern requires one of these keywords, so text without any is not searched."""
 
 
 def mask_credentials(text: str) -> str:

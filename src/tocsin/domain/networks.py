@@ -140,19 +140,19 @@ def why_not_public(address: Address) -> str | None:
     if isinstance(address, IPv4Address):
         return _describe_network(address, _SPECIAL_4)
     for inner in embedded_ipv4_addresses(address):
-        why = why_not_public(inner)
-        if why is not None:
-            return f"{address} leads to {inner}; {why}"
-    why = _describe_network(address, _SPECIAL_6)
-    if why is None and address not in _UNICAST and not embedded_ipv4_addresses(address):
+        reason = why_not_public(inner)
+        if reason is not None:
+            return f"{address} leads to {inner}; {reason}"
+    reason = _describe_network(address, _SPECIAL_6)
+    if reason is None and address not in _UNICAST and not embedded_ipv4_addresses(address):
         return f"{address} is outside of 2000::/3, all that is routed publicly (RFC 4291)"
-    return why
+    return reason
 
 
 def requires_network_rule(address: Address) -> bool:
-    """Whether only a network rule, not a host name, can allow an address.
+    """Whether the allow list must name this address by IP range, as a host name is not enough.
 
-    Link-local and metadata addresses can expose credentials.
+    This applies to link-local and cloud metadata addresses, which can expose credentials.
     """
     inner = embedded_ipv4_addresses(address)
     return any(map(requires_network_rule, inner)) or (
@@ -166,7 +166,17 @@ def requires_network_rule(address: Address) -> bool:
 def _describe_network(
     address: Address, table: list[tuple[IPv4Network, str]] | list[tuple[IPv6Network, str]]
 ) -> str | None:
-    for network, words in table:
+    for network, description in table:
         if address in network:
-            return f"{network} is {words}"
+            return f"{network} is {description}"
     return None
+
+
+def is_loopback_host(host: str) -> bool:
+    """Whether only this machine can reach the host."""
+    if host == "localhost":
+        return True
+    try:
+        return ip_address(host).is_loopback
+    except ValueError:
+        return False

@@ -5,11 +5,11 @@ from typing import Final
 from tocsin.domain.value import Value
 
 MAX_APPEND: Final = 256 * 1_024
-"""Bytes that a worker may send at once."""
+"""The maximum number of output bytes that a worker may send at once."""
 
 KEPT_HEAD: Final = 256 * 1_024
 KEPT_TAIL: Final = 768 * 1_024
-"""Bytes kept of each execution, rounded up to whole chunks."""
+"""The bytes kept at the start and end of an execution's output, rounded up to whole chunks."""
 
 MAX_OFFSET: Final = 2**50
 
@@ -19,18 +19,18 @@ class NewOutput(Value, frozen=True, kw_only=True):
 
     text: str
     skipped: int = 0
-    """Bytes before it that the worker did not send."""
+    """The number of bytes before this text that the worker did not send."""
 
 
 class OutputChunk(Value, frozen=True, kw_only=True):
     """A stored part of an execution's output. A gap between two chunks is omitted output."""
 
     offset: int
-    """The position of its first byte in the output of all attempts."""
+    """The position of the chunk's first byte in the combined output of all attempts."""
     attempt: int
     data: bytes
 
     @property
     def end(self) -> int:
-        """The position after its last byte."""
+        """The position after the chunk's last byte."""
         return self.offset + len(self.data)

@@ -1,15 +1,12 @@
 """Planning: turning due fire times into executions."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import assert_never
 
-from tocsin.domain.execution import (
-    Execution,
-    Reason,
-    State,
-    TriggerKind,
-    execution_id,
-)
+from msgspec.structs import replace
+
+from tocsin.domain.execution import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.job import Job, JobSpec, MisfirePolicy, Overlap
 from tocsin.domain.schedule.model import MAX_GRACE, MIN_GRACE
@@ -36,22 +33,22 @@ class LiveCounts(Value, frozen=True, kw_only=True):
     """Counts of a job's unfinished executions."""
 
     running: int = 0
-    """Claimed, or free to be claimed at their instant."""
+    """The number of executions that are claimed, or may be claimed when due."""
     queued: int = 0
-    """Waiting for older ones to end."""
+    """The number of executions that wait for older ones to end."""
     planned: frozenset[Millis] = frozenset()
     """Fire times that already have an execution; the timer revisits them after a clock reset."""
 
 
 class ClaimWindow(Value, frozen=True, kw_only=True):
-    """The time range, claiming process and capacity for one round of claiming executions."""
+    """The parameters of one claim request: how far ahead to plan, for which node, and how many."""
 
     now: Millis
     until: Millis
-    """The latest due instant that is planned; later than ``now`` by the claim horizon at most."""
+    """The latest due time to plan for; executions are claimed slightly ahead of ``now``."""
     owner: str
-    """The incarnation that claims."""
-    room: int
+    """The id of the claiming node process."""
+    capacity: int
     """How many executions may be claimed; others that should run are left pending."""
 
 
@@ -66,11 +63,11 @@ class FirePlan(Value, frozen=True, kw_only=True):
     fire_at: Millis
     """The plan applies only if this fire time and ``job_version`` are unchanged."""
     executions: tuple[Execution, ...]
-    """New rows: claimed, pending or skipped."""
+    """The executions to insert: claimed, pending or skipped."""
     replaces: bool
     """Whether to cancel the job's live executions first (overlap ``replace``)."""
     next: Timer | None
-    """The timer afterwards; ``None`` ends it, and an active job is completed."""
+    """The job's next timer; ``None`` if it never fires again, which completes an active job."""
 
 
 class OverlapDecision(Value, frozen=True, kw_only=True):
@@ -101,27 +98,35 @@ def apply_overlap_policy(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
     assert_never(overlap)
 
 
+def queue_on_overlap(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
+    """Decide the start of one of a series of retries, which queues unless runs may overlap.
+
+    With ``skip`` or ``replace``, only one retry of the series would run.
+    """
+    return apply_overlap_policy(overlap if overlap is Overlap.ALLOW else Overlap.QUEUE, live)
+
+
 def first_timer(job_id: str, spec: JobSpec, after: Millis) -> Timer | None:
     """Build the timer for a job's first fire time later than ``after``, if there is one."""
     fire_at = spec.schedule.next_after(after)
-    return None if fire_at is None else timer_at(job_id, spec, fire_at)
+    return None if fire_at is None else build_timer(job_id, spec, fire_at)
 
 
-def timer_at(job_id: str, spec: JobSpec, fire_at: Millis) -> Timer:
+def build_timer(job_id: str, spec: JobSpec, fire_at: Millis) -> Timer:
     """Build a job's timer for a given fire time."""
     return Timer(
         job_id=job_id,
         fire_at=fire_at,
         due_at=spec.schedule.due(fire_at, job_id),
         lane=spec.lane,
-        exact=spec.exact,
+        exact=spec.claim_when_due,
     )
 
 
 def may_skip_fires(spec: JobSpec, fire_at: Millis, due: Millis, now: Millis) -> bool:
-    """Whether a job is so overdue that planning may skip some of its fire times.
+    """Whether a job is so overdue that some of its fire times may be skipped.
 
-    Only then must the caller load ``LiveCounts.planned``; otherwise unique ids prevent duplicates.
+    Only then does the caller need to load the fire times that already have executions.
     """
     if spec.overlap is not _ALLOW:
         return now - fire_at >= SECOND  # No two fire times are closer.
@@ -135,21 +140,21 @@ def plan_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) ->
     The misfire policy is applied to overdue fire times first, then the overlap policy to the rest.
     """
     plan = _plan_single_fire(job, timer, window)
-    return _plan_general(job, timer, live, window) if plan is None else plan
+    return _plan_all_due_fires(job, timer, live, window) if plan is None else plan
 
 
 def _plan_single_fire(job: Job, timer: Timer, window: ClaimWindow) -> FirePlan | None:
     """Plan a single on-time fire of a job that allows overlap; return ``None`` in other cases.
 
-    This fast path handles nearly every fire, three times as fast as ``_plan_general``.
+    This fast path handles nearly every fire, three times as fast as ``_plan_all_due_fires``.
     """
     spec, due = job.spec, timer.due_at
-    if spec.overlap is not _ALLOW or due > window.until or window.room <= 0:
+    if spec.overlap is not _ALLOW or due > window.until or window.capacity <= 0:
         return None
     grace = spec.misfire.grace
     if window.now - due > max(0, MIN_GRACE if grace is None else grace):
         return None
-    schedule, lane, exact = spec.schedule, spec.lane, spec.exact
+    schedule, lane, exact = spec.schedule, timer.lane, spec.claim_when_due
     fire_at, job_id = timer.fire_at, job.id
     next_fire = schedule.next_after(fire_at)
     following = None
@@ -189,7 +194,7 @@ _SCHEDULE = TriggerKind.SCHEDULE
 _CLAIMED = State.CLAIMED
 
 
-def _plan_general(job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
+def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
     seen, next_fire = _list_due_fires(job, timer, window)
     missed = [fire for fire in seen if fire.missed]
     run_anyway = _count_catch_up_runs(job.spec, len(missed))
@@ -208,33 +213,33 @@ def _plan_general(job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow)
     rows = _PlanBuilder(job, window.now)
     for fire in seen:
         if fire.fire_time in live.planned:
-            rows.leave_out()
+            rows.end_skipped_range()
             continue
         if fire.fire_time in skipped:
-            rows.skip(fire, Reason.MISFIRE)
+            rows.add_skip(fire, Reason.MISFIRE)
             continue
         admission = apply_overlap_policy(
             job.spec.overlap, LiveCounts(running=running, queued=queued)
         )
         if admission.state is State.SKIPPED and admission.reason is not None:
-            rows.skip(fire, admission.reason)
+            rows.add_skip(fire, admission.reason)
             continue
         if job.spec.overlap is Overlap.REPLACE and fire.fire_time != last_run:
-            rows.skip(fire, Reason.REPLACED)
+            rows.add_skip(fire, Reason.REPLACED)
             continue
         replaces = replaces or admission.replaces
-        claim = not admission.queued and claimed < window.room
+        claim = not admission.queued and claimed < window.capacity
         claimed += claim
         running += not admission.queued
         queued += admission.queued
-        rows.run(fire, owner=window.owner if claim else None, queued=admission.queued)
+        rows.add_run(fire, owner=window.owner if claim else None, queued=admission.queued)
     return FirePlan(
         job_id=job.id,
         job_version=job.version,
         fire_at=timer.fire_at,
-        executions=rows.all(),
+        executions=rows.build(),
         replaces=replaces,
-        next=None if next_fire is None else timer_at(job.id, job.spec, next_fire),
+        next=None if next_fire is None else build_timer(job.id, job.spec, next_fire),
     )
 
 
@@ -293,75 +298,67 @@ class _PlanBuilder:
         self._skips: list[_DueFire] = []
         self._reason: Reason | None = None
 
-    def skip(self, fire: _DueFire, reason: Reason) -> None:
+    def add_skip(self, fire: _DueFire, reason: Reason) -> None:
         """Record a fire time as skipped."""
         if reason is not self._reason:
-            self._flush_skipped_range()
+            self.end_skipped_range()
             self._reason = reason
         self._skips.append(fire)
 
-    def run(self, fire: _DueFire, *, owner: str | None, queued: bool) -> None:
+    def add_run(self, fire: _DueFire, *, owner: str | None, queued: bool) -> None:
         """Add an execution for a fire time: claimed if ``owner`` is given, otherwise pending."""
-        self._flush_skipped_range()
+        self.end_skipped_range()
         state = State.PENDING if owner is None else State.CLAIMED
-        self._rows.append(_build_execution(self._job, fire, state, owner=owner, queued=queued))
+        execution = _scheduled_execution(self._job, fire.fire_time, fire.due, state)
+        self._rows.append(replace(execution, available_at=fire.due, owner=owner, queued=queued))
 
-    def leave_out(self) -> None:
-        """End the current range of skipped fire times, at a time that already has an execution."""
-        self._flush_skipped_range()
-
-    def all(self) -> tuple[Execution, ...]:
-        """Return all collected executions in order of fire time."""
-        self._flush_skipped_range()
+    def build(self) -> tuple[Execution, ...]:
+        self.end_skipped_range()
         return tuple(self._rows)
 
-    def _flush_skipped_range(self) -> None:
-        if not self._skips:
-            return
-        count = len(self._skips)
-        self._rows.append(
-            _build_execution(
-                self._job,
-                self._skips[0],
-                State.SKIPPED,
-                reason=self._reason,
-                skipped_until=self._skips[-1].fire_time if count > 1 else None,
-                skipped_count=count if count > 1 else None,
-                finished_at=self._now,
-            )
-        )
-        self._skips, self._reason = [], None
+    def end_skipped_range(self) -> None:
+        """Record the fire times that were skipped since the last execution as one row."""
+        if self._skips:
+            times, due = [fire.fire_time for fire in self._skips], self._skips[0].due
+            self._rows.append(skipped_execution(self._job, times, due, self._reason, self._now))
+            self._skips, self._reason = [], None
 
 
-def _build_execution(
-    job: Job,
-    fire: _DueFire,
-    state: State,
-    *,
-    owner: str | None = None,
-    queued: bool = False,
-    reason: Reason | None = None,
-    skipped_until: Millis | None = None,
-    skipped_count: int | None = None,
-    finished_at: Millis | None = None,
+def skipped_execution(
+    job: Job, fire_times: Sequence[Millis], due: Millis, reason: Reason | None, now: Millis
 ) -> Execution:
+    """Build a single skipped execution that represents several consecutive fire times."""
+    execution = _scheduled_execution(job, fire_times[0], due, State.SKIPPED)
+    return with_skipped_range(replace(execution, reason=reason, finished_at=now), fire_times)
+
+
+def with_skipped_range(execution: Execution, fire_times: Sequence[Millis]) -> Execution:
+    """Return a copy of a skipped execution with the count and the last of ``fire_times``."""
+    until, count = (fire_times[-1], len(fire_times)) if len(fire_times) > 1 else (None, None)
+    return replace(execution, skipped_until=until, skipped_count=count)
+
+
+def fire_times_until(job: Job, first: Millis, until: Millis, *, limit: int) -> list[Millis]:
+    """List at most ``limit`` of a job's fire times, from ``first`` to ``until`` inclusive."""
+    found = [first]
+    while len(found) < limit:
+        following = job.spec.schedule.next_after(found[-1])
+        if following is None or following > until:
+            break
+        found.append(following)
+    return found
+
+
+def _scheduled_execution(job: Job, fire_time: Millis, due: Millis, state: State) -> Execution:
     return Execution(
-        id=execution_id(job.id, fire.fire_time),
+        id=execution_id(job.id, fire_time),
         job_id=job.id,
         job_name=job.name,
         namespace=job.namespace,
         job_version=job.version,
-        trigger=TriggerKind.SCHEDULE,
-        fire_time=fire.fire_time,
-        due=fire.due,
+        fire_time=fire_time,
+        due=due,
         state=state,
-        reason=reason,
-        queued=queued,
-        available_at=None if state is State.SKIPPED else fire.due,
         lane=job.spec.lane,
-        exact=job.spec.exact,
-        owner=owner,
-        skipped_until=skipped_until,
-        skipped_count=skipped_count,
-        finished_at=finished_at,
+        exact=job.spec.claim_when_due,
     )

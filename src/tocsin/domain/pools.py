@@ -12,10 +12,10 @@ from tocsin.domain.key import Rate
 DEFAULT_MAX_WAIT: Millis = 15 * MINUTE
 
 TOKEN = 1_000_000
-"""One start, in the unit of ``Bucket.level``."""
+"""The amount of ``TokenBucket.level`` that starting one attempt consumes."""
 
 NAMED_HOLDERS = 3
-"""Jobs that the description of a wait names."""
+"""The maximum number of jobs named in the explanation of why a pool is full."""
 
 
 class WaitReason(StrEnum):
@@ -31,8 +31,8 @@ class WaitReason(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Bucket:
-    """The token bucket of a pool. It holds no limits, so that edits apply at once."""
+class TokenBucket:
+    """The state of a pool's rate limiter: the number of tokens that it had at a given time."""
 
     level: int
     at: Millis
@@ -50,8 +50,8 @@ class Pool:
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> "Pool":
-        """Decode a stored definition."""
-        rate = Rate.read(data["rate"]) if data["rate"] else None
+        """Decode a stored pool definition."""
+        rate = Rate.parse(data["rate"]) if data["rate"] else None
         # A tenth of a second's worth, because a node cannot claim every millisecond.
         default_burst = max(1, rate.amount // (10 * rate.seconds)) if rate else 1
         return cls(
@@ -64,26 +64,26 @@ class Pool:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PoolLoad:
-    """A pool with what it has in use at the instant ``now``."""
+    """A pool's limits with its running attempts and rate limit tokens at the time ``now``."""
 
     pool: Pool
     running: int
-    bucket: Bucket | None
-    """``None`` if no token was ever taken."""
+    bucket: TokenBucket | None
+    """The pool's token bucket; ``None`` if no token was ever taken."""
     now: Millis
 
-    def room(self, limit: int) -> int:
+    def free_slots(self, limit: int) -> int:
         """Return how many attempts may start now, up to ``limit``."""
         if self.pool.concurrency is not None:
             limit = min(limit, max(0, self.pool.concurrency - self.running))
-        bucket = self._refilled()
+        bucket = self._refilled_bucket()
         return limit if bucket is None else min(limit, bucket.level // TOKEN)
 
-    def after_starting(self, count: int) -> "PoolLoad":
-        """Return the load after ``count`` attempts have started."""
-        bucket = self._refilled()
+    def with_started_attempts(self, count: int) -> "PoolLoad":
+        """Return the pool's usage after ``count`` more attempts have started."""
+        bucket = self._refilled_bucket()
         if bucket is not None:
-            bucket = Bucket(level=bucket.level - count * TOKEN, at=bucket.at)
+            bucket = TokenBucket(level=bucket.level - count * TOKEN, at=bucket.at)
         return PoolLoad(pool=self.pool, running=self.running + count, bucket=bucket, now=self.now)
 
     @property
@@ -92,25 +92,25 @@ class PoolLoad:
         concurrency = self.pool.concurrency
         if concurrency is not None and self.running >= concurrency:
             return WaitReason.CONCURRENCY if concurrency else WaitReason.PAUSED
-        return WaitReason.NODE if self.room(1) else WaitReason.RATE
+        return WaitReason.NODE if self.free_slots(1) else WaitReason.RATE
 
     @property
     def next_token_at(self) -> Millis | None:
-        """When the next attempt may start, if only the rate holds it back."""
-        bucket, rate = self._refilled(), self.pool.rate
+        """When the rate limit allows the next attempt; ``None`` if that is not what delays it."""
+        bucket, rate = self._refilled_bucket(), self.pool.rate
         if bucket is None or rate is None or self.wait_reason is not WaitReason.RATE:
             return None
         return bucket.at - (bucket.level - TOKEN) * rate.seconds * SECOND // (rate.amount * TOKEN)
 
-    def _refilled(self) -> Bucket | None:
+    def _refilled_bucket(self) -> TokenBucket | None:
         rate, bucket, full = self.pool.rate, self.bucket, self.pool.burst * TOKEN
         if rate is None:
             return None
         if bucket is None:
-            return Bucket(level=full, at=self.now)
+            return TokenBucket(level=full, at=self.now)
         at = max(self.now, bucket.at)  # Another node's request may have overtaken this one.
         added = (at - bucket.at) * rate.amount * TOKEN // (rate.seconds * SECOND)
-        return Bucket(level=min(full, bucket.level + added), at=at)
+        return TokenBucket(level=min(full, bucket.level + added), at=at)
 
 
 def describe_wait(reason: WaitReason, holders: Sequence[str]) -> str:
@@ -123,5 +123,5 @@ def describe_wait(reason: WaitReason, holders: Sequence[str]) -> str:
         WaitReason.RATE: "it is at its rate limit",
         WaitReason.PAUSED: "its concurrency is 0",
         WaitReason.MISSING: "it does not exist",
-        WaitReason.NODE: "it has room, but no node has taken the run",
+        WaitReason.NODE: "it has a free slot, but no node has started the run",
     }[reason]

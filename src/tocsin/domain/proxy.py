@@ -20,25 +20,25 @@ _MAPPED = IPv6Network("::ffff:0:0/96")
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Proxy:
-    """An HTTP CONNECT proxy, built by `read_proxy`."""
+    """An HTTP CONNECT proxy, built by `parse_proxy`."""
 
     host: str
-    """Lower case, ASCII, an IPv6 address without its brackets."""
+    """The host in lower-case ASCII; an IPv6 address has no brackets."""
     port: int
     literal: bool
-    """The host is an IP address: there is no name to resolve."""
+    """Whether the host is an IP address, which needs no DNS lookup."""
     authorization: str | None = field(default=None, repr=False)
     """The value of ``Proxy-Authorization``; a secret."""
 
     @property
-    def place(self) -> str:
+    def label(self) -> str:
         """The proxy's name in messages, without credentials."""
         return f"the proxy {_format_host_port(self.host, self.port)}"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _NoProxyRule:
-    """Targets that are called without the proxy."""
+    """One ``no_proxy`` entry: destinations that are called without the proxy."""
 
     name: str = ""
     """A host and its subdomains; with a leading dot only subdomains."""
@@ -64,11 +64,11 @@ class ProxyRules:
     direct: tuple[_NoProxyRule, ...] = ()
 
     @classmethod
-    def read(cls, proxy: str | None, no_proxy: str) -> "ProxyRules":
+    def parse(cls, proxy: str | None, no_proxy: str) -> "ProxyRules":
         """Parse the proxy settings; if invalid, raise a ``ValueError`` that omits credentials."""
         words = [word.strip() for word in no_proxy.split(",")]
         return cls(
-            proxy=read_proxy(proxy) if proxy else None,
+            proxy=parse_proxy(proxy) if proxy else None,
             all_direct="*" in words,
             direct=tuple(_parse_no_proxy(word) for word in words if word and word != "*"),
         )
@@ -89,7 +89,7 @@ class ProxyRules:
         return self.proxy
 
 
-def read_proxy(text: str) -> Proxy:
+def parse_proxy(text: str) -> Proxy:
     """Parse a proxy URL; if invalid, raise a ``ValueError`` that does not reveal the URL."""
     match = _PROXY.fullmatch(text.strip())
     assert match is not None  # noqa: S101  # it matches everything
@@ -101,13 +101,13 @@ def read_proxy(text: str) -> Proxy:
             "is not an HTTP proxy that is spoken to in plain text, the only kind there is here "
             f"(https targets are encrypted inside of it); {HOW_TO_WRITE_A_PROXY}"
         )
-    credentials, at, place = authority.rpartition("@")
+    credentials, at, host_port = authority.rpartition("@")
     if rest or "@" in credentials:
         raise ValueError(
             "has a path, a query, or credentials with one of / ? # @, which are percent-encoded "
             f"there (%2F %3F %23 %40); {HOW_TO_WRITE_A_PROXY}"
         )
-    host, port = _host_and_port(place)
+    host, port = _host_and_port(host_port)
     if port is None:
         raise ValueError(f"has no port from 1 to 65535; {HOW_TO_WRITE_A_PROXY}")
     address = _parse_ip(host)
@@ -120,7 +120,7 @@ def read_proxy(text: str) -> Proxy:
 
 
 def tunnel_target(host: str, port: int) -> str:
-    """Return ``host:port`` for a CONNECT request, normalizing an IP as the egress check does."""
+    """Return ``host:port`` for a proxy CONNECT request, with an IP address in canonical form."""
     address = literal_address(host)
     return _format_host_port(host if address is None else str(address), port)
 

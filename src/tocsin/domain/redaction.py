@@ -14,11 +14,11 @@ _SENSITIVE_NAME = re.compile(
 _PLACEHOLDER = re.compile(r"(?:(?:Bearer|Basic|Token) )?\{\{ ?[a-z_]+(?:\.[A-Za-z0-9_.-]+)? ?\}\}")
 _QUERY = re.compile(r"(?<=[?&;])([^=&;#]*)=([^&;#]*)")
 _WORD = re.compile(r"(?<![^/?&;=#])[^/?&;=#{}]{8,}(?![^/?&;=#])")
-"""A segment of a path, the name or the value of a parameter."""
+"""Matches a path segment, or the name or value of a query parameter."""
 _MIXED_ALPHANUMERIC = re.compile(r"[A-Za-z][0-9]+[A-Za-z]|[0-9][A-Za-z]+[0-9]")
 """Interleaved letters and digits, which are common in random tokens but rare in names."""
 SENSITIVE_URL = re.compile(f"%|{_MIXED_ALPHANUMERIC.pattern}")
-"""In a URL that does not match, only parameters with sensitive names are masked."""
+"""Matches URLs that may contain a token. In others, only sensitive parameters are masked."""
 _SEPARATORS = re.compile(r"[-_.:~+,@!]|%[0-9A-Fa-f]{2}")
 
 
@@ -44,8 +44,8 @@ def masked_url(url: str) -> str:
     host, slash, path = rest.partition("/")
     if not slash:
         host, slash, path = rest.partition("?")
-    shown = _QUERY.sub(_masked_parameter, f"{slash}{path}")
-    return f"{scheme}{slashes}{host}{_WORD.sub(_mask_if_random, shown)}"
+    masked = _QUERY.sub(_masked_parameter, f"{slash}{path}")
+    return f"{scheme}{slashes}{host}{_WORD.sub(_mask_if_random, masked)}"
 
 
 def _masked_parameter(match: re.Match[str]) -> str:

@@ -4,11 +4,11 @@ from functools import lru_cache
 
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
-from tocsin.domain.planning import Timer, timer_at
+from tocsin.domain.planning import Timer, build_timer
 from tocsin.domain.schedule.clock_changes import clock_changes
 from tocsin.domain.schedule.cron_times import cron_times
-from tocsin.domain.schedule.rules import ZoneRules
 from tocsin.domain.schedule.systemd import calendar_times
+from tocsin.domain.schedule.zone_rules import ZoneRules
 from tocsin.domain.schedule.zones import ZoneOffsets, active_rules, set_rules, zone_offsets
 
 
@@ -21,30 +21,31 @@ def activate_zone_rules(rules: ZoneRules) -> None:
 
 
 class TimerReplanner:
-    """Recomputes timers that were planned with older time zone rules.
+    """Recomputes jobs' next fire times after the time zone database was updated.
 
-    A fixed time of day keeps its local time, even if that is now past, so it fires once a day.
-    Other schedules continue from now.
+    A job that fires at a fixed time of day keeps that local time, even if it is now in the past, so
+    that no day is skipped or repeated. Other schedules continue from the current time.
     """
 
     def __init__(self, before: ZoneRules) -> None:
         self._before = before
-        self._old_offsets = lru_cache(maxsize=1_024)(self._read)
+        self._old_offsets = lru_cache(maxsize=1_024)(self._load_old_offsets)
 
-    def _read(self, timezone: str) -> ZoneOffsets | None:
+    def _load_old_offsets(self, timezone: str) -> ZoneOffsets | None:
         """Load a zone's old offsets; ``None`` if unchanged or unknown."""
         try:
-            data = self._before.read(timezone)
-            if data == active_rules().read(timezone):
+            data = self._before.read_tzif(timezone)
+            if data == active_rules().read_tzif(timezone):
                 return None
-            return ZoneOffsets(self._before.zone(timezone))
+            return ZoneOffsets(self._before.load_zone(timezone))
         except (KeyError, ValueError):
             return None
 
-    def timer_of(self, job: Job, fire_at: Millis, *, now: Millis, late: bool) -> Timer | None:
-        """Return the job's timer under the new zone rules; ``None`` if ``fire_at`` is correct.
+    def replan_timer(self, job: Job, fire_at: Millis, *, now: Millis, late: bool) -> Timer | None:
+        """Return the job's timer under the new time zone rules; ``None`` if it is unchanged.
 
-        ``late`` means the timer may already use the new rules, so any valid fire time is kept.
+        Set ``late`` if ``fire_at`` may already follow the new rules; it is then kept if it is
+        valid.
         """
         schedule = job.spec.schedule
         if not schedule.uses_timezone or fire_at <= now:
@@ -53,7 +54,7 @@ class TimerReplanner:
         if before is None or (late and schedule.next_after(fire_at - 1) == fire_at):
             return None
         after = now
-        patterns = schedule.patterns()
+        patterns = schedule.cron_fields()
         if all(one.fixed for one in patterns):
             second = fire_at // 1_000
             start, _, offset, until_start = before.period_at(second)
@@ -67,4 +68,4 @@ class TimerReplanner:
         found = schedule.next_after(after)
         if found is None or found == fire_at:
             return None
-        return timer_at(job.id, job.spec, found)
+        return build_timer(job.id, job.spec, found)

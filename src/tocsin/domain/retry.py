@@ -4,13 +4,13 @@ import hashlib
 import sys
 from functools import lru_cache
 
-from tocsin.domain.codes import CodeRule
 from tocsin.domain.duration import Duration
 from tocsin.domain.instant import Millis
+from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.value import Value
 
 RETRY_AFTER_BOUND: Millis = 3_600_000
-"""The longest wait that a ``Retry-After`` header is granted: one hour."""
+"""The longest delay that a ``Retry-After`` header can request."""
 
 NETWORK_KINDS = frozenset(
     {"blocked", "connection", "dns", "exit", "tls", "timeout", "protocol", "too_large"}
@@ -19,22 +19,22 @@ NETWORK_KINDS = frozenset(
 
 
 @lru_cache(maxsize=1_024)  # Millions of jobs share a handful.
-def _parse_retry_conditions(on: tuple[str, ...]) -> tuple[frozenset[str], CodeRule]:
+def _parse_retry_conditions(on: tuple[str, ...]) -> tuple[frozenset[str], StatusCodeSet]:
     """Split ``retry.on`` into error kinds and HTTP status codes, accepting unknown error kinds."""
     kinds = frozenset(filter(str.isidentifier, on))
-    return kinds, CodeRule(word for word in on if word not in kinds)
+    return kinds, StatusCodeSet(word for word in on if word not in kinds)
 
 
 class RetryPolicy(Value, frozen=True, kw_only=True):
     """Exponential backoff: retry n waits ``initial * factor ** (n - 1)``, up to ``max``."""
 
     max_attempts: int = 3
-    """Attempts that count, the first included (1 .. 100); lost ones do not count."""
+    """The maximum number of attempts (1 to 100), excluding those whose node died."""
     initial: Duration = 1_000
     factor: float = 2.0
     max: Duration = 300_000
     jitter: float = 0.1
-    """How far the delay is spread, as a part of it: 0.1 is up to 10 % shorter or longer."""
+    """The random variation of the delay, as a fraction: 0.1 is up to 10 % shorter or longer."""
     on: tuple[str, ...] = ("connection", "dns", "timeout", "408", "425", "429", "5xx")
 
     def __post_init__(self) -> None:

@@ -12,11 +12,11 @@ from tocsin.domain.execution import (
     Execution,
     State,
     TriggerKind,
-    attempts_towards_limit,
+    count_attempts_used,
 )
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.planning import Timer, timer_at
+from tocsin.domain.planning import Timer, build_timer, fire_times_until, with_skipped_range
 from tocsin.domain.retry import RETRY_AFTER_BOUND
 from tocsin.domain.schedule import Every
 
@@ -26,7 +26,7 @@ class RewindPlan:
     """The changes to store for one job after a clock reset."""
 
     job: Job | None = None
-    """The job with a corrected anchor."""
+    """The job with the start of its interval corrected, if that was in the future."""
     timer: Timer | None = None
     """The job's new timer."""
     dropped: tuple[str, ...] = ()
@@ -43,7 +43,7 @@ def plan_rewind(
     """
     dropped: list[str] = []
     changed: list[Execution] = []
-    called_for: set[Millis] = set()
+    executed: set[Millis] = set()
     for execution in executions:
         after = _revert_future_execution(execution, job, now)
         if after is None:
@@ -52,18 +52,18 @@ def plan_rewind(
         if after is not execution:
             changed.append(after)
         if execution.trigger is TriggerKind.SCHEDULE:
-            called_for.add(execution.fire_time)
-    counted_anew = _with_past_anchor(job, now)
+            executed.add(execution.fire_time)
+    reanchored = _rewind_interval_start(job, now)
     return RewindPlan(
-        job=counted_anew,
-        timer=_rewind_timer(counted_anew or job, timer, called_for, now),
+        job=reanchored,
+        timer=_rewind_timer(reanchored or job, timer, executed, now),
         dropped=tuple(dropped),
         changed=tuple(changed),
     )
 
 
 def rewind_execution(execution: Execution, job: Job, now: Millis) -> Execution:
-    """Correct an execution for a clock reset that happened while a now dead node had claimed it."""
+    """Correct a dead node's claimed execution that was planned before the clock was set back."""
     return _revert_future_execution(execution, job, now) or execution
 
 
@@ -77,26 +77,19 @@ def _revert_future_execution(execution: Execution, job: Job, now: Millis) -> Exe
     if execution.state is State.PENDING:
         if by_schedule and not execution.attempts:
             return None if execution.fire_time > now else execution
-        return _shorten_wait(execution, job, now)
+        return _rewind_pending_start(execution, job, now)
     return execution
 
 
 def _trim_skipped_range(execution: Execution, job: Job, now: Millis) -> Execution:
-    """Remove future fire times from a skipped range, unless the schedule has changed."""
+    """Remove future fire times from a record of skipped fires, unless the schedule has changed."""
     count, last = execution.skipped_count, execution.skipped_until
     if count is None or last is None or last <= now:
         return execution
     if not _range_matches_schedule(job, execution.fire_time, last, count):
         return execution
-    last, found = execution.fire_time, 1
-    while found < count:
-        following = job.spec.schedule.next_after(last)
-        if following is None or following > now:
-            break
-        last, found = following, found + 1
-    if found == 1:
-        return replace(execution, skipped_until=None, skipped_count=None)
-    return replace(execution, skipped_until=last, skipped_count=found)
+    past = fire_times_until(job, execution.fire_time, now, limit=count)
+    return with_skipped_range(execution, past)
 
 
 def _range_matches_schedule(job: Job, first: Millis, last: Millis, count: int) -> bool:
@@ -107,7 +100,7 @@ def _range_matches_schedule(job: Job, first: Millis, last: Millis, count: int) -
 
 
 def rewind_retry(execution: Execution, now: Millis, *, tolerance: Millis = 0) -> Execution:
-    """If a pending retry's last attempt ended in the future, count its delay from ``now``."""
+    """Reschedule a pending retry after the clock was set back, so that it waits only its delay."""
     if execution.available_at is None or not execution.attempts:
         return execution
     last = execution.attempts[-1]
@@ -117,10 +110,10 @@ def rewind_retry(execution: Execution, now: Millis, *, tolerance: Millis = 0) ->
     return execution
 
 
-def _shorten_wait(execution: Execution, job: Job, now: Millis) -> Execution:
+def _rewind_pending_start(execution: Execution, job: Job, now: Millis) -> Execution:
     """Bring forward a pending retry or manual run that was scheduled while the clock was ahead."""
-    leaves_at = execution.available_at
-    if leaves_at is None or leaves_at <= now:
+    starts_at = execution.available_at
+    if starts_at is None or starts_at <= now:
         return execution
     if not execution.attempts:
         return replace(execution, available_at=now)
@@ -130,16 +123,14 @@ def _shorten_wait(execution: Execution, job: Job, now: Millis) -> Execution:
         return rewind_retry(execution, now)
     # If the clock jumped ahead during the attempt, the wait exceeds any valid delay.
     retry = job.spec.retry
-    delay = retry.delay(
-        max(1, attempts_towards_limit(execution.attempts)), execution_id=execution.id
-    )
+    delay = retry.delay(max(1, count_attempts_used(execution.attempts)), execution_id=execution.id)
     by_target = RETRY_AFTER_BOUND if last.error_kind is ErrorKind.HTTP_STATUS else 0
-    if leaves_at - ended_at <= max(delay, by_target) + SECOND:
+    if starts_at - ended_at <= max(delay, by_target) + SECOND:
         return execution
     return replace(execution, available_at=now + delay)
 
 
-def _with_past_anchor(job: Job, now: Millis) -> Job | None:
+def _rewind_interval_start(job: Job, now: Millis) -> Job | None:
     """Return the job with its interval's start (anchor) moved from the future into the past.
 
     Returns ``None`` if the anchor is not in the future or was set explicitly.
@@ -158,14 +149,14 @@ def _with_past_anchor(job: Job, now: Millis) -> Job | None:
 
 
 def _rewind_timer(
-    job: Job, timer: Timer | None, called_for: set[Millis], now: Millis
+    job: Job, timer: Timer | None, executed: set[Millis], now: Millis
 ) -> Timer | None:
-    """Return a timer for the next fire time if the current one is later or missing."""
+    """Return a corrected timer if the job's timer is missing or is past its next fire time."""
     if job.status not in {JobStatus.ACTIVE, JobStatus.COMPLETED}:
         return None
     fire_at = job.spec.schedule.next_after(now)
-    while fire_at in called_for:
+    while fire_at in executed:
         fire_at = job.spec.schedule.next_after(fire_at)
     if fire_at is None or (timer is not None and timer.fire_at <= fire_at):
         return None
-    return timer_at(job.id, job.spec, fire_at)
+    return build_timer(job.id, job.spec, fire_at)

@@ -9,14 +9,14 @@ from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.value import Value
 
 LABEL = re.compile(r"[a-z0-9][a-z0-9._-]{0,99}")
-"""Also the pattern of a runner's name, which counts as a label."""
+"""The pattern of a runner's labels and of its name, which counts as a label."""
 LABEL_RULE = "start with a-z or 0-9, then up to 99 of a-z, 0-9, '.', '_' and '-'"
 MAX_LABELS = 20
 
 COMMAND_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 
 MAX_POLL: Millis = 50 * SECOND
-"""The longest poll. Many proxies close a connection that is idle for a minute."""
+"""The maximum wait of a runner's long poll. Many proxies close idle connections after 60 s."""
 
 OFFLINE_AFTER: Millis = 90 * SECOND
 
@@ -29,38 +29,40 @@ class RunnerStatus(StrEnum):
     OFFLINE = "offline"
 
 
-class Host(Value, frozen=True, kw_only=True):
+class RunnerHost(Value, frozen=True, kw_only=True):
     """What a runner reports about itself."""
 
     hostname: str = ""
     version: str = ""
     commands: tuple[str, ...] = ()
-    """The names in its local file."""
+    """The names of the commands in the runner's configuration file."""
     free_form: bool = False
 
 
 class Runner(Value, frozen=True, kw_only=True):
-    """A registered runner. An admin sets its labels, so its key cannot reach other work."""
+    """An agent that executes commands. Its labels, set by an admin, decide which ones it gets."""
 
     namespace: str
     name: str
     labels: tuple[str, ...] = ()
+    revision: int = 1
+    """Incremented by each change of the labels."""
     key_hash: str
     created_at: Millis
     last_seen_at: Millis | None = None
-    host: Host = Host()
+    host: RunnerHost = RunnerHost()
 
     def status(self, now: Millis) -> RunnerStatus:
-        """Return the status at an instant."""
+        """Return whether the runner is new, online or offline at the given time."""
         if self.last_seen_at is None:
             return RunnerStatus.NEW
         online = now - self.last_seen_at < OFFLINE_AFTER
         return RunnerStatus.ONLINE if online else RunnerStatus.OFFLINE
 
     def matches(self, labels: Sequence[str]) -> bool:
-        """Whether it has all the labels."""
+        """Whether the runner has all of the labels."""
         return all(label == self.name or label in self.labels for label in labels)
 
     def allows(self, target: CommandTarget) -> bool:
-        """Whether its host permits the command. The runner checks this again."""
+        """Whether the runner's configuration permits the command. The runner checks this again."""
         return target.command in self.host.commands if target.shell is None else self.host.free_form

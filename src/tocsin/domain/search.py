@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from functools import cached_property
 
 MAX_WORDS = 6
-"""Further words of a query are ignored."""
+"""The maximum number of words in a query; further ones are ignored."""
 
 TYPO_LENGTHS = range(4, 31)
 """The lengths of words that may contain a typo. Shorter ones would match almost anything."""
 
 Pattern = tuple[str, ...]
-"""Literal parts, with exactly one arbitrary character between each two."""
+"""A search pattern: literal parts, separated by exactly one arbitrary character."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -22,10 +22,10 @@ class SearchHit:
     kind: str
     namespace: str
     name: str
-    """Its identifier in URLs: a name, an incident's number or an execution's id."""
+    """The resource's identifier in URLs: a name, an incident number or an execution id."""
     tags: tuple[str, ...] = ()
     detail: str = ""
-    """A line that tells it from others, such as its description."""
+    """A line that distinguishes the resource from others, such as its description."""
 
 
 @dataclass(frozen=True)
@@ -36,10 +36,10 @@ class SearchTerm:
     fuzzy: bool = False
 
     @cached_property
-    def typos(self) -> Sequence[Pattern]:
-        """The word with one character missing, added, changed or swapped with the next.
+    def typo_patterns(self) -> Sequence[Pattern]:
+        """Patterns that match the search word with one typo, for use on names and tags only.
 
-        These are matched against names and tags only.
+        A typo is one character that is missing, added, changed or swapped with the next.
         """
         word = self.word
         if not self.fuzzy or len(word) not in TYPO_LENGTHS or word.isdecimal():
@@ -56,14 +56,14 @@ class SearchTerm:
 
     @cached_property
     def _typo_regex(self) -> re.Pattern[str]:
-        return re.compile("|".join(".".join(map(re.escape, parts)) for parts in self.typos))
+        return re.compile("|".join(".".join(map(re.escape, parts)) for parts in self.typo_patterns))
 
     def matches(self, hit: SearchHit) -> bool:
         """Whether the term occurs in a resource."""
         labels = "\n".join((hit.name, *hit.tags)).casefold()
         if self.word in labels or self.word in hit.detail.casefold():
             return True
-        return bool(self.typos and self._typo_regex.search(labels))
+        return bool(self.typo_patterns and self._typo_regex.search(labels))
 
 
 def parse_terms(query: str, *, fuzzy: bool) -> Sequence[SearchTerm]:
@@ -72,14 +72,14 @@ def parse_terms(query: str, *, fuzzy: bool) -> Sequence[SearchTerm]:
     return [SearchTerm(word, fuzzy) for word in words if word][:MAX_WORDS]
 
 
-def terms_for(kind: str, terms: Sequence[SearchTerm]) -> Sequence[SearchTerm]:
-    """Return the terms without those that name the kind, as ``channel`` does in ``channel ops``."""
+def drop_kind_terms(kind: str, terms: Sequence[SearchTerm]) -> Sequence[SearchTerm]:
+    """Drop the search terms that name the resource kind, such as ``channel`` in ``channel ops``."""
     return [term for term in terms if term.word not in (kind, f"{kind}s")]
 
 
 def rank(hit: SearchHit, terms: Sequence[SearchTerm], namespace: str) -> tuple[object, ...]:
-    """Return a sort key: exact names, then the given namespace, matches by name, short names."""
+    """Return a search result's sort key; exact names come first, then the given namespace."""
     name = hit.name.casefold()
-    words = [term.word for term in terms_for(hit.kind, terms)]
+    words = [term.word for term in drop_kind_terms(hit.kind, terms)]
     in_name = any(term.word in name for term in terms) and all(word in name for word in words)
     return (words != [name], hit.namespace != namespace, not in_name, len(name), name, hit.kind)

@@ -22,7 +22,7 @@ _MAX_URL_VALUE = 512
 
 _HTML_ESCAPES = {ord(one): f"\\u{ord(one):04x}" for one in "<>&'"}
 _C1_CONTROLS = dict.fromkeys(range(0x80, 0xA0), "\ufffd")
-"""Replaced as in ``decode_excerpt``."""
+"""Replaces C1 control characters, as ``decode_excerpt`` does in response bodies."""
 _URL_SAFE = str.maketrans("+/", "-_")
 
 
@@ -47,7 +47,6 @@ class Mask:
         self._pattern: re.Pattern[str] | None = None
 
     def _may_contain_secret(self, text: str) -> bool:
-        """Check cheaply whether the text may contain a secret."""
         if len(text) < self._shortest:
             return False
         if not self._plain or (not text.isascii() and _FOLDED.search(text)):
@@ -88,16 +87,16 @@ class Mask:
                         return masked[:-size] + MASK
         return masked
 
-    def json(self, value: Any) -> Any:
+    def mask_json(self, value: Any) -> Any:
         """Mask secrets and replace lone surrogates in the strings of a JSON value."""
         if isinstance(value, dict):
-            return {name: self.json(item) for name, item in value.items()}
+            return {name: self.mask_json(item) for name, item in value.items()}
         if isinstance(value, list):
-            return [self.json(item) for item in value]
+            return [self.mask_json(item) for item in value]
         return self(value).encode(errors="replace").decode() if isinstance(value, str) else value
 
-    def partial_length(self, text: str) -> int:
-        """Return the length of the longest end of ``text`` with which a secret begins."""
+    def partial_secret_length(self, text: str) -> int:
+        """Return how many characters at the end of ``text`` could be the start of a secret."""
         longest = 0
         for form in self._forms:
             at = text.find(form[0], max(0, len(text) - len(form) + 1))
@@ -113,11 +112,11 @@ _FOLDED = re.compile("[\u017f\u212a\u0130\u0131]")
 
 _ENCODED = re.compile("%(?:25)*([0-9a-f]{2})")
 _TOKEN = re.compile("[A-Za-z0-9_.~-]*")
-"""Never-escaped text."""
+"""Matches text that no encoding escapes."""
 
 
 def _percent_encoding_pattern(value: str) -> str:
-    """Return a pattern for all percent-encodings of a value, including repeated ones."""
+    """Return a regular expression that matches a value, even if URL-encoded one or more times."""
     return "".join(
         (rf"(?:{re.escape(chr(byte))}|" if byte < 0x80 else "(?:")
         + (r"\+|" if byte == 0x20 else "")
@@ -127,7 +126,7 @@ def _percent_encoding_pattern(value: str) -> str:
 
 
 def _base64_fragments(value: bytes) -> Iterator[str]:
-    """Yield the base64 fragments of an embedded value, for all three byte alignments."""
+    """Yield the strings by which a secret can appear inside longer base64-encoded data."""
     for before in range(3):
         encoded = base64.b64encode(b"\0" * before + value).decode()
         sure = encoded[-(-before * 8 // 6) : (before + len(value)) * 8 // 6]

@@ -20,11 +20,11 @@ class SecretSource:
 
     @classmethod
     def parse(cls, text: str) -> "SecretSource":
-        """Parse a source; raises ``ValueError`` without quoting it, as it may be a value."""
+        """Parse a secret's location. The ``ValueError`` omits the text, which may be a secret."""
         match, kind = _SOURCE.fullmatch(text), text.partition(":")[0]
-        if not (match and text.isprintable() and _is_location(f"{kind}:{match[kind]}")):
+        if not (match and text.isprintable() and _is_valid_secret_path(f"{kind}:{match[kind]}")):
             raise ValueError(
-                "is neither vault:MOUNT/data/PATH#FIELD nor file:/PATH, without . or .. segments"
+                "must be vault:MOUNT/data/PATH#FIELD or file:/PATH, without . or .. segments"
             )
         return cls(kind=kind, path=match[kind], field=match["field"] or "")
 
@@ -46,8 +46,8 @@ def parse_source_rules(text: str) -> tuple[SourceRule, ...]:
     rules = []
     for rule in filter(None, map(str.strip, re.split(r"[,\n]", text))):
         namespace, _, location = rule.removesuffix("/*").removesuffix("/").partition("=")
-        known = namespace == ALL_NAMESPACES or is_namespace(namespace)
-        if not known or not _is_location(location) or "*" in location:
+        valid = namespace == ALL_NAMESPACES or is_namespace(namespace)
+        if not valid or not _is_valid_secret_path(location) or "*" in location:
             raise ValueError(
                 f"{rule!r} is not a rule such as shop=vault:secret/data/shop or "
                 "*=file:/run/secrets/{namespace}"
@@ -58,7 +58,7 @@ def parse_source_rules(text: str) -> tuple[SourceRule, ...]:
 
 
 def allowed_paths(rules: Iterable[SourceRule], namespace: str, kind: str) -> list[str]:
-    """Return the paths of a kind that a namespace may read."""
+    """Return the file or Vault paths from which a namespace may read secrets."""
     return [
         rule.path.replace("{namespace}", namespace)
         for rule in rules
@@ -66,11 +66,11 @@ def allowed_paths(rules: Iterable[SourceRule], namespace: str, kind: str) -> lis
     ]
 
 
-def is_within(path: str, roots: Iterable[str]) -> bool:
+def is_under_roots(path: str, roots: Iterable[str]) -> bool:
     """Whether a path is one of the roots or lies below one."""
     return any(f"{path}/".startswith(f"{root}/") for root in roots)
 
 
-def _is_location(text: str) -> bool:
+def _is_valid_secret_path(text: str) -> bool:
     segments = re.sub(r"^(file:/|vault:)", "", text).split("/")
     return bool(_LOCATION.fullmatch(text)) and {"", ".", ".."}.isdisjoint(map(str.strip, segments))

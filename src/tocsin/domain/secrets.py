@@ -19,4 +19,4 @@ def find_secret_refs(field: str, value: object) -> list[tuple[str, str]]:
 
 
 class SecretUnavailable(Exception):
-    """This node has no value for an external secret. The call can be retried."""
+    """This node could not read an external secret. The call can be retried."""

@@ -11,8 +11,8 @@ from tocsin.domain.execution import (
     Reason,
     State,
     TriggerKind,
-    attempts_towards_limit,
     close_execution,
+    count_attempts_used,
     count_consecutive_lost,
     lost_attempt,
 )
@@ -44,9 +44,11 @@ def settle_attempt(
         return close_execution(execution, _SUCCEEDED, None, now, attempts=attempts)
     if attempt.error_kind is ErrorKind.CANCELLED:
         return close_execution(execution, State.CANCELLED, Reason.REQUESTED, now, attempts=attempts)
-    counted = attempts_towards_limit(attempts)
+    counted = count_attempts_used(attempts)
     if retryable is None:
-        retryable = spec.target.is_retryable(attempt, spec.retry) or _first_rejected_token(attempts)
+        retryable = spec.target.is_retryable(attempt, spec.retry) or _is_first_token_rejection(
+            attempts
+        )
     again = (
         counted < spec.retry.max_attempts
         and retryable
@@ -79,8 +81,8 @@ def rescue_execution(execution: Execution, job: Job | None, *, node: str, now: M
     lost attempt and is retried if the job allows. This includes all ``exact`` executions, which are
     claimed only when due. ``job`` is ``None`` if it was purged.
     """
-    leaves_at = execution.due if execution.available_at is None else execution.available_at
-    started = execution.exact or leaves_at <= now
+    starts_at = execution.due if execution.available_at is None else execution.available_at
+    started = execution.exact or starts_at <= now
     after = execution
     if started:
         attempt = lost_attempt(execution, node=node, now=now)
@@ -89,7 +91,7 @@ def rescue_execution(execution: Execution, job: Job | None, *, node: str, now: M
     if reason is not None:
         return close_execution(after, State.CANCELLED, reason, now)
     if not started:
-        return mark_pending(after, leaves_at)
+        return mark_pending(after, starts_at)
     at_most_once = job is not None and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
     if at_most_once or count_consecutive_lost(after.attempts) >= MAX_LOST_IN_A_ROW:
         return close_execution(after, State.FAILED, Reason.LOST, now)
@@ -112,8 +114,17 @@ def cancellation_reason(execution: Execution, job: Job | None) -> Reason | None:
     return None
 
 
-def _first_rejected_token(attempts: tuple[Attempt, ...]) -> bool:
-    """Whether only the last attempt got a 401 for its token, which may have been revoked."""
+def cancellation_after_change(execution: Execution, job: Job | None) -> Reason | None:
+    """Return why an unstarted execution must be cancelled after its job changed, or ``None``."""
+    reason = cancellation_reason(execution, job)
+    if reason or job is None or execution.trigger is not TriggerKind.SCHEDULE or execution.attempts:
+        return reason
+    still_scheduled = job.spec.schedule.next_after(execution.fire_time - 1) == execution.fire_time
+    return None if still_scheduled else Reason.CHANGED
+
+
+def _is_first_token_rejection(attempts: tuple[Attempt, ...]) -> bool:
+    """Whether the last attempt is the first whose access token was rejected with status 401."""
     *earlier, last = (
         one.http_status == 401 and TOKEN_REJECTED in (one.error or "") for one in attempts
     )

@@ -13,7 +13,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule
 
 MAX_POINTS = 48
-"""More fires than this in adjacent steps are merged into bands."""
+"""If adjacent time steps hold more fires than this, they are drawn as merged spans."""
 
 WORST_FIRST = (
     State.FAILED,
@@ -37,20 +37,20 @@ class Span:
     states: Mapping[State, int] = field(default_factory=dict)
     """Counts by state; empty for future fires."""
     at_least: bool = False
-    """Whether there may be more than were counted."""
+    """Whether ``count`` is only a lower bound."""
     execution_id: str | None = None
-    """The oldest execution with the worst state."""
+    """The id of the oldest execution that has the span's most severe state."""
 
     @property
-    def worst(self) -> State | None:
+    def worst_state(self) -> State | None:
         """The most severe state in the span."""
         return next((state for state in WORST_FIRST if self.states.get(state)), None)
 
 
-def fires_by_step(
+def group_fires_into_spans(
     schedule: Schedule, *, since: Millis, until: Millis, origin: Millis, step: Millis
 ) -> Iterator[Span]:
-    """Yield one span for each time step in ``[since, until)`` in which the schedule fires.
+    """Split ``[since, until)`` into equal steps, and yield a timeline mark for each with fires.
 
     Steps are counted from ``origin``. The cost depends on the number of steps, not of fires.
     """
@@ -63,13 +63,13 @@ def fires_by_step(
 
 
 def merge_spans(spans: Iterable[Span], *, origin: Millis, step: Millis) -> Sequence[Span]:
-    """Merge adjacent single-step spans that are too dense to draw separately."""
+    """Merge neighbouring marks on a timeline if they are too dense to draw separately."""
 
-    def run(numbered: tuple[int, Span]) -> tuple[int, State | None]:
+    def group_key(numbered: tuple[int, Span]) -> tuple[int, State | None]:
         number, span = numbered
-        return (span.since - origin) // step - number, span.worst
+        return (span.since - origin) // step - number, span.worst_state
 
-    runs = [[span for _, span in group] for _, group in groupby(enumerate(spans), key=run)]
+    runs = [[span for _, span in group] for _, group in groupby(enumerate(spans), key=group_key)]
     close = [part for part in runs if len(part) > 1]
     # Use one style for the whole lane.
     is_dense = sum(map(len, close)) > MAX_POINTS or any(

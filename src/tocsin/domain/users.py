@@ -14,7 +14,7 @@ _rank = list(Role).index
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RoleRule:
-    """Grants a role in a namespace to users whose claim has a value."""
+    """A rule that grants a role in a namespace to users with a given OpenID claim value."""
 
     role: Role
     namespace: str
@@ -23,7 +23,7 @@ class RoleRule:
 
     @property
     def condition(self) -> str:
-        """The claim and value, as stored in a session."""
+        """The rule's condition as the text ``claim=value``, which sessions store."""
         return f"{self.claim}={self.value}"
 
     def matches(self, claims: Mapping[str, Any]) -> bool:
@@ -58,7 +58,7 @@ def parse_role_rules(text: str) -> tuple[RoleRule, ...]:
 
 
 def roles_for(rules: Iterable[RoleRule], conditions: Collection[str]) -> dict[str, Role]:
-    """Return the highest role by namespace, omitting those that the role in ``*`` includes."""
+    """Return a user's highest role per namespace, omitting any that their global role covers."""
     matching = (rule for rule in rules if rule.condition in conditions)
     roles = {rule.namespace: rule.role for rule in sorted(matching, key=lambda r: _rank(r.role))}
     floor = _rank(roles[ALL_NAMESPACES]) if ALL_NAMESPACES in roles else -1
@@ -71,16 +71,16 @@ def roles_for(rules: Iterable[RoleRule], conditions: Collection[str]) -> dict[st
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class User:
-    """A person or program that the provider has authenticated."""
+    """A person or program that the OpenID provider has authenticated."""
 
     subject: str
     name: str
     roles: Mapping[str, Role]
-    """A result of ``roles_for``; never empty."""
+    """The user's role in each namespace; never empty."""
 
     @property
     def actor(self) -> Actor:
-        """The user in the audit log."""
+        """The identity under which the audit log records this user's actions."""
         return Actor(type="user", id=self.subject, name=self.name)
 
     def grant_for(self, namespace: str | None) -> Grant:

@@ -13,7 +13,7 @@ READY_BATCH = 2_000
 """Claims made ready per batch, so that a burst blocks the loop for under 1 ms."""
 
 LANE_BATCH = 500
-"""Claims of one lane that become ready before it is the next lane's turn."""
+"""Claims of one lane that are made ready before those of the next lane."""
 
 
 class ClaimStage(Enum):
@@ -101,14 +101,14 @@ class ClaimBuffer:
         return execution_id in self._by_id
 
     def get(self, execution_id: str) -> BufferedClaim | None:
-        """Return a claim by its id."""
+        """Return the buffered claim of an execution, if there is one."""
         return self._by_id.get(execution_id)
 
     def all(self) -> Iterable[BufferedClaim]:
         """Return all claims."""
         return self._by_id.values()
 
-    def of_job(self, job_id: str) -> Iterator[BufferedClaim]:
+    def claims_of_job(self, job_id: str) -> Iterator[BufferedClaim]:
         """Yield a job's claims."""
         yield from tuple(self._by_job.get(job_id, ()))
 
@@ -154,7 +154,7 @@ class ClaimBuffer:
         return buffered
 
     def lanes_at_limit(self, limit: int) -> frozenset[int]:
-        """Return the lanes with at least ``limit`` claims."""
+        """Return the lanes (groups of targets) that have at least ``limit`` buffered claims."""
         if len(self._by_id) < limit:
             return frozenset()
         return frozenset(lane for lane, count in self._by_lane.items() if count >= limit)
@@ -170,7 +170,7 @@ class ClaimBuffer:
         self._due.clear()
         self.due = 0
 
-    def next_instant(self) -> Millis | None:
+    def next_due_time(self) -> Millis | None:
         """Return the earliest due time of any waiting claim, or ``None`` if there is none."""
         return self._instants[0] if self._instants else None
 
@@ -190,7 +190,7 @@ class ClaimBuffer:
         return None
 
     def pop_due(self, now: Millis) -> Iterator[tuple[int, list[BufferedClaim]]]:
-        """Mark up to ``READY_BATCH`` due claims ready and yield them, round-robin by lane."""
+        """Mark a batch of due claims as ready and yield them, alternating between target hosts."""
         while self._instants and self._instants[0] <= now:
             for lane, waiting in self._leaving.pop(heappop(self._instants)).items():
                 self._due.append((lane, waiting))

@@ -21,7 +21,7 @@ class CallResult(Struct, gc=False):
 
 
 class NotStarted(Exception):
-    """Nothing was sent, because the node's lease may have expired."""
+    """Raised when a call is not made because this node's lease may have expired."""
 
 
 class CallHandle(Protocol):
@@ -38,15 +38,15 @@ class Caller(Protocol):
     """The interface for calling the target of a claimed execution."""
 
     def prepare(self, claim: Claim, at: Millis) -> object:
-        """Precompute the request of an attempt that starts at ``at``.
+        """Build the request for an attempt that will start at ``at``, to save time later.
 
-        Never sends or raises. ``begin`` uses the result if it is still valid.
+        This never sends or raises. ``begin`` uses the result if it is still valid.
         """
 
     def begin(
         self, claim: Claim, ended: CallCallback, prepared: object = None
     ) -> CallHandle | None:
-        """Start the next attempt without an asyncio task, or return ``None`` to request ``call``.
+        """Start an attempt without an asyncio task; return ``None`` if ``call`` must be used.
 
         The callback ``ended`` later receives the result or exception, once. Raises ``NotStarted``
         if the node's lease may have expired.

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from functools import partial
+from itertools import islice
 from typing import Protocol
 
 import structlog
@@ -21,7 +22,7 @@ from tocsin.domain.settle import rescue_execution, settle_attempt
 from tocsin.engine.buffer import BufferedClaim, ClaimStage
 from tocsin.engine.caller import Caller, CallHandle, CallResult, NotStarted
 from tocsin.engine.clock import Clock
-from tocsin.engine.lanes import Lanes
+from tocsin.engine.lanes import LaneScheduler
 from tocsin.engine.lease import Lease
 from tocsin.store.port import Claim
 
@@ -36,10 +37,14 @@ class ResultSink(Protocol):
 
 
 START_BATCH = 64
-"""Calls started per batch: about 1 ms of work."""
+"""Calls started per batch: 1 to 5 ms of work, depending on TLS and the machine."""
 
 BATCH_SECONDS = 0.002
-"""A batch of dearer calls, such as with TLS, ends after this time, so that timers stay punctual."""
+"""While many calls run, a batch ends after this time.
+
+Their responses return together. Larger batches lengthen each turn of the event loop, until TLS
+handshakes, which take several turns, make lone jobs a second late.
+"""
 
 # Enum aliases for speed; see domain/value.py.
 _CALLING = ClaimStage.CALLING
@@ -54,17 +59,19 @@ class CallRunner:
         *,
         caller: Caller,
         results: ResultSink,
-        lanes: Lanes,
+        lanes: LaneScheduler,
         lease: Lease,
         clock: Clock,
         bus: Bus,
         node_name: str,
         on_free: Callable[[], None],
+        after_response: Callable[[], None],
         hand_over: Callable[[Claim], Awaitable[None]] | None,
         forget: Callable[[Iterable[str]], None],
     ) -> None:
         """Set up the runner; ``on_free`` is invoked whenever a call frees its concurrency slot.
 
+        ``after_response`` is invoked once a response has been handled, and may start other calls.
         ``hand_over`` takes the claims of deferred targets, and ``forget`` then drops them.
         """
         self._caller = caller
@@ -75,6 +82,7 @@ class CallRunner:
         self._bus = bus
         self._node_name = node_name
         self._on_free = on_free
+        self._after_response = after_response
         self.in_progress: dict[BufferedClaim, asyncio.Task[None] | CallHandle] = {}
         """Running calls, oldest first, including tasks that have not started."""
         self._idle: asyncio.Future[None] | None = None
@@ -83,31 +91,34 @@ class CallRunner:
 
     def start_batch(self, now: Millis) -> bool:
         """Start a batch of calls; return whether more may start."""
-        return self.start(self._take_batch(), now)
+        claims: Iterator[BufferedClaim] = islice(self._lanes.take_startable(), START_BATCH)
+        if self._lanes.in_flight >= START_BATCH:
+            claims = self._limit_duration(claims)
+        return self.start(claims, now)
 
-    def _take_batch(self) -> Iterator[BufferedClaim]:
+    def _limit_duration(self, claims: Iterator[BufferedClaim]) -> Iterator[BufferedClaim]:
         until = self._clock.monotonic() + BATCH_SECONDS
-        for count, buffered in enumerate(self._lanes.take(), 1):
+        for count, buffered in enumerate(claims, 1):
             yield buffered
-            if count == START_BATCH or (not count % 16 and self._clock.monotonic() > until):
+            if not count % 16 and self._clock.monotonic() > until:
                 return
 
     def start(self, claims: Iterable[BufferedClaim], now: Millis) -> bool:
-        """Start the calls of admitted claims; return ``False`` if the lease may have expired."""
+        """Start a call for each claim; return ``False`` if the node's lease may have expired."""
         since = self._clock.monotonic()
         started: list[Execution] = []
-        on = True
+        may_continue = True
         for buffered in claims:
             buffered.since, buffered.started_at = since, now
             prepared, buffered.prepared = buffered.prepared, None
             try:
                 call = self._caller.begin(
-                    buffered.claim, partial(self._on_result, buffered), prepared
+                    buffered.claim, partial(self._on_response, buffered), prepared
                 )
             except NotStarted:
-                self._lanes.release(buffered)
+                self._lanes.release_slot(buffered)
                 self._requeue_claim(buffered)
-                on = False
+                may_continue = False
                 break
             except Exception as error:  # noqa: BLE001  # an internal error, which is logged
                 buffered.stage = ClaimStage.CALLING
@@ -115,16 +126,16 @@ class CallRunner:
                 continue
             if call is None:
                 buffered.stage = ClaimStage.STARTING
-                self.in_progress[buffered] = asyncio.create_task(self._call(buffered))
+                self.in_progress[buffered] = asyncio.create_task(self._call_in_task(buffered))
             else:
                 buffered.stage = _CALLING
                 self.in_progress[buffered] = call
                 started.append(buffered.claim.execution)
         if started:
             self._bus.publish(CallsStarted(executions=started))
-        return on
+        return may_continue
 
-    async def _call(self, buffered: BufferedClaim) -> None:
+    async def _call_in_task(self, buffered: BufferedClaim) -> None:
         """Run a call in an asyncio task, for targets that ``Caller.begin`` cannot start."""
         claim = buffered.claim
         if buffered.stage is not ClaimStage.STARTING:
@@ -143,7 +154,7 @@ class CallRunner:
         try:
             if self._hand_over is not None and claim.job.spec.target.deferral is not None:
                 await self._hand_over(claim)
-                self._end_hand_over(buffered)
+                self._release_deferred_call(buffered)
                 return
             result: CallResult | Exception = await self._caller.call(claim)
         except NotStarted:
@@ -151,11 +162,15 @@ class CallRunner:
             if buffered.stage is ClaimStage.CALLING:
                 self._requeue_claim(buffered)
         except asyncio.CancelledError:
-            self._end(buffered, self._aborted(buffered))
+            self._finish_call(buffered, self._build_cancelled_execution(buffered))
         except Exception as error:  # noqa: BLE001  # an internal error, which is logged
             self._on_result(buffered, error)
         else:
-            self._on_result(buffered, result)
+            self._on_response(buffered, result)
+
+    def _on_response(self, buffered: BufferedClaim, result: CallResult | Exception) -> None:
+        self._on_result(buffered, result)
+        self._after_response()
 
     def _on_result(self, buffered: BufferedClaim, result: CallResult | Exception) -> None:
         """Record a call's result and release its concurrency slot, even after an error."""
@@ -174,10 +189,9 @@ class CallRunner:
             )
         except Exception as error:  # noqa: BLE001  # an internal error, which is logged
             outcome = self._fail_after_internal_error(buffered, error)
-        self._end(buffered, outcome)
+        self._finish_call(buffered, outcome)
 
     def _fail_after_internal_error(self, buffered: BufferedClaim, error: Exception) -> Execution:
-        """Fail an execution after an internal error, without retrying it."""
         execution = buffered.claim.execution
         log.error("call.broken", execution_id=execution.id, job=execution.job_name, exc_info=error)
         attempt = self._build_failed_attempt(
@@ -186,14 +200,14 @@ class CallRunner:
         attempts = (*execution.attempts, attempt)
         return close_execution(execution, State.FAILED, None, self._clock.now(), attempts=attempts)
 
-    def _end(self, buffered: BufferedClaim, outcome: Execution) -> None:
+    def _finish_call(self, buffered: BufferedClaim, outcome: Execution) -> None:
         self._release_slot(buffered)
         self._on_free()
         # If the claim was removed, its outcome is already decided.
         if buffered.stage is _CALLING:
             self._submit_result(buffered, outcome)
 
-    def _end_hand_over(self, buffered: BufferedClaim) -> None:
+    def _release_deferred_call(self, buffered: BufferedClaim) -> None:
         self._release_slot(buffered)
         self._on_free()
         if buffered.stage is _CALLING:
@@ -206,7 +220,7 @@ class CallRunner:
 
     def _release_slot(self, buffered: BufferedClaim) -> None:
         self.in_progress.pop(buffered, None)
-        self._lanes.release(buffered)
+        self._lanes.release_slot(buffered)
         if self._idle is not None and not self.in_progress:
             self._idle.set_result(None)
             self._idle = None
@@ -215,7 +229,7 @@ class CallRunner:
         buffered.stage = _RECORDING
         self._results.put(outcome)
 
-    def _aborted(self, buffered: BufferedClaim) -> Execution:
+    def _build_cancelled_execution(self, buffered: BufferedClaim) -> Execution:
         """Return the execution marked as cancelled, with an attempt for its aborted call."""
         attempt = self._build_failed_attempt(buffered, ErrorKind.CANCELLED, "the call was aborted")
         execution = buffered.claim.execution
@@ -239,18 +253,18 @@ class CallRunner:
             node=self._node_name,
         )
 
-    def abort(self, held: BufferedClaim) -> None:
+    def abort(self, buffered: BufferedClaim) -> None:
         """Abort a running call; it ends as cancelled."""
-        call = self.in_progress.get(held)
-        if held.claim.job.spec.target.deferral is not None:
+        call = self.in_progress.get(buffered)
+        if buffered.claim.job.spec.target.deferral is not None:
             return  # Its target learns of a cancellation from the response to a heartbeat.
         if isinstance(call, asyncio.Task):
             call.cancel()  # The task cleans up.
         elif call is not None:
             call.abort()
-            self._end(held, self._aborted(held))
+            self._finish_call(buffered, self._build_cancelled_execution(buffered))
 
-    def abandon(self) -> None:
+    def abort_all(self) -> None:
         """Abort all running calls immediately, without recording results."""
         for buffered, call in tuple(self.in_progress.items()):
             if isinstance(call, asyncio.Task):
@@ -262,7 +276,7 @@ class CallRunner:
                 self._release_slot(buffered)
             buffered.stage = ClaimStage.GONE
 
-    async def finish(self, grace: Millis) -> None:
+    async def finish_calls(self, grace: Millis) -> None:
         """Wait up to ``grace`` ms for running calls, then abort the rest as lost attempts."""
         await self._wait_until_idle(grace / 1_000)
         tasks = []

@@ -9,7 +9,7 @@ from itertools import islice
 
 from tocsin.domain.job import Job
 from tocsin.engine.buffer import BufferedClaim, ClaimBuffer
-from tocsin.engine.lanes import RESERVE, Lanes
+from tocsin.engine.lanes import RESERVE, LaneScheduler
 
 CHECK_INTERVAL = 0.01
 """Seconds between capacity checks while a loop is waiting."""
@@ -41,7 +41,7 @@ class CapacityWaiter:
 
     blocked: frozenset[int | str]
     """The lanes and jobs that were full."""
-    room: Callable[[], int]
+    available: Callable[[], int]
     """Returns the free capacity; at zero the waiter is not notified."""
     by_capacity: bool
     """Whether capacity was exhausted."""
@@ -51,7 +51,7 @@ class ClaimCapacity:
     """Tracks how many more executions may be claimed, and wakes loops when capacity frees up."""
 
     def __init__(
-        self, claims: ClaimBuffer, lanes: Lanes, *, max_held: int, max_in_flight: int
+        self, claims: ClaimBuffer, lanes: LaneScheduler, *, max_held: int, max_in_flight: int
     ) -> None:
         self._claims = claims
         self._lanes = lanes
@@ -69,13 +69,13 @@ class ClaimCapacity:
 
     @property
     def remaining(self) -> int:
-        """The number of claims that still fit in the buffer, after subtracting reservations."""
+        """How many more claims fit in the buffer, allowing for claim requests in progress."""
         promised = sum(fetch.expected for fetch in self.fetches)
         return max(0, self._max_held - len(self._claims) - promised - self._unconfirmed)
 
     @property
     def ahead_limit(self) -> int:
-        """The most executions to claim in advance per request; at most 1/8 of the buffer."""
+        """The most executions that one request may claim in advance: up to 1/8 of the buffer."""
         return min(max(0, self.remaining - self._reserve), max(1, self._max_held // 8))
 
     @property
@@ -85,31 +85,33 @@ class ClaimCapacity:
 
     def full_lanes(self) -> frozenset[int]:
         """Return the lanes (groups of targets) that are at their concurrency limit."""
-        return self._lanes.full()
+        return self._lanes.full_lanes()
 
     def saturated_lanes(self) -> frozenset[int]:
         """Return the lanes (groups of targets) that are too backlogged to claim more work for.
 
         This keeps a hanging target from starving the others.
         """
-        return self._lanes.saturated() | self._claims.lanes_at_limit(self._max_held_per_lane)
+        return self._lanes.saturated_lanes() | self._claims.lanes_at_limit(self._max_held_per_lane)
 
     def busy_jobs(self) -> frozenset[str]:
-        """Return up to ``MAX_BUSY_JOBS`` jobs at their concurrency limit, for claims to skip."""
+        """Return jobs at their concurrency limit, which the next claim request should skip."""
         return frozenset(islice(self._claims.jobs_at_limit, MAX_BUSY_JOBS))
 
     def notify_when_free(
-        self, callback: Callable[[], None], *, room: Callable[[], int], by_capacity: bool
+        self, callback: Callable[[], None], *, available: Callable[[], int], by_capacity: bool
     ) -> None:
         """Register a one-time callback for when a full lane or job has capacity again.
 
-        If ``by_capacity`` is true, the callback runs as soon as ``room()`` is positive.
+        If ``by_capacity`` is true, the callback runs as soon as ``available()`` is positive.
         """
-        self._waiters[callback] = CapacityWaiter(self._blocked_lanes_and_jobs(), room, by_capacity)
-        self.changed()
+        self._waiters[callback] = CapacityWaiter(
+            self._blocked_lanes_and_jobs(), available, by_capacity
+        )
+        self.schedule_check()
 
     def _blocked_lanes_and_jobs(self) -> frozenset[int | str]:
-        return frozenset((*self._lanes.full(), *self.saturated_lanes(), *self.busy_jobs()))
+        return frozenset((*self._lanes.full_lanes(), *self.saturated_lanes(), *self.busy_jobs()))
 
     @contextmanager
     def track_fetch(self, *, all_owned: bool = False, expected: int = 0) -> Iterator[ClaimFetch]:
@@ -127,24 +129,24 @@ class ClaimCapacity:
             yield fetch
         finally:
             self.fetches.remove(fetch)
-            self.changed()
+            self.schedule_check()
 
     @property
     def unconfirmed(self) -> int:
-        """The number of claims that failed store requests may have committed anyway."""
+        """How many executions this node may own unknowingly, because a store request failed."""
         return self._unconfirmed
 
     def reserve_unconfirmed(self, count: int) -> None:
-        """Reserve capacity for claims that may have been committed."""
+        """Reserve buffer space for executions that a failed request may have claimed anyway."""
         self._unconfirmed += count
 
     def release_unconfirmed(self, count: int) -> None:
-        """Free the capacity reserved for uncertain claims, once their ownership is known."""
+        """Free the buffer space reserved for failed claim requests, once their result is known."""
         self._unconfirmed = max(0, self._unconfirmed - count)
-        self.changed()
+        self.schedule_check()
 
-    def changed(self) -> None:
-        """Schedule a capacity check for waiting loops."""
+    def schedule_check(self) -> None:
+        """Schedule a check of whether waiting claim loops have capacity again."""
         if self._waiters and self._check_timer is None:
             self._check_timer = asyncio.get_running_loop().call_later(
                 CHECK_INTERVAL, self._notify_waiters
@@ -156,10 +158,10 @@ class ClaimCapacity:
             return
         blocked = self._blocked_lanes_and_jobs()
         for callback, waiter in tuple(self._waiters.items()):
-            if waiter.room() and (waiter.by_capacity or waiter.blocked - blocked):
+            if waiter.available() and (waiter.by_capacity or waiter.blocked - blocked):
                 del self._waiters[callback]
                 callback()
 
     def clear(self) -> None:
-        """Drop the capacity reserved for uncertain claims, after the node's lease is revoked."""
+        """Free the buffer space reserved for failed claim requests, after the lease is revoked."""
         self._unconfirmed = 0

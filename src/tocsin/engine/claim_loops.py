@@ -7,7 +7,7 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import replace
 
-from tocsin.domain.errors import Revoked
+from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
 from tocsin.engine.claiming import Claimer, ClaimOutcome
 from tocsin.engine.loop import LoopBackoff
@@ -36,14 +36,14 @@ class ClaimLoop:
 
     name = ""
 
-    def __init__(self, *, claiming: Claimer, poll: Millis) -> None:
-        self._claimer = claiming
-        self._capacity = claiming.dispatcher.capacity
-        self._lease = claiming.lease
-        self._clock = claiming.clock
+    def __init__(self, *, claimer: Claimer, poll: Millis) -> None:
+        self._claimer = claimer
+        self._capacity = claimer.dispatcher.capacity
+        self._lease = claimer.lease
+        self._clock = claimer.clock
         self._poll = poll
         self._wake = asyncio.Event()
-        self._backoff = LoopBackoff(self.name, claiming.meter)
+        self._backoff = LoopBackoff(self.name, claimer.meter)
         self.last_step = float("-inf")
         """When a claim last succeeded, on the monotonic clock."""
         self._next_claim_at = float("inf")
@@ -57,12 +57,15 @@ class ClaimLoop:
         """The store error of the last claim, if it failed."""
         return self._backoff.last_error
 
-    def nudge(self, due_at: Millis) -> None:
+    def notify_due(self, due_at: Millis) -> None:
         """Wake the loop if its next poll would be too late for work due at ``due_at``.
 
         Later work waits for the poll, since all nodes are notified and another usually claims it.
         """
-        soon = self._clock.now() + max(self._lookahead_ms, self._poll)
+        now = self._clock.now()
+        # The work was planned by this clock reading, which may be set back before the next claim.
+        self._claimer.latest = max(self._claimer.latest, now)
+        soon = now + max(self._lookahead_ms, self._poll)
         if due_at <= min(self._next_claim_at, soon) + LEAD_TIME:
             self._wake.set()
 
@@ -103,14 +106,14 @@ class ClaimLoop:
             self._wake.clear()
             try:
                 poll_at = await self.step(self._clock.now())
-            except Revoked as error:
+            except LeaseRevoked as error:
                 self.on_revoked(error.incarnation)
                 await asyncio.sleep(self._poll / 1_000)
                 continue
             except Exception as error:  # noqa: BLE001  # a loop outlives every error
-                await asyncio.sleep(self._backoff.failed(error))
+                await asyncio.sleep(self._backoff.record_failure(error))
                 continue
-            self._backoff.succeeded()
+            self._backoff.record_success()
             gathered_at = self._clock.monotonic() + MIN_CLAIM_INTERVAL
             self._schedule_poll(poll_at)
             await self._wake.wait()
@@ -135,7 +138,7 @@ class ClaimLoop:
             self._timer = asyncio.get_running_loop().call_later(delay, self._wake.set)
 
 
-class ExactLoop(ClaimLoop):
+class DueClaimLoop(ClaimLoop):
     """Claims executions only when they are due and can start immediately.
 
     This serves jobs with overlap checks or at-most-once delivery, which cannot be claimed in
@@ -144,29 +147,29 @@ class ExactLoop(ClaimLoop):
 
     name = "fire_exact"
 
-    def __init__(self, *, claiming: Claimer, poll: Millis) -> None:
-        # ``AheadLoop`` usually polls for both loops; this poll is the fallback.
-        super().__init__(claiming=claiming, poll=poll * 3 // 2)
+    def __init__(self, *, claimer: Claimer, poll: Millis) -> None:
+        # ``PrefetchLoop`` usually polls for both loops; this poll is the fallback.
+        super().__init__(claimer=claimer, poll=poll * 3 // 2)
         self._slots = BATCH
         """Slots to fill per claim; reduced when a lane rejects most claims."""
         self._last = -NEVER
         self._next = NEVER
         """The times of the last non-empty claim and of the next claim."""
         self._earliest_hint = NEVER
-        """The earliest hint since the last claim; ``AheadLoop``'s results may be older."""
+        """The earliest hint since the last claim; ``PrefetchLoop``'s results may be older."""
 
     def expects_claims(self) -> bool:
         """Return whether this loop has work due soon, or has just claimed some."""
         now = self._clock.now()
         return self._next - now <= EXACT_WINDOW or now - self._last <= EXACT_WINDOW
 
-    def nudge(self, due_at: Millis) -> None:
+    def notify_due(self, due_at: Millis) -> None:
         """Remember that work is due at ``due_at``, and wake the loop if needed."""
         self._earliest_hint = min(self._earliest_hint, due_at)
-        super().nudge(due_at)
+        super().notify_due(due_at)
 
     @property
-    def slots(self) -> int:
+    def claim_limit(self) -> int:
         """The maximum number of executions to ask for in the next claim request."""
         return min(self._slots, self._capacity.free_slots)
 
@@ -183,7 +186,7 @@ class ExactLoop(ClaimLoop):
         elif need_slots:
             self._slots = min(BATCH, 2 * self._slots)
         if self._timer is not None:
-            # ``AheadLoop`` made this claim, so reschedule this loop's poll.
+            # ``PrefetchLoop`` made this claim, so reschedule this loop's poll.
             at_once = claimed.more and (need_slots or claimed.closed)
             poll_at = now if at_once else self._next_poll_time(now, claimed.exact_at)
             self._schedule_poll(min(poll_at, self._earliest_hint))
@@ -191,7 +194,7 @@ class ExactLoop(ClaimLoop):
     async def _claim_batch(self, now: Millis) -> ClaimResult | None:
         self._earliest_hint = NEVER
         capacity = self._capacity
-        slots, full = self.slots, capacity.full_lanes()
+        slots, full = self.claim_limit, capacity.full_lanes()
         claimed: ClaimResult | None = None
         if slots:
             result = await self._claimer.claim(now, exact=slots, busy_lanes=full)
@@ -200,22 +203,22 @@ class ExactLoop(ClaimLoop):
         no_slot = not capacity.free_slots
         if full or capacity.busy_jobs() or no_slot:
             capacity.notify_when_free(
-                self._wake.set, room=lambda: capacity.free_slots, by_capacity=no_slot
+                self._wake.set, available=lambda: capacity.free_slots, by_capacity=no_slot
             )
         return claimed
 
 
-class AheadLoop(ClaimLoop):
+class PrefetchLoop(ClaimLoop):
     """Claims executions shortly before they are due.
 
-    While ``ExactLoop`` is idle and there is spare capacity, each request also covers that loop's
+    While ``DueClaimLoop`` is idle and there is spare capacity, each request also covers that loop's
     work, so that an idle node needs only one query per poll.
     """
 
     name = "fire"
 
-    def __init__(self, *, claiming: Claimer, poll: Millis, exact: ExactLoop) -> None:
-        super().__init__(claiming=claiming, poll=poll)
+    def __init__(self, *, claimer: Claimer, poll: Millis, exact: DueClaimLoop) -> None:
+        super().__init__(claimer=claimer, poll=poll)
         self._exact = exact
         self._was_empty = False
         """Whether the last claim was empty and the next work can be claimed ahead."""
@@ -229,7 +232,7 @@ class AheadLoop(ClaimLoop):
         saturated = capacity.saturated_lanes()
         hurried = self._exact.expects_claims()
         ahead = min(SMALL_BATCH if hurried else BATCH, capacity.ahead_limit)
-        slots = self._exact.slots
+        slots = self._exact.claim_limit
         # The two loops skip different busy lanes.
         if hurried or saturated or capacity.full_lanes() or ahead + slots > capacity.remaining:
             slots = 0
@@ -239,11 +242,11 @@ class AheadLoop(ClaimLoop):
             claimed = result.claimed
             self._was_empty = not claimed.claims and claimed.wake_at != claimed.exact_at
             if slots:
-                claimed = self._share_result_with_exact_loop(now, result)
+                claimed = self._forward_to_due_loop(now, result)
         no_room = not capacity.ahead_limit
         if saturated or capacity.busy_jobs() or no_room:
             capacity.notify_when_free(
-                self._wake.set, room=lambda: capacity.ahead_limit, by_capacity=no_room
+                self._wake.set, available=lambda: capacity.ahead_limit, by_capacity=no_room
             )
         return claimed
 
@@ -254,8 +257,8 @@ class AheadLoop(ClaimLoop):
             return min(poll_at, wake_at - self._lookahead_ms)
         return poll_at
 
-    def _share_result_with_exact_loop(self, now: Millis, result: ClaimOutcome) -> ClaimResult:
-        """Pass a combined claim result to ``ExactLoop``, and return the result for this loop."""
+    def _forward_to_due_loop(self, now: Millis, result: ClaimOutcome) -> ClaimResult:
+        """Pass on the result of a claim made for both loops, and return this loop's part of it."""
         claimed = result.claimed
         self._exact.record_result(now, result)
         if claimed.wake_at is not None and claimed.wake_at <= now + self._claimer.horizon:

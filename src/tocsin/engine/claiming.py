@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from typing import NamedTuple
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
-from tocsin.domain.errors import Revoked
+from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, mark_completed
 from tocsin.domain.planning import plan_fires
@@ -14,7 +14,7 @@ from tocsin.engine.capacity import ClaimFetch
 from tocsin.engine.clock import Clock
 from tocsin.engine.dispatch import Dispatcher
 from tocsin.engine.lease import Lease
-from tocsin.engine.meter import Meter
+from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.outcomes import log_outcomes
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Store
 
@@ -23,7 +23,7 @@ BUFFER_BATCH = 250
 
 
 class ClaimOutcome(NamedTuple):
-    """The store's claim result, with counts of executions that needed or lacked a call slot."""
+    """The result of a claim request, with how many due executions exceeded concurrency limits."""
 
     claimed: ClaimResult
     need_slots: int
@@ -43,7 +43,7 @@ class Claimer:
         lease: Lease,
         clock: Clock,
         bus: Bus,
-        meter: Meter,
+        meter: EngineMetrics,
         horizon: Millis,
     ) -> None:
         self._store = store
@@ -60,7 +60,7 @@ class Claimer:
         self.horizon = horizon
         """How far ahead of their instant fires are claimed, in milliseconds."""
         self.latest: Millis = 0
-        """The latest instant at which something was claimed."""
+        """The latest instant at which work was claimed or announced."""
         self.pools_waiting = False
         """Whether the last claim left executions waiting for a pool."""
         self._wake_at: Millis | None = None
@@ -79,7 +79,7 @@ class Claimer:
     ) -> ClaimOutcome:
         """Claim up to ``ahead`` executions in advance, and up to ``exact`` at their due time.
 
-        Raises ``Revoked`` if the node has lost its lease, and ``StoreError`` if the store fails.
+        Raises ``LeaseRevoked`` if the node lost its lease, and ``StoreError`` if the store fails.
         """
         self.latest = max(self.latest, now)
         request = ClaimRequest(
@@ -96,22 +96,24 @@ class Claimer:
             return await self._run_claim_request(request)
 
     def next_due(self) -> Millis | None:
-        """Return when the earliest unclaimed work was due at the last claim, if there was any."""
+        """Return the due time of the next unclaimed execution, as the store last reported it."""
         return min((at for at in (self._wake_at, self._exact_at) if at is not None), default=None)
 
     async def release(self, execution_ids: Sequence[str]) -> None:
-        """Return dropped claims to the store as pending; raises ``StoreError`` on failure."""
+        """Give up claimed executions, which become pending again; may raise ``StoreError``."""
         with self._track_ownership_change(len(execution_ids)):
-            await self._store.give_back(self.lease.incarnation, execution_ids, now=self.clock.now())
+            await self._store.release_claims(
+                self.lease.incarnation, execution_ids, now=self.clock.now()
+            )
 
     @contextmanager
     def _track_ownership_change(self, count: int) -> Iterator[None]:
         """Track a request that changes the owner of up to ``count`` executions."""
-        over: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._in_progress.add(over)
+        done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._in_progress.add(done)
         try:
             yield
-        except Revoked:
+        except LeaseRevoked:
             raise
         except Exception:
             # The commit may have succeeded; ``ClaimReconciler`` finds out which claims this node
@@ -120,11 +122,11 @@ class Claimer:
             self.on_unconfirmed()
             raise
         finally:
-            self._in_progress.remove(over)
-            over.set_result(None)
+            self._in_progress.remove(done)
+            done.set_result(None)
 
     async def wait_for_pending(self) -> None:
-        """Wait until the current requests finish and their claims are buffered."""
+        """Wait until the claim requests in progress have finished and their claims are buffered."""
         if self._in_progress:
             await asyncio.wait(tuple(self._in_progress))
 
@@ -136,7 +138,7 @@ class Claimer:
         ) as fetch:
             claimed = await self._store.claim(request, plan_fires)
             if incarnation != self.lease.incarnation:
-                raise Revoked(incarnation)
+                raise LeaseRevoked(incarnation)
             if claimed.closed:
                 # Publish before their replacements start.
                 self._bus.publish(ExecutionsChanged(executions=claimed.closed))
@@ -145,9 +147,11 @@ class Claimer:
             self._wake_at = claimed.wake_at
         if request.exact_limit:
             self._exact_at = claimed.exact_at
-        self.meter.claimed(claims=len(claimed.claims), seconds=self.clock.monotonic() - started)
+        self.meter.record_claims(
+            claims=len(claimed.claims), seconds=self.clock.monotonic() - started
+        )
         if claimed.closed:
-            self.meter.closed(claimed.closed)
+            self.meter.count_ended_without_call(claimed.closed)
             log_outcomes(claimed.closed)
         if claimed.completed:
             await self._publish_completed_jobs(claimed)
@@ -157,7 +161,7 @@ class Claimer:
         need_slots = [claim for claim in claimed.claims if claim.execution.exact]
         turned_away = self.dispatcher.drop_excess(need_slots)
         if turned_away:
-            await self._store.give_back(incarnation, turned_away, now=self.clock.now())
+            await self._store.release_claims(incarnation, turned_away, now=self.clock.now())
         return ClaimOutcome(claimed, len(need_slots), len(turned_away))
 
     async def _buffer_claims(
@@ -168,17 +172,19 @@ class Claimer:
             if start:
                 await asyncio.sleep(0)
                 if incarnation != self.lease.incarnation:
-                    raise Revoked(incarnation)
+                    raise LeaseRevoked(incarnation)
             part = claims[start : start + BUFFER_BATCH]
             fetch.expected = len(claims) - start - len(part)
-            self.dispatcher.hold(part)
+            self.dispatcher.add_claims(part)
 
     async def _publish_completed_jobs(self, claimed: ClaimResult) -> None:
-        known: dict[str, Job] = {claim.job.id: claim.job for claim in claimed.claims}
-        missing = [job_id for job_id in claimed.completed if job_id not in known]
+        jobs_by_id: dict[str, Job] = {claim.job.id: claim.job for claim in claimed.claims}
+        missing = [job_id for job_id in claimed.completed if job_id not in jobs_by_id]
         if missing:
-            known |= await self._store.get_jobs(missing)
+            jobs_by_id |= await self._store.get_jobs(missing)
         jobs: Sequence[Job] = [
-            mark_completed(known[job_id]) for job_id in claimed.completed if job_id in known
+            mark_completed(jobs_by_id[job_id])
+            for job_id in claimed.completed
+            if job_id in jobs_by_id
         ]
         self._bus.publish(JobsChanged(change="completed", jobs=jobs))

@@ -74,7 +74,7 @@ class JumpDetector:
         self._clock = clock
         self._offset: float | None = None
 
-    def since_last(self, now: Millis) -> float:
+    def measure_jump(self, now: Millis) -> float:
         """Return the milliseconds that the clock jumped since the last call."""
         offset = now - 1_000 * self._clock.monotonic()
         before, self._offset = self._offset, offset
@@ -127,7 +127,7 @@ class SharedClock:
 
     @property
     def offset_ms(self) -> Millis:
-        """The store's time minus the local wall clock."""
+        """How many milliseconds the database's clock is ahead of this machine's."""
         return self.now() - self._local.now()
 
     def add_sample(self, *, requested_at: float, store_time: Millis, responded_at: float) -> float:

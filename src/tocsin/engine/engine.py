@@ -20,19 +20,19 @@ from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule.zones import active_rules
 from tocsin.domain.value import Json
-from tocsin.engine.adopt import ClaimReconciler
 from tocsin.engine.caller import Caller
-from tocsin.engine.claim_loops import AheadLoop, ExactLoop
+from tocsin.engine.claim_loops import DueClaimLoop, PrefetchLoop
 from tocsin.engine.claiming import Claimer
 from tocsin.engine.clock import Clock
 from tocsin.engine.dispatch import Dispatcher
-from tocsin.engine.hand_over import HandOver
+from tocsin.engine.hand_over import DeferAttempts, DeferredAttemptStarter
 from tocsin.engine.lease import Lease
 from tocsin.engine.loop import LoopBackoff, MaintenanceTask, run_periodically
-from tocsin.engine.maintenance.alert_timers import AlertTimers, Pauser, ignore_pause_request
+from tocsin.engine.maintenance.alert_timers import AlertTimers, PauseCallback, ignore_pause_request
+from tocsin.engine.maintenance.clock_sync import ClockSync
 from tocsin.engine.maintenance.deferred import DeferredTimeouts
 from tocsin.engine.maintenance.digests import DigestScheduler
-from tocsin.engine.maintenance.forecast import Forecast, ForecastListener
+from tocsin.engine.maintenance.forecast import FireForecaster, ForecastListener
 from tocsin.engine.maintenance.heartbeat import Heartbeat
 from tocsin.engine.maintenance.monitor_deadlines import MonitorDeadlines
 from tocsin.engine.maintenance.outbox import Outbox
@@ -40,14 +40,14 @@ from tocsin.engine.maintenance.overruns import OverrunDetector
 from tocsin.engine.maintenance.rescue import MIN_FORWARD_JUMP, OrphanRescuer
 from tocsin.engine.maintenance.retention import AuditRetention, ExecutionRetention, MonitorRetention
 from tocsin.engine.maintenance.rewind import ClockRewind
-from tocsin.engine.maintenance.rollups import Rollups
-from tocsin.engine.maintenance.timekeeper import Timekeeper
+from tocsin.engine.maintenance.rollups import RollupUpdater
 from tocsin.engine.maintenance.zone_rules import ZoneRulesSync
-from tocsin.engine.meter import Meter
+from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.notifier import Notifier
 from tocsin.engine.options import EngineOptions
 from tocsin.engine.outcomes import log_outcomes
 from tocsin.engine.poller import WorkPoller
+from tocsin.engine.reconciler import ClaimReconciler
 from tocsin.engine.recorder import Recorder
 from tocsin.engine.shutdown import STORE_TIMEOUT, Shutdown
 from tocsin.store.port import Node, Store
@@ -68,15 +68,16 @@ class Engine:
         caller: Caller,
         clock: Clock,
         bus: Bus,
-        meter: Meter,
+        meter: EngineMetrics,
         new_id: Callable[[], str],
         new_entry_id: Callable[[], str],
         options: EngineOptions,
         notifier: Notifier | None = None,
-        pause: Pauser = ignore_pause_request,
+        pause: PauseCallback = ignore_pause_request,
         also: Sequence[MaintenanceTask] = (),
         on_forecast: ForecastListener | None = None,
         capabilities: frozenset[str] = frozenset(),
+        defer_attempts: DeferAttempts | None = None,
     ) -> None:
         """Build the engine's loops; ``also`` lists additional maintenance tasks.
 
@@ -107,7 +108,7 @@ class Engine:
             max_per_lane=options.max_per_lane,
             max_per_job=options.max_per_job,
             capabilities=capabilities,
-            hand_over=HandOver(
+            hand_over=DeferredAttemptStarter(
                 store=store,
                 caller=caller,
                 lease=self.lease,
@@ -115,9 +116,10 @@ class Engine:
                 bus=bus,
                 meter=meter,
                 options=options,
+                defer_attempts=defer_attempts,
             ).run,
         )
-        claiming = self.claimer = Claimer(
+        claimer = self.claimer = Claimer(
             store=store,
             dispatcher=self.dispatcher,
             lease=self.lease,
@@ -126,22 +128,24 @@ class Engine:
             meter=meter,
             horizon=options.horizon,
         )
-        self._leads = claiming.allowed
-        self.fire_exact = ExactLoop(claiming=claiming, poll=options.poll)
-        self.fire = AheadLoop(claiming=claiming, poll=options.poll, exact=self.fire_exact)
-        self.adoption = ClaimReconciler(
+        self._is_leader = claimer.allowed
+        self.fire_exact = DueClaimLoop(claimer=claimer, poll=options.poll)
+        self.fire = PrefetchLoop(claimer=claimer, poll=options.poll, exact=self.fire_exact)
+        self.reconciler = ClaimReconciler(
             store=store,
-            claiming=claiming,
+            claimer=claimer,
             interval=options.adopt_interval,
             poll=options.poll,
         )
-        self.timekeeper = Timekeeper(store=store, clock=clock, on_moved=self.dispatcher.clock_moved)
+        self.clock_sync = ClockSync(
+            store=store, clock=clock, on_moved=self.dispatcher.on_clock_change
+        )
         self.heartbeat = Heartbeat(
             store=store,
             lease=self.lease,
             dispatcher=self.dispatcher,
             clock=clock,
-            timekeeper=self.timekeeper,
+            clock_sync=self.clock_sync,
             ttl=options.lease_ttl,
             interval=options.heartbeat_interval,
             introduce=self._describe_node,
@@ -157,15 +161,15 @@ class Engine:
             meter=meter,
             interval=options.heartbeat_interval,
             horizon=options.horizon,
-            pending_work=self.poller.latest,
+            pending_work=self.poller.latest_result,
         )
         self.zones = ZoneRulesSync(
             store=store, incarnation=lambda: self.lease.incarnation, since=clock.now()
         )
-        self.rewind = ClockRewind(store=store, claiming=claiming)
-        trusts = self.rewind.trusts
+        self.rewind = ClockRewind(store=store, claimer=claimer)
+        trusts = self.rewind.is_plausible_time
         self.retention = ExecutionRetention(store=store, keep=options.retention, trusts=trusts)
-        self.rollups = Rollups(
+        self.rollups = RollupUpdater(
             store=store,
             keep=options.retention,
             monitor_keep=options.monitor_retention,
@@ -178,7 +182,9 @@ class Engine:
         self.monitor_deadlines = MonitorDeadlines(store=store, clock=clock)
         self.alert_timers = AlertTimers(store=store, clock=clock, pause=pause)
         self.overruns = OverrunDetector(
-            store=store, calls=self.dispatcher.calls, policies=lambda: self.alert_timers.policies
+            store=store,
+            calls=self.dispatcher.running_calls,
+            policies=lambda: self.alert_timers.policies,
         )
         self.deferred_timeouts = DeferredTimeouts(store=store, clock=clock, bus=bus)
         self.outbox = (
@@ -196,76 +202,76 @@ class Engine:
         self.monitor_retention = MonitorRetention(
             store=store, keep=options.monitor_retention, trusts=trusts
         )
-        self.recorder.forget = self.dispatcher.forget
+        self.recorder.forget = self.dispatcher.drop_claims
         self.recorder.prefers_small_batches = self.fire_exact.expects_claims
-        claiming.on_unconfirmed = self.dispatcher.on_stray = self.adoption.wake
-        for revocable in (self.recorder, self.fire, self.fire_exact, self.adoption):
+        claimer.on_unconfirmed = self.dispatcher.on_stray = self.reconciler.wake
+        for revocable in (self.recorder, self.fire, self.fire_exact, self.reconciler):
             revocable.on_revoked = self._on_revoked
         self._maintenance = [*self._maintenance_tasks(), *also]
         if on_forecast is not None:
-            forecast = Forecast(
-                store=store, listener=on_forecast, next_due=claiming.next_due, options=options
+            forecast = FireForecaster(
+                store=store, listener=on_forecast, next_due=claimer.next_due, options=options
             )
             self._maintenance.append(
-                MaintenanceTask(name="forecast", wanted=forecast.has_work, step=forecast.step)
+                MaintenanceTask(name="forecast", has_work=forecast.has_work, step=forecast.step)
             )
         self._unsubscribe = bus.listen(self._on_event)
 
     def _maintenance_tasks(self) -> Sequence[MaintenanceTask]:
         options = self._options
         beat = options.heartbeat_interval / 1_000
-        tidy = options.retention_interval / 1_000
+        cleanup = options.retention_interval / 1_000
         tasks = [
             MaintenanceTask(
                 name="heartbeat",
                 interval=beat,
                 step=self.heartbeat.step,
-                to_the_end=True,
-                everywhere=True,
+                during_shutdown=True,
+                on_followers=True,
             ),
             MaintenanceTask(
-                name="rescue", interval=lambda: self.rescue.pause, step=self.rescue.step
+                name="rescue", interval=lambda: self.rescue.next_check_delay, step=self.rescue.step
             ),
             MaintenanceTask(name="rewind", interval=beat, step=self.rewind.step),
             MaintenanceTask(
-                name="zones", wanted=self.zones.has_work, step=self.zones.step, everywhere=True
+                name="zones", has_work=self.zones.has_work, step=self.zones.step, on_followers=True
             ),
             MaintenanceTask(
                 name="silence",
-                wanted=self.monitor_deadlines.has_work,
+                has_work=self.monitor_deadlines.has_work,
                 step=self.monitor_deadlines.step,
             ),
             MaintenanceTask(
-                name="alarm", wanted=self.alert_timers.has_work, step=self.alert_timers.step
+                name="alarm", has_work=self.alert_timers.has_work, step=self.alert_timers.step
             ),
             MaintenanceTask(
                 name="overruns",
-                wanted=lambda *_: self.dispatcher.in_flight > 0,
+                has_work=lambda *_: self.dispatcher.in_flight > 0,
                 step=self.overruns.step,
             ),
             MaintenanceTask(
                 name="deferred",
-                wanted=self.deferred_timeouts.has_work,
+                has_work=self.deferred_timeouts.has_work,
                 step=self.deferred_timeouts.step,
             ),
-            MaintenanceTask(name="retention", interval=tidy, step=self._expire_executions),
-            MaintenanceTask(name="reports", interval=tidy, step=self.monitor_retention.step),
-            MaintenanceTask(name="audit", interval=tidy, step=self.audit_retention.step),
-            MaintenanceTask(name="digests", wanted=self.digests.has_work, step=self.digests.step),
+            MaintenanceTask(name="retention", interval=cleanup, step=self._expire_executions),
+            MaintenanceTask(name="reports", interval=cleanup, step=self.monitor_retention.step),
+            MaintenanceTask(name="audit", interval=cleanup, step=self.audit_retention.step),
+            MaintenanceTask(name="digests", has_work=self.digests.has_work, step=self.digests.step),
         ]
         if self.outbox is not None:
             tasks.append(
-                MaintenanceTask(name="outbox", wanted=self.outbox.has_work, step=self.outbox.step)
+                MaintenanceTask(name="outbox", has_work=self.outbox.has_work, step=self.outbox.step)
             )
-        if self.timekeeper.active:
+        if self.clock_sync.is_needed:
             # Separate from the heartbeat, which must not wait for a valid sample.
             tasks.append(
                 MaintenanceTask(
                     name="clock",
                     interval=beat,
-                    step=self.timekeeper.step,
-                    to_the_end=True,
-                    everywhere=True,
+                    step=self.clock_sync.step,
+                    during_shutdown=True,
+                    on_followers=True,
                 )
             )
         return tasks
@@ -287,14 +293,14 @@ class Engine:
         """Register the node and start all loops, which retry if the store is unavailable."""
         with contextlib.suppress(StoreError):
             await self.heartbeat.step(self._clock.now())
-            # Adopt the store's time zone rules before anything is planned.
+            # Load the store's time zone rules before anything is planned.
             await self.zones.step(self._clock.now())
         if self._stopping:
             return
         loops = {
             "fire": self.fire.run,
             "fire_exact": self.fire_exact.run,
-            "adopt": self.adoption.run,
+            "adopt": self.reconciler.run,
             "recorder": self.recorder.run,
             **{task.name: self._build_maintenance_loop(task) for task in self._maintenance},
             "lookout": self.poller.run,
@@ -305,10 +311,10 @@ class Engine:
         self, task: MaintenanceTask
     ) -> Callable[[], Coroutine[Any, Any, None]]:
         async def step() -> None:
-            if task.wanted is not None:
-                await self.poller.until(task.wanted)
-            if not task.everywhere:
-                await self._leads.wait()
+            if task.has_work is not None:
+                await self.poller.wait_for_work(task.has_work)
+            if not task.on_followers:
+                await self._is_leader.wait()
             await task.step(self._clock.now())
 
         return lambda: run_periodically(
@@ -318,19 +324,19 @@ class Engine:
             on_revoked=self._on_revoked,
         )
 
-    def follow(self) -> None:
+    def become_follower(self) -> None:
         """Become a follower: stop claiming and leader-only maintenance, but run existing claims."""
-        self._leads.clear()
+        self._is_leader.clear()
 
-    async def lead(self) -> None:
-        """Take over as leader, using this node's clock from now on."""
+    async def become_leader(self) -> None:
+        """Become the leader: resume claiming and maintenance, using this node's clock."""
         before = self._clock.now()
-        if abs(await self.timekeeper.step(before) - before) >= MIN_FORWARD_JUMP:
+        if abs(await self.clock_sync.step(before) - before) >= MIN_FORWARD_JUMP:
             self.lease.postpone_revocations()
-        await self.zones.adopt()
+        await self.zones.load_newer_rules()
         self.rewind.clear_cache()
         self.monitor_deadlines.clear_cache()
-        self._leads.set()
+        self._is_leader.set()
         self.poller.wake()
         self._wake_claim_loops(self._clock.now())
 
@@ -350,7 +356,7 @@ class Engine:
         self._stopping = True
         shutdown = Shutdown(
             store=self._store,
-            claiming=self.claimer,
+            claimer=self.claimer,
             recorder=self.recorder,
             bus=self._bus,
             options=self._options,
@@ -362,23 +368,23 @@ class Engine:
             self.fire_exact.stop()
             claims = [tasks["fire"], tasks["fire_exact"]]
             await asyncio.wait(claims, timeout=self._options.lease_ttl / 1_000)
-        lasting = {"recorder", *(duty.name for duty in self._maintenance if duty.to_the_end)}
+        lasting = {"recorder", *(one.name for one in self._maintenance if one.during_shutdown)}
         for name, task in tasks.items():
             if name not in lasting:
                 await _cancel_task(task)
-        await shutdown.finish(drain)
+        await shutdown.drain_and_record(drain)
         for task in tasks.values():
             await _cancel_task(task)
         if self.outbox is not None:
             await self.outbox.finish(min(STORE_TIMEOUT, shutdown.time_left))
-        await shutdown.leave()
-        self.lease.lost()
+        await shutdown.deregister()
+        self.lease.mark_lost()
         self._unsubscribe()
 
     def problems(self) -> list[str]:
         """Return the reasons why this node cannot run jobs; empty if it is healthy."""
         found = []
-        clock_problem = self.timekeeper.problem
+        clock_problem = self.clock_sync.problem
         if clock_problem is not None:
             found.append(clock_problem)
         elif not self.lease.held:
@@ -386,8 +392,8 @@ class Engine:
         loop = min((self.fire, self.fire_exact), key=lambda one: one.last_step)
         silent = self._clock.monotonic() - loop.last_step
         if silent > max(5.0, 10 * self._options.poll / 1_000):
-            why = f": {loop.last_error}" if loop.last_error else "; see the log"
-            found.append(f"no claim has succeeded for more than 5 s{why}")
+            reason = f": {loop.last_error}" if loop.last_error else "; see the log"
+            found.append(f"no claim has succeeded for more than 5 s{reason}")
         return found
 
     def _describe_node(self, now: Millis) -> Node:
@@ -402,15 +408,15 @@ class Engine:
             heartbeat_at=now,
             lease_until=now + self._options.lease_ttl,
             load={
-                "held": self.dispatcher.buffered,
+                "held": self.dispatcher.buffered_count,
                 "max_held": self._options.max_held,
                 "in_flight": self.dispatcher.in_flight,
                 "max_in_flight": self._options.max_in_flight,
                 "waiting_results": self.recorder.waiting,
-                "clock_set_back_ms": self.rewind.set_back,
+                "clock_set_back_ms": self.rewind.last_backward_jump,
                 "zone_rules": active_rules().version,
                 "capabilities": [*sorted(self.dispatcher.capabilities)],
-                **self.timekeeper.load,
+                **self.clock_sync.heartbeat_fields,
                 **{name: value() for name, value in self.published.items()},
             },
         )
@@ -422,16 +428,16 @@ class Engine:
         log.error(
             "lease.lost",
             incarnation=incarnation,
-            held=self.dispatcher.buffered,
+            held=self.dispatcher.buffered_count,
             remedy="other nodes take over its claims; this node rejoins",
         )
-        self.lease.lost()
-        self.dispatcher.abandon()
+        self.lease.mark_lost()
+        self.dispatcher.abort_all()
         self.recorder.clear()
 
     def _wake_claim_loops(self, due_at: Millis) -> None:
-        self.fire.nudge(due_at)
-        self.fire_exact.nudge(due_at)
+        self.fire.notify_due(due_at)
+        self.fire_exact.notify_due(due_at)
 
     def _on_event(self, event: ChangeEvent) -> None:
         if isinstance(event, CallsStarted):  # for each call, and ``match`` is slow
@@ -439,30 +445,33 @@ class Engine:
         match event:
             case JobsChanged():
                 if event.change not in {"created", "completed"}:
-                    self.dispatcher.revise(event.jobs)
+                    self.dispatcher.on_jobs_changed(event.jobs)
                 if event.due_at is not None:
                     self._wake_claim_loops(event.due_at)
             case ExecutionsChanged():
                 if event.deferred:
-                    self._meter.attempted(event.executions)
+                    self._meter.record_deferred_results(event.executions)
                     log_outcomes(event.executions)
                 # Drop the claims of ended executions. This node's own results are already dropped.
-                over = []
+                ended = []
                 for execution in event.executions:
                     state = execution.state
                     if state is _PENDING:
                         due_at = execution.available_at or execution.due
                         if self.claimer.pools_waiting:
-                            self.fire_exact.nudge(execution.due)  # A retry frees its pool slot.
-                        (self.fire_exact if execution.exact else self.fire).nudge(due_at)
+                            self.fire_exact.notify_due(
+                                execution.due
+                            )  # A retry frees its pool slot.
+                        (self.fire_exact if execution.exact else self.fire).notify_due(due_at)
                         continue
-                    if state is not _CLAIMED:
-                        over.append(execution.id)
+                    if state is _CLAIMED:
+                        continue
+                    ended.append(execution.id)
                     if execution.exact and state is not _SKIPPED:
                         # The job's next queued execution may now start.
-                        self.fire_exact.nudge(execution.due)
-                if over:
-                    self.dispatcher.abort(over)
+                        self.fire_exact.notify_due(execution.due)
+                if ended:
+                    self.dispatcher.abort(ended)
             case WorkDue(at=at):
                 self._wake_claim_loops(at)
             case _:

@@ -1,30 +1,40 @@
-"""Handing deferred attempts over to their workers."""
+"""Start deferred attempts, whose work continues outside Tocsin and is reported back later."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import TypeVar
+from typing import TypeAlias, TypeVar
 
 from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, CommandsWaiting, ExecutionsChanged
-from tocsin.domain.deferred import new_attempt
+from tocsin.domain.deferred import DeferredAttempt, new_attempt, update_attempt
 from tocsin.domain.errors import StoreError
-from tocsin.domain.execution import Attempt, ErrorKind
+from tocsin.domain.execution import Attempt, ErrorKind, Execution
 from tocsin.domain.report_token import ReportToken
 from tocsin.engine.caller import Caller, CallResult, NotStarted
 from tocsin.engine.clock import Clock
 from tocsin.engine.lease import Lease
 from tocsin.engine.loop import LoopBackoff
-from tocsin.engine.meter import Meter
+from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.options import EngineOptions
+from tocsin.group_commit import GroupCommit
 from tocsin.store.port import Claim, Store
+from tocsin.store.port.deferred import HandOverResult
 
 T = TypeVar("T")
 
+DeferAttempts: TypeAlias = Callable[
+    [str, Sequence[tuple[DeferredAttempt, int]]], Awaitable[HandOverResult]
+]
+"""Calls ``Store.defer_attempts``, adding the requests of runners that wait for the attempts."""
 
-class HandOver:
-    """Stores a deferred attempt, and only then calls its target, so that no report is too early."""
+MAX_BATCH = 100
+"""Attempts that are stored in one transaction at most."""
+
+
+class DeferredAttemptStarter:
+    """Stores a deferred attempt before calling its target, which may report back at once."""
 
     def __init__(
         self,
@@ -34,36 +44,30 @@ class HandOver:
         lease: Lease,
         clock: Clock,
         bus: Bus,
-        meter: Meter,
+        meter: EngineMetrics,
         options: EngineOptions,
+        defer_attempts: DeferAttempts | None = None,
     ) -> None:
         self._store = store
+        self._defer_attempts = defer_attempts
         self._caller = caller
         self._lease = lease
         self._clock = clock
         self._bus = bus
         self._meter = meter
         self._options = options
+        self._commit = GroupCommit(self._store_attempts, max_size=MAX_BATCH)
 
     async def run(self, claim: Claim) -> None:
-        """Give up a claim for a deferred attempt. Afterwards the node no longer owns it."""
-        execution, incarnation = claim.execution, self._lease.incarnation
+        """Start a claimed execution's deferred attempt; afterwards no node owns the execution."""
+        execution = claim.execution
         token = ReportToken.generate(execution.id, len(execution.attempts) + 1)
-        build = partial(
-            new_attempt, execution, claim.job, node=self._options.node_name, token_hash=token.hash
-        )
-        stored = await self._retry(
-            lambda: self._store.hand_over(incarnation, build(now=self._clock.now()))
-        )
-        if stored is None:
+        stored = await self._retry_store_request(lambda: self._commit.submit((claim, token)))
+        if stored is None or not stored.deferred or _waits_for_worker(claim):
             return
-        deferral = claim.job.spec.target.deferral
-        if deferral is not None and deferral.pickup_timeout is not None:
-            self._bus.publish(CommandsWaiting(namespace=stored.namespace))
-            self._bus.publish(ExecutionsChanged(executions=[stored]))
-            return
-        result = await self._call(replace(claim, report_url=token.url(self._options.public_url)))
-        changed = await self._retry(
+        url, save_tokens = token.url(self._options.public_url), partial(self._save_tokens, token)
+        result = await self._call(replace(claim, report_url=url, save_tokens=save_tokens))
+        changed = await self._retry_store_request(
             lambda: self._store.record_response(
                 execution.id,
                 result.attempt,
@@ -75,25 +79,66 @@ class HandOver:
         if changed:
             self._bus.publish(ExecutionsChanged(executions=changed, deferred=True))
 
+    async def _store_attempts(
+        self, batch: Sequence[tuple[Claim, ReportToken]]
+    ) -> Sequence[Execution | None]:
+        node, now = self._options.node_name, self._clock.now()
+        attempts = [
+            (
+                new_attempt(claim.execution, claim.job, node=node, token_hash=token.hash, now=now),
+                claim.job.version,
+            )
+            for claim, token in batch
+        ]
+        defer_attempts = self._defer_attempts or self._store.defer_attempts
+        result = await defer_attempts(self._lease.incarnation, attempts)
+        changed = [
+            stored
+            for (claim, _), stored in zip(batch, result.executions, strict=True)
+            if stored is not None and (not stored.deferred or _waits_for_worker(claim))
+        ]
+        assigned = {request.execution_id for request in result.answers}
+        waiting = [one for one in changed if one.deferred and one.id not in assigned]
+        for namespace in dict.fromkeys(one.namespace for one in waiting):
+            self._bus.publish(CommandsWaiting(namespace=namespace))
+        if changed:
+            self._bus.publish(ExecutionsChanged(executions=changed))
+        return result.executions
+
+    async def _save_tokens(self, report_token: ReportToken, encrypted: str) -> None:
+        await self._store.update_run(
+            report_token.execution_id,
+            report_token.number,
+            partial(update_attempt, encrypted_tokens=encrypted),
+            now=self._clock.now(),
+        )
+
     async def _call(self, claim: Claim) -> CallResult:
         try:
             return await self._caller.call(claim)
-        except NotStarted:
+        except (NotStarted, StoreError) as error:
+            lost = "its lease" if isinstance(error, NotStarted) else "its database"
             unsent = Attempt(
                 number=len(claim.execution.attempts) + 1,
                 started_at=self._clock.now(),
                 duration_ms=0.0,
                 error_kind=ErrorKind.LOST,
-                error="the node lost its lease before it sent the request",
+                error=f"the node lost {lost} before it sent the request",
                 node=self._options.node_name,
             )
             return CallResult(unsent, False)
 
-    async def _retry(self, request: Callable[[], Awaitable[T]]) -> T:
+    async def _retry_store_request(self, request: Callable[[], Awaitable[T]]) -> T:
         """Repeat a store request until it succeeds; losing the lease cancels the task."""
         backoff = LoopBackoff("hand_over", self._meter)
         while True:
             try:
                 return await request()
             except StoreError as error:
-                await asyncio.sleep(backoff.failed(error))
+                await asyncio.sleep(backoff.record_failure(error))
+
+
+def _waits_for_worker(claim: Claim) -> bool:
+    """Whether a worker takes the attempt from the store, so that no call is made."""
+    deferral = claim.job.spec.target.deferral
+    return deferral is not None and deferral.pickup_timeout is not None

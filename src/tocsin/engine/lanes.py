@@ -1,7 +1,7 @@
-"""Fair sharing of call concurrency between lanes.
+"""Share the limit on concurrent calls fairly between target origins.
 
-A hanging target blocks only its own lane. The store hashes origins into ``LANES`` lanes; here each
-origin has its own (``BufferedClaim.lane``), so that no call waits behind those to another origin.
+Each origin has its own queue, called a lane, so that a hanging target blocks only its own calls.
+The store has only ``LANES`` lanes, so several origins may share a lane number there.
 """
 
 from collections import Counter, deque
@@ -11,13 +11,12 @@ from typing import TypeVar
 
 from tocsin.domain.targets.base import LANES
 from tocsin.engine.buffer import BufferedClaim
-from tocsin.engine.turns import NEW, URGENT, Turns
+from tocsin.engine.lane_queue import LONE, NEW, URGENT, LaneQueue
 
 Key = TypeVar("Key", int, str)
 
-
 RESERVE = 16
-"""One slot in this many is reserved for exact claims, which a burst would starve."""
+"""One slot in this many is kept from bursts: for exact claims, and half of them for lone calls."""
 
 EAGER_LIMIT = 64
 """Maximum concurrent calls per lane, not counting slow calls.
@@ -34,16 +33,15 @@ arrive within 3 ms.
 """
 
 
-class Lanes:
-    """Queues of due claims, with concurrency limits per lane (group of targets) and per job.
+class LaneScheduler:
+    """Decides which due execution starts next, within concurrency limits per origin and per job.
 
-    A free slot goes to the lane with the fewest running calls. Among equals, a lane whose call has
-    just ended goes first, because it has an idle connection; lanes without a call take turns,
-    after those that had nothing to do.
+    Each origin has a queue (lane). A free slot goes to the lane with the fewest running calls. In a
+    tie, a lane whose call has just ended wins, because it has an idle connection. Of the lanes with
+    no running call, newly active ones go first and the rest take turns.
 
-    A lane is skipped while it is at its limit or has ``eager`` recently started calls. Claims of a
-    job at its limit are deferred. Executions that were claimed only at their due time (``exact``)
-    go first.
+    A lane is skipped while it is at its limit or has ``eager`` recently started calls. A job at its
+    limit waits. Executions that could not be claimed in advance (``exact``) go first.
     """
 
     def __init__(
@@ -51,6 +49,7 @@ class Lanes:
     ) -> None:
         self._max_in_flight = max_in_flight
         self._max_ahead = max_in_flight - max_in_flight // RESERVE
+        self._max_lone = (self._max_ahead + max_in_flight) // 2
         self._max_per_lane = max_per_lane
         self._max_per_job = max_per_job
         self._eager = min(eager, max_per_lane)
@@ -63,12 +62,12 @@ class Lanes:
         self._calling_of_job: dict[str, int] = {}
         self._deferred: dict[str, dict[int, deque[BufferedClaim]]] = {}
         """Deferred claims by job and lane; a job whose target changed has two lanes."""
-        self._turns = Turns()
-        self._in_turns = self._turns.ranks
+        self._queue = LaneQueue()
+        self._ranks = self._queue.ranks
         self.in_flight = 0
 
     def add(self, lane: int, claims: Iterable[BufferedClaim]) -> None:
-        """Add due claims to a lane's queue, placing those claimed in advance last."""
+        """Queue due executions for one origin; those that were claimed in advance go last."""
         waiting = self._ready.get(lane)
         new = waiting is None and lane not in self._calling
         if waiting is None:
@@ -80,20 +79,20 @@ class Lanes:
             else:
                 waiting.append(buffered)
         if first:
-            at = _first_non_exact_index(waiting)
+            at = _first_prefetched_index(waiting)
             for index, buffered in enumerate(first, at):
                 waiting.insert(index, buffered)
-            self._turns.discard(lane)  # Move it to the front.
+            self._queue.discard(lane)  # Move it to the front.
         self._schedule_lane(lane, new=new)
 
     @property
-    def startable(self) -> bool:
+    def can_start(self) -> bool:
         """Whether a queued claim may be able to start within the concurrency limits."""
-        return bool(self._in_turns) and self.in_flight < self._in_flight_limit(self._turns.first())
+        return bool(self._ranks) and self.in_flight < self._in_flight_limit(self._queue.first())
 
     @property
     def is_throttled(self) -> bool:
-        """Whether a lane is held back by its limit on recently started calls."""
+        """Whether any origin's calls are waiting because too many of them started recently."""
         if not self._throttled:
             return False
         self._throttled.intersection_update(self._ready)
@@ -107,10 +106,10 @@ class Lanes:
             self._slow[lane] = self._slow.get(lane, 0) + 1
             self._schedule_lane(lane)
 
-    def admit(self, held: BufferedClaim) -> bool:
-        """Give a claim a concurrency slot if uncontended; else queue it and return ``False``."""
-        execution = held.claim.execution
-        lane, job_id = held.lane, execution.job_id
+    def try_acquire_slot(self, buffered: BufferedClaim) -> bool:
+        """Take a concurrency slot if no other call needs it; else queue the claim, return false."""
+        execution = buffered.claim.execution
+        lane, job_id = buffered.lane, execution.job_id
         calling = self._calling.get(lane, 0)
         if (
             self._ready
@@ -119,24 +118,29 @@ class Lanes:
             or calling >= self._eager
             or job_id in self._calling_of_job
         ):
-            self.add(lane, (held,))
+            self.add(lane, (buffered,))
             return False
         self.in_flight += 1
         self._calling[lane] = calling + 1
         self._calling_of_job[job_id] = 1
         return True
 
-    def take(self) -> Iterator[BufferedClaim]:
-        """Yield the claims that may start; each holds a slot until ``release``."""
-        while self._in_turns:
-            lane = self._turns.first()
-            if self.in_flight >= self._in_flight_limit(lane):
+    def take_startable(self) -> Iterator[BufferedClaim]:
+        """Yield the queued claims that may start now; each holds a slot until it is released."""
+        ranks = self._ranks
+        while ranks:
+            lane = self._queue.first()
+            if self.in_flight >= self._max_ahead and self.in_flight >= self._in_flight_limit(lane):
                 break
-            self._turns.discard(lane)
             waiting = self._ready[lane]
             buffered = waiting.popleft()
+            calling = self._calling.get(lane, 0) + 1
             if not waiting:
                 del self._ready[lane]
+            # The only queued lane stays queued while no limit is near; its rank does not matter.
+            stays = waiting and len(ranks) == 1 and ranks[lane] >= 0 and calling < self._eager
+            if not stays:
+                self._queue.discard(lane)
             job_id = buffered.claim.execution.job_id
             of_job = self._calling_of_job.get(job_id, 0)
             if of_job >= self._max_per_job:
@@ -149,61 +153,62 @@ class Lanes:
                 self._schedule_lane(lane)
                 continue
             self.in_flight += 1
-            self._calling[lane] = self._calling.get(lane, 0) + 1
+            self._calling[lane] = calling
             self._calling_of_job[job_id] = of_job + 1
-            self._schedule_lane(lane)
+            if not stays:
+                self._schedule_lane(lane)
             yield buffered
 
-    def release(self, held: BufferedClaim) -> None:
+    def release_slot(self, buffered: BufferedClaim) -> None:
         """Release a finished call's concurrency slot, so that a queued claim can start."""
-        execution = held.claim.execution
-        lane, job_id = held.lane, execution.job_id
+        execution = buffered.claim.execution
+        lane, job_id = buffered.lane, execution.job_id
         self.in_flight -= 1
         _decrement_count(self._calling, lane)
         _decrement_count(self._calling_of_job, job_id)
-        if held.slow:
-            held.slow = False
+        if buffered.slow:
+            buffered.slow = False
             _decrement_count(self._slow, lane)
-        rank = self._in_turns.get(lane)
+        rank = self._ranks.get(lane)
         # The rank of the only queued lane does not matter.
-        if self._ready and (rank is None or (rank != URGENT and len(self._in_turns) > 1)):
-            self._turns.discard(lane)
+        if self._ready and (rank is None or (rank != URGENT and len(self._ranks) > 1)):
+            self._queue.discard(lane)
             self._schedule_lane(lane, warm=True)
         if self._deferred and job_id in self._deferred:
             self._resume_deferred_claims(job_id)
 
-    def remove(self, held: BufferedClaim) -> None:
-        """Take a claim that has not started out of its lane."""
-        execution = held.claim.execution
+    def remove(self, buffered: BufferedClaim) -> None:
+        """Remove a claim whose call has not started from its queue."""
+        execution = buffered.claim.execution
         aside = self._deferred.get(execution.job_id)
-        if aside is not None and held in aside.get(held.lane, ()):
-            aside[held.lane].remove(held)
-            self._drop_empty_deferred_queue(execution.job_id, held.lane)
+        if aside is not None and buffered in aside.get(buffered.lane, ()):
+            aside[buffered.lane].remove(buffered)
+            self._drop_empty_deferred_queue(execution.job_id, buffered.lane)
             return
-        waiting = self._ready.get(held.lane)
-        if waiting is None or held not in waiting:
+        waiting = self._ready.get(buffered.lane)
+        if waiting is None or buffered not in waiting:
             return
-        waiting.remove(held)
+        waiting.remove(buffered)
         if not waiting:
-            del self._ready[held.lane]
-            self._turns.discard(held.lane)
+            del self._ready[buffered.lane]
+            self._queue.discard(buffered.lane)
         elif execution.exact and not waiting[0].claim.execution.exact:
             # The remaining claims must not precede exact claims.
-            self._turns.discard(held.lane)
-            self._schedule_lane(held.lane)
-        if aside is not None and held.set_aside:
+            self._queue.discard(buffered.lane)
+            self._schedule_lane(buffered.lane)
+        if aside is not None and buffered.set_aside:
             self._resume_deferred_claims(execution.job_id)  # Its slot is still free.
 
     def clear(self) -> None:
         """Drop queued claims; running calls still release their slots."""
         self._ready.clear()
         self._deferred.clear()
-        self._turns.clear()
+        self._queue.clear()
         self._throttled.clear()
 
     def drop_excess(self, claims: Sequence[BufferedClaim]) -> list[BufferedClaim]:
         """Remove the given claims that exceed a concurrency limit; return them in reverse order."""
-        away = []
+        dropped = []
         free = self._max_in_flight - self.in_flight
         lanes, jobs = Counter(self._calling), Counter(self._calling_of_job)
         for buffered in claims:
@@ -215,8 +220,8 @@ class Lanes:
                 jobs[job_id] += 1
             else:
                 self.remove(buffered)
-                away.append(buffered)
-        return away[::-1]
+                dropped.append(buffered)
+        return dropped[::-1]
 
     def free_slots(self, due: int = 0) -> int:
         """Return the number of concurrency slots for executions that must start immediately.
@@ -231,32 +236,35 @@ class Lanes:
         ahead = min(ready + due, max(0, self._max_ahead - self.in_flight))
         return max(0, self._max_in_flight - self.in_flight - ahead)
 
-    def full(self) -> frozenset[int]:
-        """Return the store's lanes in which an origin is at its concurrency limit."""
+    def full_lanes(self) -> frozenset[int]:
+        """Return the lane numbers of the target origins that are at their concurrency limit."""
         return frozenset(
             lane % LANES
             for lane in self._ready.keys() | self._calling.keys()
-            if self._load(lane) >= self._max_per_lane
+            if self._count_running_and_queued(lane) >= self._max_per_lane
         )
 
-    def saturated(self) -> frozenset[int]:
-        """Return the store's lanes in which an origin's running and queued calls are twice that."""
+    def saturated_lanes(self) -> frozenset[int]:
+        """Return the lane numbers of origins whose backlog is twice their concurrency limit."""
         return frozenset(
-            lane % LANES for lane in self._ready if self._load(lane) >= 2 * self._max_per_lane
+            lane % LANES
+            for lane in self._ready
+            if self._count_running_and_queued(lane) >= 2 * self._max_per_lane
         )
 
-    def _load(self, lane: int) -> int:
+    def _count_running_and_queued(self, lane: int) -> int:
         return self._calling.get(lane, 0) + len(self._ready.get(lane, ()))
 
     def _in_flight_limit(self, lane: int) -> int:
-        """Return the in-flight limit that applies to a lane's first claim."""
-        exact = self._ready[lane][0].claim.execution.exact
-        return self._max_in_flight if exact else self._max_ahead
+        """Return the node-wide concurrency limit that applies to the next call in a lane."""
+        if self._ready[lane][0].claim.execution.exact:
+            return self._max_in_flight
+        return self._max_lone if self._ranks[lane] == LONE else self._max_ahead
 
     def _resume_deferred_claims(self, job_id: str) -> None:
-        """Requeue a job's first deferred claim in each lane, if the job is below its limit.
+        """Requeue executions that waited for their job's concurrency limit, if it now has room.
 
-        Any of these lanes may get the next slot; the other claims are deferred again.
+        One is requeued per lane, as any lane may get the next slot. The others then wait again.
         """
         if self._calling_of_job.get(job_id, 0) >= self._max_per_job:
             return
@@ -275,7 +283,7 @@ class Lanes:
     def _requeue_claim(self, lane: int, buffered: BufferedClaim) -> None:
         exact = buffered.claim.execution.exact
         waiting = self._ready.setdefault(lane, deque())
-        index = 0 if exact else _first_non_exact_index(waiting)
+        index = 0 if exact else _first_prefetched_index(waiting)
         for other in islice(waiting, index, None):
             # Insert after earlier resumed claims, before all others.
             if not other.set_aside or other.claim.execution.exact is not exact:
@@ -283,20 +291,21 @@ class Lanes:
             index += 1
         waiting.insert(index, buffered)
         if exact:
-            self._turns.discard(lane)  # Move it to the front.
+            self._queue.discard(lane)  # Move it to the front.
         self._schedule_lane(lane)
 
     def _schedule_lane(self, lane: int, *, warm: bool = False, new: bool = False) -> None:
-        if lane in self._in_turns or not (waiting := self._ready.get(lane)):
+        if lane in self._ranks or not (waiting := self._ready.get(lane)):
             return
         calling = self._calling.get(lane, 0)
         if calling >= self._max_per_lane:
             return
         if waiting[0].claim.execution.exact:
             # An exact claim has a free slot, and its checks are valid only now.
-            self._turns.add(lane, URGENT, front=True)
+            self._queue.add(lane, URGENT, front=True)
         elif calling < self._eager or calling - self._slow.get(lane, 0) < self._eager:
-            self._turns.add(lane, NEW if new else calling, front=warm and calling > 0)
+            rank = calling if not new else LONE if len(waiting) == 1 else NEW
+            self._queue.add(lane, rank, front=warm and calling > 0)
         else:
             self._throttled.add(lane)
             return
@@ -304,8 +313,7 @@ class Lanes:
             self._throttled.discard(lane)
 
 
-def _first_non_exact_index(waiting: Iterable[BufferedClaim]) -> int:
-    """Return the queue index of the first execution that was claimed in advance."""
+def _first_prefetched_index(waiting: Iterable[BufferedClaim]) -> int:
     index = 0
     for buffered in waiting:
         if not buffered.claim.execution.exact:

@@ -22,18 +22,18 @@ class Lease:
         self.incarnation = ""
         """The lease holder; empty if there is no lease."""
 
-    def begin(self, incarnation: str, requested_at: float) -> None:
+    def mark_acquired(self, incarnation: str, requested_at: float) -> None:
         """Record a newly granted lease and the node id (incarnation) that holds it."""
         self.incarnation = incarnation
-        self.renewed(requested_at)
+        self.mark_renewed(requested_at)
 
-    def renewed(self, requested_at: float) -> None:
+    def mark_renewed(self, requested_at: float) -> None:
         """Extend the lease from ``requested_at``, the monotonic time of the renewal request."""
         if requested_at > self._ends:
             self._gapless_since = requested_at
         self._ends = requested_at + self._ttl
 
-    def lost(self) -> None:
+    def mark_lost(self) -> None:
         """Mark the lease as ended, and clear the id of its holder."""
         self.incarnation = ""
         self._ends = float("-inf")

@@ -7,9 +7,9 @@ from typing import TypeAlias
 
 import structlog
 
-from tocsin.domain.errors import NotLeader, Revoked, StoreError
+from tocsin.domain.errors import LeaseRevoked, NotLeader, StoreError
 from tocsin.domain.instant import Millis
-from tocsin.engine.meter import Meter
+from tocsin.engine.metrics import EngineMetrics
 from tocsin.store.port.maintenance import PendingWork
 
 log = structlog.stdlib.get_logger("tocsin.engine")
@@ -29,30 +29,30 @@ class MaintenanceTask:
     interval: float | Callable[[], float] = 0.0
     """Seconds between steps, or a function that is called for them after each step."""
     step: Callable[[Millis], Awaitable[object]]
-    wanted: WorkPredicate | None = None
+    has_work: WorkPredicate | None = None
     """If set, each step also waits until the poller finds work."""
-    to_the_end: bool = False
+    during_shutdown: bool = False
     """Whether the task keeps running during shutdown, until the last result is stored."""
-    everywhere: bool = False
+    on_followers: bool = False
     """Whether the task also runs on the followers of a replicated cluster."""
 
 
 class LoopBackoff:
-    """Backoff for consecutive failures; logs the first store error and the recovery."""
+    """Computes a loop's retry delays, and logs its first store error and its recovery."""
 
-    def __init__(self, loop: str, meter: Meter) -> None:
+    def __init__(self, loop: str, meter: EngineMetrics) -> None:
         self._loop = loop
         self._meter = meter
         self._count = 0
         self.last_error = ""
         """The latest store error since the last success."""
 
-    def failed(self, error: Exception) -> float:
+    def record_failure(self, error: Exception) -> float:
         """Record a failure, and return the seconds to wait before retrying."""
         self._count += 1
         if isinstance(error, StoreError):
             self.last_error = str(error)
-            self._meter.store_failed(error)
+            self._meter.count_store_error(error)
             # The cluster logs elections once, for all loops.
             if self._count == 1 and not isinstance(error, NotLeader):
                 log.error("store.failed", loop=self._loop, code=error.code, error=self.last_error)
@@ -61,7 +61,7 @@ class LoopBackoff:
             log.error("loop.failed", loop=self._loop, exc_info=error)
         return min(MAX_BACKOFF, 0.05 * 2.0 ** min(self._count - 1, 10))
 
-    def succeeded(self) -> None:
+    def record_success(self) -> None:
         """Reset the backoff after a success, and log the recovery if there were failures."""
         if self._count:
             log.info("store.recovered", loop=self._loop, failures=self._count)
@@ -80,14 +80,14 @@ async def run_periodically(
     while True:
         try:
             await step()
-        except Revoked as error:
+        except LeaseRevoked as error:
             on_revoked(error.incarnation)
         except Exception as error:  # noqa: BLE001  # a loop outlives every error
-            longest = _resolve_interval(interval) or MAX_BACKOFF
-            await asyncio.sleep(min(longest, backoff.failed(error)))
+            max_delay = _resolve_interval(interval) or MAX_BACKOFF
+            await asyncio.sleep(min(max_delay, backoff.record_failure(error)))
             continue
         else:
-            backoff.succeeded()
+            backoff.record_success()
         await asyncio.sleep(_resolve_interval(interval))
 
 

@@ -26,33 +26,33 @@ _SUCCEEDED = State.SUCCEEDED
 
 def log_outcomes(executions: Iterable[Execution]) -> None:
     """Log executions that ended or will be retried."""
-    good: list[LogEvent] = []
-    doubtful: list[LogEvent] = []
-    bad: list[LogEvent] = []
+    infos: list[LogEvent] = []
+    warnings: list[LogEvent] = []
+    errors: list[LogEvent] = []
     for execution in executions:
         state = execution.state
         if state is _SUCCEEDED:
-            good.append(("execution.succeeded", _build_log_fields(execution)))
+            infos.append(("execution.succeeded", _build_log_fields(execution)))
         elif state is State.CANCELLED:
-            good.append(("execution.cancelled", _build_log_fields(execution)))
+            infos.append(("execution.cancelled", _build_log_fields(execution)))
         elif state is State.FAILED:
-            bad.append(("execution.failed", _build_log_fields(execution)))
+            errors.append(("execution.failed", _build_log_fields(execution)))
         elif state is State.SKIPPED:
             fields = {
                 "fire_time": format_instant(execution.fire_time),
                 **_build_log_fields(execution),
             }
-            doubtful.append(("execution.skipped", fields))
+            warnings.append(("execution.skipped", fields))
         elif state is State.PENDING and execution.available_at and execution.attempts:
             fields = _build_log_fields(execution)
             fields["retry_at"] = format_instant(execution.available_at)
-            doubtful.append(("execution.retrying", fields))
-    if good:
-        log.info(BATCH_EVENT, lines=good)
-    if doubtful:
-        log.warning(BATCH_EVENT, lines=doubtful)
-    if bad:
-        log.error(BATCH_EVENT, lines=bad)
+            warnings.append(("execution.retrying", fields))
+    if infos:
+        log.info(BATCH_EVENT, lines=infos)
+    if warnings:
+        log.warning(BATCH_EVENT, lines=warnings)
+    if errors:
+        log.error(BATCH_EVENT, lines=errors)
 
 
 def _build_log_fields(execution: Execution) -> dict[str, Any]:

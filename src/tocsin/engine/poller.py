@@ -6,7 +6,7 @@ from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock
 from tocsin.engine.loop import LoopBackoff, WorkPredicate
 from tocsin.engine.maintenance.zone_rules import RULES
-from tocsin.engine.meter import Meter
+from tocsin.engine.metrics import EngineMetrics
 from tocsin.store.port import Store
 from tocsin.store.port.maintenance import PendingWork
 
@@ -17,7 +17,9 @@ FAST_POLL_FACTOR = 4
 class WorkPoller:
     """Polls the store and wakes the maintenance tasks that have work; wakes all on an error."""
 
-    def __init__(self, *, store: Store, clock: Clock, meter: Meter, interval: Millis) -> None:
+    def __init__(
+        self, *, store: Store, clock: Clock, meter: EngineMetrics, interval: Millis
+    ) -> None:
         self._store = store
         self._clock = clock
         # At most 1 s: a long gap between polls would count as an outage.
@@ -28,7 +30,7 @@ class WorkPoller:
         self._pending: PendingWork | None = None
         self._polled_at = float("-inf")
 
-    def latest(self) -> PendingWork | None:
+    def latest_result(self) -> PendingWork | None:
         """Return the last poll's result, unless it is stale."""
         fresh = self._clock.monotonic() - self._polled_at < 1.5 * self._interval
         return self._pending if fresh else None
@@ -37,10 +39,10 @@ class WorkPoller:
         """Request an early poll."""
         self._wake.set()
 
-    async def until(self, wanted: WorkPredicate) -> None:
-        """Wait until a poll result satisfies the predicate ``wanted``, or a poll fails."""
+    async def wait_for_work(self, predicate: WorkPredicate) -> None:
+        """Wait until a poll's result satisfies ``predicate``, or a poll fails."""
         woken: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._waiting[woken] = wanted
+        self._waiting[woken] = predicate
         try:
             await woken
         finally:
@@ -50,14 +52,14 @@ class WorkPoller:
         """Poll the store once, and wake the maintenance tasks that have work."""
         self._polled_at = self._clock.monotonic()
         try:
-            pending = self._pending = await self._store.pending_work(now, fact=RULES)
+            pending = self._pending = await self._store.pending_work(now, key=RULES)
             due = [one for one, has_work in self._waiting.items() if has_work(pending, now)]
-        except Exception as error:  # noqa: BLE001  # each duty finds out for itself
-            self._backoff.failed(error)
+        except Exception as error:  # noqa: BLE001  # each task finds out for itself
+            self._backoff.record_failure(error)
             self._pending, due = None, list(self._waiting)
         else:
-            self._backoff.succeeded()
-            if pending.notice_at is not None and pending.notice_at <= now:
+            self._backoff.record_success()
+            if pending.outbox_at is not None and pending.outbox_at <= now:
                 self.wake()
         for one in due:
             if not one.done():

@@ -23,31 +23,31 @@ STORE_TIMEOUT = 5.0
 
 
 class Shutdown:
-    """The steps of a graceful engine shutdown, with a deadline that starts at construction."""
+    """The steps of a graceful engine shutdown, whose time limit starts when this is created."""
 
     def __init__(
         self,
         *,
         store: Store,
-        claiming: Claimer,
+        claimer: Claimer,
         recorder: Recorder,
         bus: Bus,
         options: EngineOptions,
     ) -> None:
         self._store = store
-        self._dispatcher = claiming.dispatcher
-        self._lease = claiming.lease
-        self._clock = claiming.clock
-        self._meter = claiming.meter
+        self._dispatcher = claimer.dispatcher
+        self._lease = claimer.lease
+        self._clock = claimer.clock
+        self._meter = claimer.meter
         self._recorder = recorder
         self._bus = bus
         self._options = options
         self._stop_by = self._clock.monotonic() + options.shutdown_grace / 1_000 + STORE_TIMEOUT
 
-    async def finish(self, drain: Callable[[], Awaitable[None]] | None) -> None:
+    async def drain_and_record(self, drain: Callable[[], Awaitable[None]] | None) -> None:
         """Release unstarted claims, then finish and record the calls."""
-        await self._hand_over_claims()
-        unstarted = self._dispatcher.take_unstarted()
+        await self._release_future_claims()
+        unstarted = self._dispatcher.drop_unstarted_claims()
         await asyncio.gather(
             self._release_claims(self._lease.incarnation, unstarted),
             self._finish_calls(drain),
@@ -64,7 +64,7 @@ class Shutdown:
             await drain()
             # One more second lets the drained calls return their results.
             self._stop_by = max(self._stop_by, self._clock.monotonic() + 1 + STORE_TIMEOUT)
-        await self._dispatcher.finish(max(0, round(1_000 * (self.time_left - STORE_TIMEOUT))))
+        await self._dispatcher.finish_calls(max(0, round(1_000 * (self.time_left - STORE_TIMEOUT))))
 
     @property
     def time_left(self) -> float:
@@ -78,13 +78,13 @@ class Shutdown:
         except TimeoutError:
             raise StoreUnavailable("the store did not respond in time") from None
 
-    async def _hand_over_claims(self) -> None:
+    async def _release_future_claims(self) -> None:
         """Release claims that other nodes can still start on time, and run the rest locally."""
         options = self._options
         hold = min(options.poll * 3 // 2, options.horizon, options.shutdown_grace)
-        later = self._dispatcher.take_unstarted(after=self._clock.now() + hold)
+        later = self._dispatcher.drop_unstarted_claims(after=self._clock.now() + hold)
         give_back = asyncio.create_task(self._release_claims(self._lease.incarnation, later))
-        if self._dispatcher.unstarted:
+        if self._dispatcher.unstarted_count:
             await asyncio.sleep(hold / 1_000)
         await give_back
 
@@ -95,10 +95,10 @@ class Shutdown:
         while execution_ids:
             try:
                 await self._with_timeout(
-                    self._store.give_back(incarnation, execution_ids, now=self._clock.now())
+                    self._store.release_claims(incarnation, execution_ids, now=self._clock.now())
                 )
             except StoreError as error:
-                pause = backoff.failed(error)
+                pause = backoff.record_failure(error)
                 if self._clock.monotonic() + pause > give_up_at:
                     log.error(  # noqa: TRY400  # an answer of the store, not a bug
                         "give_back.failed", count=len(execution_ids), error=str(error)
@@ -110,16 +110,16 @@ class Shutdown:
                 self._bus.publish(WorkDue(at=self._clock.now()))
                 return
 
-    async def leave(self) -> None:
+    async def deregister(self) -> None:
         """Deregister this node and end its lease, unless it still has unstored results."""
         incarnation = self._lease.incarnation
         if not incarnation or self._recorder.waiting:
             return
         try:
-            # Claims whose commit looked failed: nobody adopted them, so none has started.
-            owned = await self._with_timeout(self._store.owned_versions(incarnation))
+            # Claims whose commit looked failed: they were never buffered, so none has started.
+            owned = await self._with_timeout(self._store.owned_job_versions(incarnation))
             await self._release_claims(
-                incarnation, [one for one in owned if not self._dispatcher.holds(one)]
+                incarnation, [one for one in owned if not self._dispatcher.is_buffered(one)]
             )
             await self._with_timeout(self._store.leave(incarnation))
         except StoreError as error:

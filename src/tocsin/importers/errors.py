@@ -1,5 +1,7 @@
 """Errors of the importers."""
 
+from typing import NamedTuple
+
 
 class Untranslatable(Exception):
     """An entry of the imported file has no equivalent in Tocsin; the message gives the reason."""
@@ -11,3 +13,10 @@ class InvalidFile(Exception):
     def __init__(self, message: str, *, hint: str | None = None) -> None:
         super().__init__(message)
         self.hint = hint
+
+
+class SkippedEntry(NamedTuple):
+    """An entry of the imported file that cannot be converted, with the reason."""
+
+    location: str
+    reason: str

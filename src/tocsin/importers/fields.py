@@ -50,7 +50,7 @@ def get_boolean(parent: Mapping[str, Any], name: str) -> bool:
 def get_choice(
     parent: Mapping[str, Any], name: str, choices: Mapping[str, str | None]
 ) -> str | None:
-    """Map a field's value through ``choices``, ignoring case; if unset, use the first choice."""
+    """Return the entry of ``choices`` that a field names; the first entry is the default."""
     value = get_text(parent, name).strip() or next(iter(choices))
     for choice, result in choices.items():
         if choice.lower() == value.lower():

@@ -6,7 +6,7 @@ from collections.abc import Hashable
 from itertools import islice
 from unicodedata import normalize
 
-from tocsin.importers.references import MARKER, format_placeholders
+from tocsin.importers.references import PLACEHOLDER, format_placeholders
 
 MAX_NAME_LENGTH = 100
 
@@ -16,7 +16,7 @@ _SETUP_COMMAND_NAMES = """
 set sleep source test touch true ulimit umask unset wait
 """
 _SETUP_COMMANDS = frozenset(_SETUP_COMMAND_NAMES.split())
-"""Commands that only prepare for the main command of a line."""
+"""Shell commands that only prepare for a line's main command, and so give no job its name."""
 
 _WRAPPERS = {
     # For each: the options that take a value, and the number of operands before the command.
@@ -59,7 +59,7 @@ _GENERIC_SEGMENT = re.compile(
     r"|queue|refresh|retry|run|start|status|sync|tick|trigger|update|webhook|weekly|wp-cron"
 )
 _MAX_WORDS = 200
-"""How much of a command is examined for its name."""
+"""How many words of a command are examined to derive a job name."""
 
 
 class NameAllocator:
@@ -75,8 +75,8 @@ class NameAllocator:
         self._used.add(name)
         return name
 
-    def for_command(self, command: str) -> str:
-        """Return an unused name based on a command's program."""
+    def allocate_for_command(self, command: str) -> str:
+        """Return an unused name derived from the program that a command line runs."""
         return self.allocate(name_from_command(command))
 
     def allocate(self, name_hint: str) -> str:
@@ -90,7 +90,7 @@ class NameAllocator:
         return self.reserve(name)
 
 
-class SecretNames:
+class SecretNameAllocator:
     """Generates names for imported secrets, so that different secrets never get the same name."""
 
     def __init__(self, prefix: str) -> None:
@@ -99,7 +99,7 @@ class SecretNames:
         self._uses: dict[str, int] = {}
 
     def allocate(self, name_hint: str, identity: Hashable) -> str:
-        """Return a unique secret name based on a hint, reusing it for the same ``identity``."""
+        """Return a unique name for a secret; calls with the same ``identity`` get the same name."""
         if identity not in self._by_identity:
             stem = "-".join(
                 re.findall(r"[A-Za-z0-9_]+", f"{self._prefix} {format_placeholders(name_hint)}")
@@ -122,7 +122,7 @@ def name_from_url(url: str) -> str:
 
     If the segment is generic, such as ``run``, earlier segments or the host are added.
     """
-    authority, path, _ = split_url(MARKER.sub("$", url).lower())
+    authority, path, _ = split_url(PLACEHOLDER.sub("$", url).lower())
     host = re.split(
         r"[.:]", authority.rpartition("@")[2].removeprefix("www.").removeprefix("api.")
     )[0]
@@ -144,7 +144,7 @@ def name_from_url(url: str) -> str:
 
 def name_from_command(command: str) -> str:
     """Suggest a name: the main program of a command line, and its subcommand if any."""
-    statements = [list(_without_wrappers(words)) for words in _split_statements(command)]
+    statements = [list(_strip_wrapper_commands(words)) for words in _split_statements(command)]
     main = [words for words in statements if words and not _is_setup_command(words)]
     words = next(iter(main or statements), [])
     if not words:
@@ -196,7 +196,7 @@ def _split_statements(command: str) -> list[list[str]]:
     return statements
 
 
-def _without_wrappers(words: list[str]) -> list[str]:
+def _strip_wrapper_commands(words: list[str]) -> list[str]:
     """Strip leading assignments and wrapper programs such as ``sudo``."""
     while words:
         if re.match(r"\w+=", words[0]):
@@ -214,12 +214,12 @@ def _without_wrappers(words: list[str]) -> list[str]:
             words = words[1 + has_value :]
         words = words[between:]
         if words[:1] == ["-c"]:
-            return _without_wrappers(_split_statements(" ".join(words[1:2]))[0])
+            return _strip_wrapper_commands(_split_statements(" ".join(words[1:2]))[0])
     return words
 
 
-def _index_of_any(words: list[str], *wanted: str) -> int:
-    return next((at for at, word in enumerate(words) if word in wanted), 0)
+def _index_of_any(words: list[str], *candidates: str) -> int:
+    return next((at for at, word in enumerate(words) if word in candidates), 0)
 
 
 def basename(path: str) -> str:

@@ -1,7 +1,7 @@
-"""Placeholders (markers) for values that an imported file refers to but does not define.
+"""Placeholders for values that an imported file refers to but does not define.
 
-Importers embed a marker in a string for each unresolved variable. ``targets.TargetBuilder`` later
-replaces each marker with a Tocsin secret, or rejects the entry.
+Importers embed a placeholder in a string for each unresolved variable. ``targets.TargetBuilder``
+later replaces each one with a Tocsin secret, or rejects the entry.
 """
 
 import re
@@ -10,20 +10,20 @@ from collections.abc import Callable
 from tocsin.importers.errors import Untranslatable
 
 # Unicode reserves these noncharacters for a program's internal use.
-MARKER = re.compile("\ufdd0([^\ufdd0-\ufdd2]*)\ufdd1([^\ufdd0-\ufdd2]*)\ufdd2")
-"""Matches a marker; the groups are the arguments of ``make_placeholder``."""
+PLACEHOLDER = re.compile("\ufdd0([^\ufdd0-\ufdd2]*)\ufdd1([^\ufdd0-\ufdd2]*)\ufdd2")
+"""Matches a placeholder for an unresolved variable, capturing its name and its secret's name."""
 
 COMPUTED = "\ufdd3"
-"""Stands for a value without side effects that differs between runs, such as ``$(date)``."""
+"""Replaces a shell expansion that differs in each run but has no side effect, like ``$(date)``."""
 
 NOT_A_SECRET = "-"  # noqa: S105
-"""Marks a value that is computed from the reference, so that no secret can stand for it."""
+"""Used as a placeholder's secret name when the value must not be replaced with a secret."""
 
 TEMPLATE_SYNTAX = re.compile(
     r"\$?\{\{-? ?([^{}\n]{1,200}?) ?-?\}\}|\$\{([A-Za-z_][^{}\n]{0,200})\}"
     r"|\$\(([A-Za-z_][^()\n]{0,200})\)|(?<![A-Za-z0-9$])\$([A-Z][A-Z0-9_]*)\b"
 )
-"""References for Helm, envsubst and similar tools, in text that the scheduler does not expand."""
+"""Matches variables that Helm, envsubst or a similar tool should have expanded before import."""
 
 _SETTABLE = re.compile(r"""[\w./\[\]"-]+""")
 _CREDENTIAL = re.compile(
@@ -45,7 +45,7 @@ def make_placeholder(name: str, secret: str = "") -> str:
 def require_resolved(value: object, field: str) -> None:
     """Raise ``Untranslatable`` if a string contains a placeholder for an unresolved variable."""
     if isinstance(value, str) and (
-        markers := dict.fromkeys(match[0] for match in MARKER.finditer(value))
+        markers := dict.fromkeys(match[0] for match in PLACEHOLDER.finditer(value))
     ):
         raise Untranslatable(f"{field} depends on {', '.join(markers)}")
 
@@ -61,17 +61,17 @@ def encode_url_part(text: str, encode: Callable[[str], str]) -> str:
             raise Untranslatable(f"it would send {unexpanded[0]} as literal text")
         return encode(part)
 
-    return encode_literals(text, encode_part)
+    return transform_literal_text(text, encode_part)
 
 
 def format_placeholders(text: str) -> str:
     """Replace each placeholder for an unresolved variable with the variable's name, for display."""
-    return MARKER.sub(r"\1", text).replace(COMPUTED, "…")
+    return PLACEHOLDER.sub(r"\1", text).replace(COMPUTED, "…")
 
 
 def explain_import_error(reason: str) -> str:
     """Format an import error, adding advice on how to set any unresolved variables it names."""
-    names = dict.fromkeys(name for name, _ in MARKER.findall(reason))
+    names = dict.fromkeys(name for name, _ in PLACEHOLDER.findall(reason))
     if not names:
         return format_placeholders(reason)
     if not all(map(_SETTABLE.fullmatch, names)):
@@ -80,16 +80,16 @@ def explain_import_error(reason: str) -> str:
     return f"{format_placeholders(reason)}; pass {' '.join(options)}"
 
 
-def encode_literals(text: str, encode: Callable[[str], str]) -> str:
+def transform_literal_text(text: str, encode: Callable[[str], str]) -> str:
     """Apply ``encode`` to a text, except to its placeholders for unresolved variables."""
     parts, position = [], 0
-    for match in MARKER.finditer(text):
+    for match in PLACEHOLDER.finditer(text):
         parts += [encode(text[position : match.start()]), match[0]]
         position = match.end()
     return "".join(parts) + encode(text[position:])
 
 
-def is_credential(name: str) -> bool:
+def looks_like_credential(name: str) -> bool:
     """Guess from the name of a variable, header or parameter whether it holds a credential."""
     name = name.lower()
     return bool(_CREDENTIAL.search(name)) and not _ABOUT_CREDENTIAL.search(name)

@@ -12,9 +12,9 @@ import orjson
 from tocsin.domain.egress import EgressRules
 from tocsin.domain.errors import InvalidInput
 from tocsin.importers.commands.runner_file import Command, validate_command
-from tocsin.importers.credentials import CredentialSet, NeededCredential
-from tocsin.importers.errors import InvalidFile, Untranslatable
-from tocsin.importers.names import NameAllocator, SecretNames, slugify
+from tocsin.importers.credentials import CredentialSet, RequiredCredential
+from tocsin.importers.errors import InvalidFile, SkippedEntry, Untranslatable
+from tocsin.importers.names import NameAllocator, SecretNameAllocator, slugify
 from tocsin.importers.references import explain_import_error, format_placeholders
 from tocsin.importers.targets import TargetBuilder, has_authorization
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
@@ -22,9 +22,11 @@ from tocsin.services.monitors.definitions import read_monitor
 
 MAX_ENTRIES = 100_000
 MAX_OUTPUT_LENGTH = 64 * 1024 * 1024
+MAX_HOST_PREFIX = 63
+"""Characters of the runner's labels that begin a job's name; enough for any host name."""
 
 NAME_MARKER = "\0name\0"
-"""In a comment, stands for the name that the job or monitor will get."""
+"""A placeholder in a comment, replaced with the job's or monitor's name once that is chosen."""
 
 _PRIVATE_HOST = re.compile(r"[^.:]+|.*\.(?:svc|local|internal|lan|consul)")
 
@@ -34,22 +36,14 @@ class ImportedEntry:
     """A job or monitor definition converted from one entry of the imported file."""
 
     kind: str
-    """``jobs`` or ``monitors``."""
+    """The section of the generated file that the entry belongs to: ``jobs`` or ``monitors``."""
     definition: dict[str, Any]
     location: str
     """Where the entry is in the imported file."""
     comments: tuple[str, ...] = ()
     """Notes and instructions for the user."""
     command: Command | None = None
-    """For a command job, the entry of the same name in the runner's file."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class SkippedImport:
-    """An entry that cannot be imported."""
-
-    location: str
-    reason: str
+    """For a command job, the command to add to the runner's configuration file."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -60,9 +54,9 @@ class ImportOptions:
     base: str | None = None
     """The base URL for paths without a host."""
     zone: str | None = None
-    """The time zone for formats that use their machine's."""
+    """The time zone of schedules that depend on the machine's local time, such as a crontab's."""
     variables: Mapping[str, str] = field(default_factory=dict)
-    """Values for references; they take precedence over those in the file."""
+    """The variables given with ``--set``; they override the values in the imported file."""
     prefix: str = ""
     """The prefix of generated job, monitor and secret names."""
     bearer: str | None = None
@@ -74,9 +68,9 @@ class ImportOptions:
     runner: tuple[str, ...] = ()
     """The labels that select the runner of command jobs."""
     hostname: str = ""
-    """The runner of command jobs if neither ``runner`` nor the file selects one."""
+    """This host's name, which is the default runner of command jobs."""
     user: str | None = None
-    """The user of commands whose entry names none."""
+    """The user that a command runs as if the imported file names none."""
     current_user: str = ""
     """The default for ``user`` in personal crontabs and user units."""
 
@@ -87,31 +81,33 @@ class ImportCollector:
     def __init__(self, options: ImportOptions) -> None:
         self.options = options
         self.field_names: Mapping[str, str] = {}
-        """The format's names for Tocsin's fields, which a reader sets for error messages."""
-        self.secrets = SecretNames(options.prefix)
+        """Maps Tocsin's field names to those of the imported format, for error messages."""
+        self.secrets = SecretNameAllocator(options.prefix)
         self.credentials = CredentialSet(options.prefix, self.secrets)
-        self.entries: list[ImportedEntry | SkippedImport] = []
+        self.entries: list[ImportedEntry | SkippedEntry] = []
         self.warnings: list[str] = []
         self._names = NameAllocator(options.prefix)
+        self._runner = list(options.runner) or [slugify(options.hostname)]
+        self._host_names = NameAllocator("-".join(self._runner)[:MAX_HOST_PREFIX])
         self._bearer_origin = _get_url_origin(options.base) if options.base else None
         self._output_length = 0
 
     @contextmanager
-    def entry(self, location: str) -> Iterator[None]:
+    def skip_on_error(self, location: str) -> Iterator[None]:
         """Catch ``Untranslatable`` in a ``with`` block and record the file entry as skipped."""
         try:
             yield
         except Untranslatable as error:
             self.skip(location, str(error))
 
-    def job(
+    def add_job(
         self,
         location: str,
         name_hint: str,
         *comments: str,
         pause_reason: str = "",
         secret_scope: Hashable = None,
-        credential: NeededCredential | None = None,
+        credential: RequiredCredential | None = None,
         placeholders: Mapping[str, str] | None = None,
         **definition: Any,
     ) -> None:
@@ -134,54 +130,60 @@ class ImportCollector:
         url = target.get("sqs") or target["url"]
         if credential is not None:
             target["credential"] = self.credentials.add(credential, url)
-        comments += (*builder.comments, self._add_bearer(target), _egress_comment(url))
-        self.add(
+        comments += (*builder.comments, self._add_bearer_token(target), _private_host_comment(url))
+        self.add_valid_entry(
             "jobs",
             location,
             {"name": self._names.allocate(name_hint), **definition},
-            self._report_pause(location, pause_reason),
+            self._warn_paused(location, pause_reason),
             *comments,
         )
 
-    def command_job(
+    def add_command_job(
         self,
         location: str,
         name_hint: str,
         command: Command,
         *comments: str,
+        per_host: bool = True,
         pause_reason: str = "",
         target: Mapping[str, Any] | None = None,
         **definition: Any,
     ) -> None:
-        """Add a job and the named command that it runs; raises ``Untranslatable`` if invalid."""
+        """Add a job and the named command that it runs; raises ``Untranslatable`` if invalid.
+
+        The name of a job that is ``per_host`` begins with its runner. Otherwise the same entry
+        from a second host would replace it.
+        """
         command = validate_command(command)
         name = self._names.allocate(name_hint)
         definition["target"] = {
             "command": name,
-            "runner": list(self.options.runner) or [slugify(self.options.hostname)],
+            "runner": list(self._runner),
             **{key: value for key, value in (target or {}).items() if value},
         }
         if pause_reason:
             definition["status"] = "paused"
-        definition = {"name": name, **self._validate_definition("jobs", definition)}
-        paused = self._report_pause(location, pause_reason)
-        self.add("jobs", location, definition, paused, *comments, command=command)
+        job_name = self._host_names.allocate(name) if per_host else name
+        definition = {"name": job_name, **self._validate_definition("jobs", definition)}
+        paused = self._warn_paused(location, pause_reason)
+        self.add_valid_entry("jobs", location, definition, paused, *comments, command=command)
 
-    def _report_pause(self, location: str, reason: str) -> str:
-        """Warn that a job is paused if there is a reason, and return the comment for the job."""
+    def _warn_paused(self, location: str, reason: str) -> str:
+        """Record a warning that a job is imported as paused, and return a comment saying why."""
         if not reason:
             return ""
         self.warnings.append(f"{format_placeholders(location)} is paused because {reason}")
         return f"paused because {reason}"
 
-    def monitor(self, location: str, name_hint: str, *comments: str, **definition: Any) -> None:
+    def add_monitor(self, location: str, name_hint: str, *comments: str, **definition: Any) -> None:
         """Add a monitor; raises ``Untranslatable`` if the server would reject it."""
         definition = self._validate_definition("monitors", definition)
-        self.add(
+        self.add_valid_entry(
             "monitors", location, {"name": self._names.allocate(name_hint), **definition}, *comments
         )
 
-    def add(
+    def add_valid_entry(
         self,
         kind: str,
         location: str,
@@ -189,7 +191,7 @@ class ImportCollector:
         *comments: str,
         command: Command | None = None,
     ) -> None:
-        """Add a definition that is already named and valid."""
+        """Add a job or monitor definition that is already named and validated."""
         comments = tuple(
             format_placeholders(one).replace(NAME_MARKER, definition["name"])
             for one in dict.fromkeys(comments)
@@ -208,12 +210,10 @@ class ImportCollector:
     def skip(self, location: str, reason: str) -> None:
         """Record an entry that cannot be imported."""
         self._append_entry(
-            SkippedImport(
-                location=format_placeholders(location), reason=explain_import_error(reason)
-            )
+            SkippedEntry(format_placeholders(location), explain_import_error(reason))
         )
 
-    def _append_entry(self, entry: ImportedEntry | SkippedImport) -> None:
+    def _append_entry(self, entry: ImportedEntry | SkippedEntry) -> None:
         self.entries.append(entry)
         self._output_length += len(repr(entry))
         if len(self.entries) > MAX_ENTRIES or self._output_length > MAX_OUTPUT_LENGTH:
@@ -222,7 +222,7 @@ class ImportCollector:
                 hint="Import the file in parts.",
             )
 
-    def _add_bearer(self, target: dict[str, Any]) -> str:
+    def _add_bearer_token(self, target: dict[str, Any]) -> str:
         """Add the ``--bearer`` token to a job's request, and return a note for the user.
 
         Only requests to one origin get the token, so that it cannot leak to other hosts.
@@ -281,7 +281,7 @@ def _get_url_origin(url: str) -> str:
     return "/".join(re.split(r"[/?#]", url.lower())[:3])
 
 
-def _egress_comment(url: str) -> str:
+def _private_host_comment(url: str) -> str:
     parts = urlsplit(url)
     host = parts.hostname or ""
     if _PRIVATE_HOST.fullmatch(host) or EgressRules().why_host_forbidden(host, 80):

@@ -12,15 +12,15 @@ from typing import Any
 from tocsin.delivery.http.wire import RESERVED
 from tocsin.domain.duration import parse_duration
 from tocsin.importers.errors import Untranslatable
-from tocsin.importers.names import SecretNames, split_url
+from tocsin.importers.names import SecretNameAllocator, split_url
 from tocsin.importers.references import (
-    MARKER,
     NOT_A_SECRET,
+    PLACEHOLDER,
     TEMPLATE_SYNTAX,
-    encode_literals,
     format_placeholders,
-    is_credential,
+    looks_like_credential,
     require_resolved,
+    transform_literal_text,
 )
 
 MAX_TIMEOUT = "1h"
@@ -37,18 +37,18 @@ _BODY_FIELD = re.compile(r'(?<![^&"])([\w-]{1,60})(?:=|"\s*:\s*")([^&"]+)')
 class TargetBuilder:
     """Builds a job's HTTP target from an imported request, collecting notes for the user.
 
-    Unresolved credential variables become Tocsin secrets. Variables with the same name share a
-    secret only if they have the same ``scope``, such as one crontab user.
+    An undefined variable that holds a credential becomes a Tocsin secret. Variables with the same
+    name share one secret only within the same ``scope``, such as one user's crontab.
     """
 
     def __init__(
         self,
         variables: Mapping[str, str],
-        secrets: SecretNames,
+        secrets: SecretNameAllocator,
         scope: Hashable,
         placeholders: Mapping[str, str] | None = None,
     ) -> None:
-        """``placeholders`` maps the other scheduler's placeholders to Tocsin's."""
+        """``placeholders`` maps the other scheduler's template variables to Tocsin's."""
         self._placeholders = placeholders or {}
         self._variables = variables
         self._secrets = secrets
@@ -56,7 +56,7 @@ class TargetBuilder:
         self._unresolved: list[str] = []
         self.comments: list[str] = []
         self.unexpanded: list[str] = []
-        """Literal text that looks like a reference; the job must not be active."""
+        """Text that looks like an unexpanded variable; it causes the job to be imported paused."""
 
     def build(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Convert an imported request to a job target, using secrets for credential variables.
@@ -66,21 +66,21 @@ class TargetBuilder:
         """
         target = dict(request)
         if "sqs" in target:
-            target.update(self._template(target))
+            target.update(self._to_job_template(target))
             require_resolved("".join(self._unresolved), "the message")
-            self.comments.append(plaintext_warning(target | {"url": target["sqs"]}))
+            self.comments.append(plaintext_secret_warning(target | {"url": target["sqs"]}))
             return target
         host = split_url(target["url"])[0]
         # Only the part after the host can hold a secret.
         self._unresolved += [
-            match[0] for match in MARKER.finditer(host or target["url"].partition("/")[0])
+            match[0] for match in PLACEHOLDER.finditer(host or target["url"].partition("/")[0])
         ]
         require_resolved(target["method"], "the method")
         target["method"] = target["method"].upper()
-        target["headers"] = self._headers(target.get("headers", {}), host)
+        target["headers"] = self._convert_headers(target.get("headers", {}), host)
         for field in ("url", "body", "body_text"):
             if field in target:
-                target[field] = self._template(target[field])
+                target[field] = self._to_job_template(target[field])
         if login := target.pop("login", None):
             self._add_basic_auth(target, login, host)
         require_resolved("".join(self._unresolved), "the request")
@@ -92,10 +92,10 @@ class TargetBuilder:
                     f"the timeout of {target['timeout']} is cut to the maximum, {MAX_TIMEOUT}"
                 )
                 target["timeout"] = MAX_TIMEOUT
-        self.comments.append(plaintext_warning(target))
+        self.comments.append(plaintext_secret_warning(target))
         return target
 
-    def _headers(self, headers: Mapping[str, str], host: str) -> dict[str, str]:
+    def _convert_headers(self, headers: Mapping[str, str], host: str) -> dict[str, str]:
         result = {}
         for name, value in headers.items():
             require_resolved(name, "a header name")
@@ -106,40 +106,44 @@ class TargetBuilder:
                         "which a job takes from its URL; use that host in the URL"
                     )
             elif name.lower() not in RESERVED:
-                result[name] = self._template(value, name)
+                result[name] = self._to_job_template(value, name)
         return result
 
     def _add_basic_auth(self, target: dict[str, Any], login: str, host: str) -> None:
         if has_authorization(target):  # an explicit header wins, as in curl
             return
         user, _, password = login.partition(":")
-        if not password or MARKER.search(user):
+        if not password or PLACEHOLDER.search(user):
             # The user name is secret too, and `auth` can only hide the password.
             name = self._secrets.allocate(f"basic-{host}", (self._scope, host, login))
-            target["headers"]["Authorization"] = "Basic " + self._use_secret(
+            target["headers"]["Authorization"] = "Basic " + self._reference_secret(
                 name, "USER:PASSWORD, base64-encoded,"
             )
             return
-        if MARKER.fullmatch(password):
-            password = self._template(password, "password")
+        if PLACEHOLDER.fullmatch(password):
+            password = self._to_job_template(password, "password")
         else:
             name = self._secrets.allocate(f"password-{user}-{host}", (self._scope, host, login))
-            password = self._use_secret(name, "the password")
-        target["auth"] = {"type": "basic", "username": self._template(user), "password": password}
+            password = self._reference_secret(name, "the password")
+        target["auth"] = {
+            "type": "basic",
+            "username": self._to_job_template(user),
+            "password": password,
+        }
 
-    def _template(self, value: Any, field: str = "") -> Any:
+    def _to_job_template(self, value: Any, field: str = "") -> Any:
         if isinstance(value, dict):
             for key in value:
                 require_resolved(key, "a key in the body")
                 self.unexpanded += [match[0] for match in TEMPLATE_SYNTAX.finditer(key)]
-            return {key: self._template(part, key) for key, part in value.items()}
+            return {key: self._to_job_template(part, key) for key, part in value.items()}
         if isinstance(value, list):
-            return [self._template(part, field) for part in value]
+            return [self._to_job_template(part, field) for part in value]
         if not isinstance(value, str):
             return value
-        return MARKER.sub(
-            lambda marker: self._resolve(marker, field),
-            encode_literals(value, self._expand_and_escape_text),
+        return PLACEHOLDER.sub(
+            lambda marker: self._replace_placeholder(marker, field),
+            transform_literal_text(value, self._expand_and_escape_text),
         )
 
     def _expand_and_escape_text(self, text: str) -> str:
@@ -154,17 +158,19 @@ class TargetBuilder:
             text = text.replace(theirs, ours)
         return text
 
-    def _resolve(self, marker: re.Match[str], field: str) -> str:
+    def _replace_placeholder(self, marker: re.Match[str], field: str) -> str:
         name, secret = marker.groups()
         parameter = _PARAMETER.search(marker.string, max(0, marker.start() - 40), marker.start())
-        if not secret and any(map(is_credential, (name, field, parameter[1] if parameter else ""))):
+        if not secret and any(
+            map(looks_like_credential, (name, field, parameter[1] if parameter else ""))
+        ):
             secret = self._secrets.allocate(name.removeprefix("var."), (self._scope, name))
         if secret in {"", NOT_A_SECRET}:
             self._unresolved.append(marker[0])
             return ""
-        return self._use_secret(secret, f"the value of {name}")
+        return self._reference_secret(secret, f"the value of {name}")
 
-    def _use_secret(self, name: str, content: str) -> str:
+    def _reference_secret(self, name: str, content: str) -> str:
         self.comments.append(f"store {content} before applying: tocsin secrets set {name}")
         return f"{{{{ secret.{name} }}}}"
 
@@ -174,7 +180,7 @@ def has_authorization(target: Mapping[str, Any]) -> bool:
     return "auth" in target or "authorization" in map(str.lower, target.get("headers", {}))
 
 
-def plaintext_warning(target: Mapping[str, Any]) -> str:
+def plaintext_secret_warning(target: Mapping[str, Any]) -> str:
     """Return a warning if a header, parameter or body field holds a credential in plain text."""
     parameters = [pair.partition("=")[::2] for pair in split_url(target["url"])[2].split("&")]
     body = target.get("body_text") or json.dumps(target.get("body"))
@@ -182,7 +188,7 @@ def plaintext_warning(target: Mapping[str, Any]) -> str:
     names = [
         name
         for name, value in [*target.get("headers", {}).items(), *parameters]
-        if is_credential(name) and not re.search(r"\{\{\s*secret\.", value)
+        if looks_like_credential(name) and not re.search(r"\{\{\s*secret\.", value)
     ]
     if not names:
         return ""

@@ -22,13 +22,13 @@ def database_kind(database: str) -> Literal["sqlite", "postgresql"]:
     if not database.startswith(_FILE) or database == _FILE:
         secret = "@" in database or "password" in database.lower()
         scheme, colon, _ = database.partition(":")
-        shown = database if not secret else f"{scheme}://…" if colon else "…"
-        raise _invalid_database(
-            f"{shown!r} is not a database; write sqlite:///FILE or "
+        redacted = database if not secret else f"{scheme}://…" if colon else "…"
+        raise _database_setting_error(
+            f"{redacted!r} is not a database; write sqlite:///FILE or "
             "postgresql://USER:PASSWORD@HOST:5432/NAME"
         )
     if database == f"{_FILE}:memory:":
-        raise _invalid_database(
+        raise _database_setting_error(
             "a database in memory would forget everything at the end; write sqlite:///FILE"
         )
     return "sqlite"
@@ -50,8 +50,8 @@ def is_replica(database: str) -> bool:
     return file is not None and (cluster_folder(Path(file)) / "node.json").exists()
 
 
-def _standalone_file(database: str) -> str:
-    """Return the SQLite path; raise ``InvalidInput`` for a replica."""
+def _non_replica_path(database: str) -> str:
+    """Return the SQLite file's path; raise ``InvalidInput`` if it belongs to a cluster."""
     file = database.removeprefix(_FILE)
     if is_replica(database):
         raise InvalidInput.of(
@@ -67,7 +67,7 @@ def _standalone_file(database: str) -> str:
 def make_store(database: str, *, prepare: bool, lease_ttl: Millis) -> Store:
     """Create an unopened store; run ``migrate`` before opening it."""
     if database_kind(database) == "sqlite":
-        return sqlite.SqliteStore(_standalone_file(database))
+        return sqlite.SqliteStore(_non_replica_path(database))
     from tocsin.store import postgres
 
     return postgres.PostgresStore(database, prepare=prepare, stall=lease_ttl)
@@ -85,7 +85,7 @@ def make_event_transport(database: str) -> "PostgresNotifications | None":
 def migrate(database: str) -> bool:
     """Migrate the schema and return whether it changed; raises ``StoreError`` on failure."""
     if database_kind(database) == "sqlite":
-        return sqlite.migrate(_standalone_file(database))
+        return sqlite.migrate(_non_replica_path(database))
     from tocsin.store import postgres
 
     return postgres.migrate(database)
@@ -101,5 +101,5 @@ def check_schema(database: str) -> None:
         postgres.check_schema(database)
 
 
-def _invalid_database(message: str) -> InvalidInput:
+def _database_setting_error(message: str) -> InvalidInput:
     return InvalidInput.of("database", message, "unknown_database")

@@ -1,6 +1,5 @@
 """The example jobs that ``--demo`` adds to an empty database."""
 
-import time
 from typing import Any
 
 from tocsin.domain.instant import SECOND, Millis, format_instant
@@ -9,12 +8,8 @@ ECHO = "/api/v1/demo/echo"
 """The echo endpoint; with ``?fail=N`` the first N attempts get a 503."""
 
 
-def demo_jobs(base_url: str, *, now: Millis | None = None) -> list[dict[str, Any]]:
-    """Return example job definitions that call the echo endpoint of the node at ``base_url``.
-
-    The one-off job is due 15 seconds after ``now``, which defaults to the current time.
-    """
-    now = time.time_ns() // 1_000_000 if now is None else now
+def demo_jobs(base_url: str, now: Millis) -> list[dict[str, Any]]:
+    """Return example jobs that call the echo endpoint of the node at ``base_url``."""
     echo = base_url.rstrip("/") + ECHO
     jobs: list[dict[str, Any]] = [
         {

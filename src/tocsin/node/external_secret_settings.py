@@ -2,7 +2,7 @@
 
 from typing import Annotated, Literal, Self
 
-from pydantic import AfterValidator, BaseModel, Field, field_validator, model_validator
+from pydantic import AfterValidator, BaseModel, Field, model_validator
 
 from tocsin.domain.secret_sources import parse_source_rules
 from tocsin.node import setting_checks as checks
@@ -10,10 +10,10 @@ from tocsin.node.setting_types import Duration
 
 
 class ExternalSecretSettings(BaseModel):
-    """A part of ``Settings``."""
+    """The settings for reading secrets from HashiCorp Vault and from files."""
 
     # --- External secrets
-    secret_sources: str = Field(
+    secret_sources: Annotated[str, checks.parsed_by(parse_source_rules)] = Field(
         "",
         description="Comma-separated paths that namespaces may read secrets from, such as "
         "`shop=vault:secret/data/shop` or `*=file:/run/secrets/{namespace}`.",
@@ -45,12 +45,6 @@ class ExternalSecretSettings(BaseModel):
     )
     vault_namespace: str = Field("", description="Vault Enterprise namespace.")
     vault_ca: str | None = Field(None, description="PEM file with Vault's CA.")
-
-    @field_validator("secret_sources")
-    @classmethod
-    def _check_sources(cls, text: str) -> str:
-        parse_source_rules(text)
-        return text
 
     @model_validator(mode="after")
     def _check_vault(self) -> Self:

@@ -1,4 +1,4 @@
-"""Wiring of external secrets."""
+"""Build the cache of external secrets from the settings."""
 
 from tocsin.domain.extras import require_extra
 from tocsin.domain.secret_sources import parse_source_rules
@@ -8,7 +8,7 @@ from tocsin.services.secrets.readers import FileReader, SecretReader
 
 
 def make_external_secrets(settings: ExternalSecretSettings) -> ExternalSecrets:
-    """Build the cache with the readers that its rules need; raises ``MissingExtra``."""
+    """Build the cache of external secrets; raises ``MissingExtra`` if a library is missing."""
     rules = parse_source_rules(settings.secret_sources)
     readers: dict[str, SecretReader] = {"file": FileReader()} if rules else {}
     if settings.vault_url:

@@ -25,44 +25,46 @@ STRONG_KEY_LENGTH = 32
 
 
 async def ensure_first_key(
-    store: Store, keys: KeyService, *, given: str | None, url: str, announce: bool
+    store: Store, keys: KeyService, *, bootstrap_key: str | None, url: str, announce: bool
 ) -> None:
     """Create the first admin key if no key ever existed; raises ``StoreError`` on failure.
 
-    ``given`` is a configured secret. Without it, a random key is created, printed and saved for the
-    CLI if ``announce`` is set; otherwise only a warning is logged.
+    Its secret is ``bootstrap_key`` if that is set. Otherwise, with ``announce``, a random key is
+    created, printed and saved for the CLI; without it, only a warning is logged.
     """
-    if given is None and not announce:
+    if bootstrap_key is None and not announce:
         if not await store.list_keys():
             log.warning(
                 "first_key.none",
                 remedy="set TOCSIN_BOOTSTRAP_KEY, or run: tocsin keys recover --database URL",
             )
         return
-    made = await keys.make_first(given)
-    if made is None:
-        if given is not None and await store.find_key(secret_hash(given)) is None:
+    created = await keys.create_first_admin(bootstrap_key)
+    if created is None:
+        if bootstrap_key is not None and await store.find_key(secret_hash(bootstrap_key)) is None:
             log.warning(
                 "first_key.ignored",
                 reason="the database has keys already, and this is none of them",
                 remedy="use one of those, or run: tocsin keys recover --database URL",
             )
         return
-    log.info("first_key.made", name=made.key.name, prefix=made.key.prefix)
-    if given is None:
-        _print_key(made.secret, _local_url(url))
-    elif len(given) < STRONG_KEY_LENGTH:
+    log.info("first_key.made", name=created.key.name, prefix=created.key.prefix)
+    if bootstrap_key is None:
+        _print_key(created.secret, _local_url(url))
+    elif len(bootstrap_key) < STRONG_KEY_LENGTH:
         log.warning(
-            "first_key.short", characters=len(given), remedy=f"take {STRONG_KEY_LENGTH} or more"
+            "first_key.short",
+            characters=len(bootstrap_key),
+            remedy=f"take {STRONG_KEY_LENGTH} or more",
         )
 
 
 async def create_key_directly(
-    keys: KeyService, given: Any, name: str, now: Millis
+    keys: KeyService, request: Any, name: str, now: Millis
 ) -> dict[str, Any]:
-    """Create an API key from the request ``given`` (``None``: an admin key); return its JSON."""
-    made = await (keys.recover(name) if given is None else keys.create(given))
-    return {**key_json(made.key, now), "key": made.secret}
+    """Create an API key, or an admin key if ``request`` is ``None``, and return its JSON."""
+    created = await (keys.create_recovery_key(name) if request is None else keys.create(request))
+    return {**key_json(created.key, now), "key": created.secret}
 
 
 def _print_key(secret: str, url: str) -> None:
@@ -81,7 +83,7 @@ def _print_key(secret: str, url: str) -> None:
 
 
 def _try_save_key(secret: str, url: str) -> str:
-    """Try to save the key; return a status message."""
+    """Try to save the API key for the CLI, and return a message that tells the user the outcome."""
     try:
         return f"saved in {save_key(url, secret)}"
     except OSError as error:

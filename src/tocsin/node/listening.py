@@ -33,11 +33,11 @@ def listen(host: str, port: int, *, shared: bool = False, prefix: str = "--") ->
         listener.listen(2_048)
     except OSError as error:
         listener.close()
-        why = {
+        reason = {
             errno.EADDRINUSE: f"another program listens there; choose another {prefix}port",
             errno.EACCES: f"ports below 1024 need privileges; choose another {prefix}port",
             errno.EADDRNOTAVAIL: f"not an address of this machine; choose another {prefix}host",
         }.get(error.errno or 0, str(error))
-        raise OSError(f"cannot listen on {host}:{port}: {why}") from error
+        raise OSError(f"cannot listen on {host}:{port}: {reason}") from error
     listener.setblocking(False)
     return listener

@@ -1,14 +1,17 @@
-"""The runner that a node starts beside itself if ``runner_file`` is set."""
+"""The command runner that a node starts as a child process if ``runner_file`` is set."""
 
 import asyncio
+import fcntl
 import os
 import re
 import sys
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
 
 import structlog
 
+from tocsin.domain import runners
 from tocsin.domain.access import DEFAULT_NAMESPACE
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import Millis
@@ -34,8 +37,10 @@ _END_WITH_PARENT = (
 async def run_local_runner(
     settings: Settings, store: Store, url: str, now: Callable[[], Millis]
 ) -> None:
-    """Keep the runner alive until cancelled. Its commands outlive it, as on any other host."""
-    name = f"{LABEL}-{re.sub('[^a-z0-9._-]', '-', settings.node_name.lower())}"[:100]
+    """Run a command runner as a child process, and restart it when it exits, until cancelled.
+
+    Commands that the runner has started keep running after it exits.
+    """
     command = [sys.executable, "-m", "tocsin", "runner", "--allow-http"]
     command += ["--config", str(settings.runner_file), "--state-dir", settings.runner_state_dir]
     if settings.runner_allow_any_command:
@@ -46,16 +51,17 @@ async def run_local_runner(
     # A certificate is valid for the public name, not for the listening address.
     environment["TOCSIN_SERVER"] = (settings.tls_cert and settings.public_url) or url
     while True:
-        key = new_runner_key()
+        key, name = new_runner_key(), None
         try:
-            await store.ensure_runner(
-                namespace=DEFAULT_NAMESPACE,
-                name=name,
-                labels=[LABEL],
-                key_hash=secret_hash(key),
-                now=now(),
-            )
-            status = await _run(command, environment | {"TOCSIN_KEY": key})
+            with _lock_runner_name(Path(settings.runner_state_dir), settings.node_name) as name:
+                await store.ensure_runner(
+                    namespace=DEFAULT_NAMESPACE,
+                    name=name,
+                    labels=[LABEL],
+                    key_hash=secret_hash(key),
+                    now=now(),
+                )
+                status = await _run_process(command, environment | {"TOCSIN_KEY": key})
         except (StoreError, OSError) as error:
             log.warning("runner.not_started", runner=name, error=str(error))
         else:
@@ -63,7 +69,30 @@ async def run_local_runner(
         await asyncio.sleep(RESTART_DELAY)
 
 
-async def _run(command: list[str], environment: dict[str, str]) -> int:
+@contextmanager
+def _lock_runner_name(state_dir: Path, node_name: str) -> Iterator[str]:
+    """Lock the file that holds the runner's name, and yield the name, creating it if needed.
+
+    The name is saved so that it survives a change of host name: only a runner of that name can
+    report the results in the state directory. The lock keeps a second node from using the name.
+    """
+    state_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with (state_dir / "name").open("a+", encoding="ascii", errors="replace") as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            remedy = "give each node its own TOCSIN_RUNNER_STATE_DIR"
+            raise OSError(f"another node uses {state_dir}; {remedy}") from None
+        file.seek(0)
+        name = file.read().strip()
+        if not runners.LABEL.fullmatch(name):
+            name = f"{LABEL}-{re.sub('[^a-z0-9._-]', '-', node_name.lower())}"[:100]
+            file.truncate(0)
+            print(name, file=file, flush=True)
+        yield name
+
+
+async def _run_process(command: list[str], environment: dict[str, str]) -> int:
     process = await asyncio.create_subprocess_exec(
         *command,
         env=environment,

@@ -1,17 +1,14 @@
-"""Saving keys for the command line and the client: see ``tocsin.client.logins``."""
+"""Save and delete the API keys that the CLI and the client read (``tocsin.client.logins``)."""
 
 import json
 import os
-import stat
 import sys
-import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from tocsin.client.logins import address_of, logins_file, read_logins, saved_key
-
-_PRIVATE = stat.S_IRUSR | stat.S_IWUSR
+from tocsin.files import write_private_file
 
 
 def save_key(server: str, key: str) -> Path:
@@ -62,13 +59,4 @@ def _reject_other_users_home(path: Path) -> None:
 
 
 def _write_logins(path: Path, logins: dict[str, str]) -> None:
-    # Write a private temporary file and rename it, so that other users can never read the keys.
-    descriptor, temporary = tempfile.mkstemp(dir=path.parent, prefix=".logins-")
-    try:
-        with os.fdopen(descriptor, "w", encoding="utf-8") as file:
-            json.dump(logins, file, indent=1, sort_keys=True)
-        Path(temporary).chmod(_PRIVATE)
-        Path(temporary).replace(path)
-    except BaseException:
-        Path(temporary).unlink(missing_ok=True)
-        raise
+    write_private_file(path, json.dumps(logins, indent=1, sort_keys=True).encode())

@@ -7,7 +7,7 @@ import structlog
 
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.node import databases
-from tocsin.services.secrets.encryption import Cipher, new_key, read_keys
+from tocsin.services.secrets.encryption import Cipher, new_key, parse_master_keys
 
 log = structlog.stdlib.get_logger("tocsin.secrets")
 
@@ -33,9 +33,9 @@ def make_cipher(*, key: str | None, key_file: str | None, database: str) -> Ciph
         try:
             text = Path(key_file).read_text("utf-8")
         except (OSError, UnicodeDecodeError) as error:
-            why = error.strerror if isinstance(error, OSError) else "it is not text"
+            reason = error.strerror if isinstance(error, OSError) else "it is not text"
             raise InvalidInput.of(
-                "secret_key_file", f"cannot read {key_file}: {why}", "unusable"
+                "secret_key_file", f"cannot read {key_file}: {reason}", "unusable"
             ) from error
         return _parse_cipher(text, "secret_key_file")
     path = databases.sqlite_path(database)
@@ -51,7 +51,7 @@ def make_cipher(*, key: str | None, key_file: str | None, database: str) -> Ciph
 
 def _parse_cipher(text: str, field: str) -> Cipher:
     try:
-        keys = read_keys(text)
+        keys = parse_master_keys(text)
     except ValueError as error:
         raise InvalidInput.of(field, str(error), "invalid") from None
     if not keys:
@@ -65,12 +65,12 @@ def _cipher_from_file(path: Path) -> Cipher:
             _create_key_file(path)
         if path.stat().st_mode & 0o077:
             log.warning("secrets.key_is_readable", file=str(path), remedy=f"chmod 600 {path}")
-        return Cipher(read_keys(path.read_text("utf-8")))
+        return Cipher(parse_master_keys(path.read_text("utf-8")))
     except (OSError, ValueError, IndexError) as error:
-        why = error.strerror if isinstance(error, OSError) else "it holds no key"
+        reason = error.strerror if isinstance(error, OSError) else "it holds no key"
         raise StoreError(
-            f"the file with the key of the secrets, {path}, cannot be used: {why}; restore it, or "
-            "set TOCSIN_SECRET_KEY"
+            f"the file with the key of the secrets, {path}, cannot be used: {reason}; "
+            "restore it, or set TOCSIN_SECRET_KEY"
         ) from error
 
 

@@ -20,13 +20,13 @@ def percent_of_memory(value: object) -> object:
 def memory_limit(root: Path = Path("/")) -> int:
     """Return the physical memory or the lowest cgroup limit in bytes, whichever is less."""
     limit = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    for file in _limit_files(root):
+    for file in _cgroup_limit_files(root):
         with suppress(OSError, ValueError):  # An unlimited group has no file, or "max".
             limit = min(limit, int(file.read_text()))
     return limit
 
 
-def _limit_files(root: Path) -> Iterator[Path]:
+def _cgroup_limit_files(root: Path) -> Iterator[Path]:
     try:
         memberships = (root / "proc/self/cgroup").read_text().splitlines()
     except OSError:

@@ -19,7 +19,7 @@ from tocsin.api.app import create_api
 from tocsin.api.auth.authenticator import KeyAuthenticator
 from tocsin.api.auth.failure_limiter import AuthFailureLimiter
 from tocsin.api.auth.loopback import LoopbackAuthenticator
-from tocsin.api.auth.rates import RateCounters, read_rate
+from tocsin.api.auth.rates import RateCounters, parse_rate
 from tocsin.api.auth.throttle import key_limit_lookup
 from tocsin.api.context import ApiContext, BodyLimits
 from tocsin.api.events.log import EventLog
@@ -77,8 +77,8 @@ UI = Path(__file__).parent.parent / "ui" / "static"
 class Node:
     """All components of one server process.
 
-    ``cluster`` is the id that scopes its Redis keys. ``alias`` is passed to ``ExecutorRouter``.
-    ``executors`` creates additional executors.
+    ``cluster`` is the cluster's id, which prefixes Redis keys. An embedding program passes
+    ``executors`` to create its own executors, and ``alias`` to route a URL prefix to one of them.
     """
 
     def __init__(
@@ -97,10 +97,10 @@ class Node:
         self._settings = settings
         self._participant = participant
         self._role = role
-        self._line = None if role is None else SupervisorLink(role)
+        self._supervisor = None if role is None else SupervisorLink(role)
         self._siblings = None if role is None else SiblingTransport(role)
         self._store = store
-        self._pulse = StoreProbe(store)
+        self._store_probe = StoreProbe(store)
         self._url = url
         self._clock = clock
         self._stopping = asyncio.Event()
@@ -120,6 +120,15 @@ class Node:
         )
         self._metrics = Metrics(version=self._version, node=settings.node_name)
         self._telemetry = Telemetry(settings, self._bus, self._metrics, version=self._version)
+        self._sign_in = SignInService(
+            store=store,
+            now=clock.now,
+            new_id=Uuid7(clock.now),
+            lifetime=settings.session_lifetime,
+        )
+        self._rate = parse_rate(settings.rate_limit)
+        self._rates = RateCounters(redis=settings.redis, prefix=f"tocsin:{cluster}")
+        self._services = self._make_services()
         self.engine = Engine(
             store=store,
             caller=self._out.router,
@@ -131,15 +140,16 @@ class Node:
             new_entry_id=Uuid7(clock.now),
             options=engine_options(settings, url, self._version),
             notifier=self._telemetry.trace_notifications(self._out.notifier),
-            pause=self._pause_for_rule,
+            pause=self._pause_job_for_alert_rule,
             on_forecast=self._out.on_forecast,
+            defer_attempts=self._services.command_runs.early_takes.defer_attempts,
             also=self._out.maintenance_tasks(
                 lambda: self.engine.problems(),  # noqa: PLW0108  # not made yet
                 lambda: self._services,
-                first=role is None or role.first,
+                first=role is None or role.does_initial_setup,
             ),
         )
-        store.on_alerts(self.engine.poller.wake)
+        store.set_alert_listener(self.engine.poller.wake)
         self._bind_engine_metrics()
         self._events = EventLog(
             self._bus, incarnation=uuid.uuid4().hex[:8], capacity=settings.events_kept
@@ -150,19 +160,10 @@ class Node:
             events=self._events,
             read_jobs=store.get_jobs,
             own=lambda: self.engine.lease.incarnation,
-            claims_alone=lambda: participant is not None and participant.replica.status.leads,
+            claims_alone=lambda: participant is not None and participant.replica.status.is_leader,
             direct=participant or self._siblings,
             cluster=cluster,
         )
-        self._sign_in = SignInService(
-            store=store,
-            now=clock.now,
-            new_id=Uuid7(clock.now),
-            lifetime=settings.session_lifetime,
-        )
-        self._rate = read_rate(settings.rate_limit)
-        self._rates = RateCounters(redis=settings.redis, prefix=f"tocsin:{cluster}")
-        self._services = self._make_services()
         self._tls = (
             None
             if settings.tls_cert is None or settings.tls_key is None
@@ -174,8 +175,8 @@ class Node:
         routed = self._attach_to_cluster(self._telemetry.trace_requests(api, routes))
         front = MetricsMiddleware(routed, routes, self._telemetry.api_metrics)
         # In a replicated cluster, pings are routed to the leader.
-        ingest = self._services.pings.ingest if self._participant is None else None
-        self._server = make_server(settings, front, self._tls, self._metrics, ingest)
+        pings = self._services.pings if self._participant is None else None
+        self._server = make_server(settings, front, self._tls, self._metrics, pings)
 
     def _bind_engine_metrics(self) -> None:
         clock, client = self._clock, self._out.client
@@ -186,9 +187,9 @@ class Node:
         )
         self._metrics.bind_gauges(
             in_flight=lambda: self.engine.dispatcher.in_flight,
-            held=lambda: self.engine.dispatcher.buffered,
+            held=lambda: self.engine.dispatcher.buffered_count,
             lease_held=lambda: self.engine.lease.held,
-            clock_set_back=lambda: self.engine.rewind.set_back / 1_000,
+            clock_set_back=lambda: self.engine.rewind.last_backward_jump / 1_000,
             clock_offset=(
                 (lambda: clock.offset_ms / 1_000) if isinstance(clock, SharedClock) else None
             ),
@@ -198,9 +199,9 @@ class Node:
         if self._participant is None:
             return api
         keys, now = self._services.keys, self._clock.now
-        roles = NodeHooks(
+        hooks = NodeHooks(
             lead=self._become_leader,
-            follow=self.engine.follow,
+            follow=self._become_follower,
             holds_lease=lambda: self.engine.lease.held,
             stop=self.stop,
             forget_keys=self._sign_in.clear_cache,
@@ -208,8 +209,8 @@ class Node:
             note_joined=self._services.members.record_join,
             make_key=lambda given, name: create_key_directly(keys, given, name, now()),
         )
-        self.engine.follow()
-        return self._participant.attach(api, roles, self._metrics)
+        self.engine.become_follower()
+        return self._participant.attach(api, hooks, self._metrics)
 
     def _make_services(self) -> Services:
         settings, rate = self._settings, self._rate
@@ -229,15 +230,15 @@ class Node:
                 schema_revision=SCHEMA_REVISION,
                 membership=None if self._participant is None else self._participant.members,
             ),
-            call=self._out.try_call,
-            show=preview_request,
+            call=self._out.make_test_call,
+            render=preview_request,
             limits=StorageLimits(
                 max_jobs=settings.max_jobs, max_bytes=settings.max_definition_bytes
             ),
             defaults=job_defaults(settings, self._out.egress),
             max_batch=settings.max_batch,
             degraded_ratio=settings.degraded_ratio,
-            keep=settings.retention,
+            retention=settings.retention,
             forget_keys=self._sign_in.clear_cache,
             channels=ChannelDependencies(
                 kinds=self._out.kinds,
@@ -245,18 +246,20 @@ class Node:
                 test=self._out.notifier.test,
                 timezone=settings.alert_timezone,
             ),
-            by_ping_key=self._sign_in.by_ping_key if settings.auth == "on" else _anonymous_scope,
+            by_ping_key=self._sign_in.authenticate_ping
+            if settings.auth == "on"
+            else _anonymous_scope,
             max_monitors=settings.max_monitors,
             rate=None if rate is None else Rate(amount=rate.amount, seconds=rate.get_expiry()),
         )
 
     def _make_context(self) -> ApiContext:
         settings, with_keys = self._settings, self._settings.auth == "on"
-        guesses = AuthFailureLimiter(others=self._rates if self._rates.shared else None)
+        failure_limiter = AuthFailureLimiter(shared=self._rates if self._rates.shared else None)
         sso = make_sso(settings, self._sign_in, self._clock)
         return ApiContext(
             sso=sso,
-            gate=KeyAuthenticator(self._sign_in, guesses, sso)
+            authenticator=KeyAuthenticator(self._sign_in, failure_limiter, sso)
             if with_keys
             else LoopbackAuthenticator(),
             services=self._services,
@@ -266,7 +269,7 @@ class Node:
             events=self._events,
             metrics=self._metrics,
             readiness=partial(
-                check_readiness, self._pulse, self.engine, self._participant, self._stopping
+                check_readiness, self._store_probe, self.engine, self._participant, self._stopping
             ),
             now=self._clock.now,
             version=self._version,
@@ -284,14 +287,16 @@ class Node:
             demo=settings.demo,
         )
 
-    def private_api(self) -> FastAPI:
+    def make_private_api(self) -> FastAPI:
         """Create an API app without key authentication, for the program that embeds this node."""
-        context = replace(self._make_context(), gate=LoopbackAuthenticator(), rates=None, rate=None)
+        context = replace(
+            self._make_context(), authenticator=LoopbackAuthenticator(), rates=None, rate=None
+        )
         return create_api(replace(context, public_url=context.public_url or self._url))
 
     def signing_keys(self) -> Sequence[str]:
         """Return the default namespace's valid signing keys, for verifying request signatures."""
-        return self._out.vault.valid_values(DEFAULT_NAMESPACE, SIGNING)
+        return self._out.vault.unexpired_values(DEFAULT_NAMESPACE, SIGNING)
 
     async def run(
         self,
@@ -302,28 +307,30 @@ class Node:
     ) -> None:
         """Serve the API and run jobs until stopped, then shut down gracefully.
 
-        ``settled`` is called once all long-lived objects exist. ``drain`` is passed to
-        ``Engine.stop``.
+        ``settled`` is called when startup has created all long-lived objects. ``drain`` is awaited
+        at shutdown, to let job calls finish that cannot be interrupted.
         """
-        async with self._telemetry.running(self._context, listener):
-            await self._run(listener, settled, drain)
+        async with self._telemetry.export_while_running(self._context, listener):
+            await self._serve_until_stopped(listener, settled, drain)
 
-    async def _run(
+    async def _serve_until_stopped(
         self,
         listener: socket.socket,
         settled: Callable[[], None],
         drain: Callable[[], Awaitable[None]] | None,
     ) -> None:
         loop = asyncio.get_running_loop()
-        if self._line is not None:
-            loop.add_reader(self._line.fileno(), self._on_supervisor_exit, self._line)
+        if self._supervisor is not None:
+            loop.add_reader(self._supervisor.fileno(), self._on_supervisor_exit, self._supervisor)
         if self._participant is None:
             await self._initialize_database()
         background = [
-            asyncio.create_task(self._out.vault.run(self.engine.poller.until), name="vault")
+            asyncio.create_task(
+                self._out.vault.keep_refreshed(self.engine.poller.wait_for_work), name="vault"
+            )
         ]
         if self._tls is not None:
-            background.append(asyncio.create_task(self._tls.run(), name="tls"))
+            background.append(asyncio.create_task(self._tls.reload_on_change(), name="tls"))
         settled()
         if self._siblings is not None:
             await self._siblings.open(
@@ -332,11 +339,15 @@ class Node:
             )
         await self._peer_events.start()
         if self._participant is not None:
-            background.append(asyncio.create_task(self._participant.run(), name="roles"))
+            background.append(
+                asyncio.create_task(self._participant.track_leadership(), name="roles")
+            )
         await self.engine.start()
         serving = asyncio.create_task(self._server.serve(sockets=[listener]))
         stopping = asyncio.create_task(self._stopping.wait())
-        if self._settings.runner_file is not None and (self._role is None or self._role.first):
+        if self._settings.runner_file is not None and (
+            self._role is None or self._role.does_initial_setup
+        ):
             runner = run_local_runner(self._settings, self._store, self._url, self._clock.now)
             background.append(asyncio.create_task(runner, name="runner"))
         if self._settings.auth == "off":
@@ -352,18 +363,19 @@ class Node:
             node=self._settings.node_name,
             zone_rules=active_rules().version,
         )
-        if self._line is not None:
-            self._line.report_started()
+        if self._supervisor is not None:
+            self._supervisor.report_started()
         self.started.set()
         await asyncio.wait({serving, stopping}, return_when=asyncio.FIRST_COMPLETED)
         log.info("stopping", in_flight=self.engine.dispatcher.in_flight)
         self._services.runner_polls.close()
+        self._services.command_runs.early_takes.close()
         if self._participant is not None:
             await self.engine.stop_alerts()
-            await self._participant.hand_over()
+            await self._participant.resign_for_shutdown()
         await self.engine.stop(drain)
         self._events.close()
-        self._server.end()
+        self._server.begin_shutdown()
         stopping.cancel()
         await serving
         with contextlib.suppress(TimeoutError):
@@ -379,16 +391,15 @@ class Node:
         log.info("stopped")
 
     async def _initialize_database(self) -> None:
-        """Create initial keys and demo jobs."""
         try:
             for namespace in {DEFAULT_NAMESPACE, *await self._store.namespaces()}:
-                await self._services.secrets.ensure_signing(namespace)
+                await self._services.secrets.ensure_signing_key(namespace)
         except StoreError as error:  # Such as a full disk. Calls are unsigned meanwhile.
             log.warning("signing.no_key", error=str(error), remedy="`tocsin signing show` makes it")
         if self._settings.auth == "on":
             # Every process tries, so that none serves before the key exists.
             await self._ensure_first_key()
-        if self._settings.demo and (self._role is None or self._role.first):
+        if self._settings.demo and (self._role is None or self._role.does_initial_setup):
             await self._add_demo_jobs()
         self._initialized = True
 
@@ -398,7 +409,11 @@ class Node:
         await self._out.vault.refresh()
         if not self._initialized:
             await self._initialize_database()
-        await self.engine.lead()
+        await self.engine.become_leader()
+
+    def _become_follower(self) -> None:
+        self.engine.become_follower()
+        self._services.runner_polls.fail_polls()
 
     def stop(self) -> bool:
         """Request shutdown; return whether it was already requested."""
@@ -413,7 +428,7 @@ class Node:
             log.error("supervisor.gone", remedy="this process stops; start Tocsin again")
             self._stopping.set()
 
-    async def _pause_for_rule(self, pause: JobPauseRequest) -> None:
+    async def _pause_job_for_alert_rule(self, pause: JobPauseRequest) -> None:
         actor = Actor(type="system", name=f"rule {pause.rule}")
         jobs = self._services.jobs.with_scope(CallerScope(namespace=pause.namespace, actor=actor))
         # It may be gone, or paused by somebody else.
@@ -425,18 +440,19 @@ class Node:
         await ensure_first_key(
             self._store,
             self._services.keys.with_scope(CallerScope(namespace=ALL_NAMESPACES)),
-            given=settings.bootstrap_key,
+            bootstrap_key=settings.bootstrap_key,
             url=self._url,
             announce=settings.log_format != "json",
         )
 
     async def _add_demo_jobs(self) -> None:
-        usage = await self._store.usage()
+        usage = await self._store.storage_usage()
         if usage.jobs == 0:
-            saved = await self._services.jobs.create_batch({"jobs": demo_jobs(self._url)})
+            jobs = demo_jobs(self._url, self._clock.now())
+            saved = await self._services.jobs.create_batch({"jobs": jobs})
             log.info("demo.added", jobs=len(saved.fresh))
 
 
 async def _anonymous_scope(_: str) -> CallerScope:
-    """Return the unrestricted scope that pings use when authentication is off."""
+    """Return unrestricted permissions, which monitor pings get when authentication is off."""
     return CallerScope()

@@ -1,4 +1,4 @@
-"""The open file limit, which also bounds connections."""
+"""Raising the process's limit on open files, which also limits its network connections."""
 
 import sys
 
@@ -6,7 +6,7 @@ MAX_OPEN_FILES = 65_536
 """Ample for Tocsin; an unlimited value slows some programs down."""
 
 
-def raise_limit() -> int:
+def raise_open_file_limit() -> int:
     """Raise the open file limit as far as permitted, and return the new limit.
 
     The usual default of 1,024 only protects programs that use ``select``.
@@ -18,11 +18,11 @@ def raise_limit() -> int:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY:
         return MAX_OPEN_FILES
-    wanted = MAX_OPEN_FILES if hard == resource.RLIM_INFINITY else min(hard, MAX_OPEN_FILES)
-    if soft < wanted:
+    target = MAX_OPEN_FILES if hard == resource.RLIM_INFINITY else min(hard, MAX_OPEN_FILES)
+    if soft < target:
         try:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+            resource.setrlimit(resource.RLIMIT_NOFILE, (target, hard))
         except (OSError, ValueError):  # a container that forbids it
             return soft
-        return wanted
+        return target
     return soft

@@ -14,8 +14,8 @@ from tocsin.services.jobs.definitions import JobDefaults
 
 
 def egress_rules(settings: Settings, url: str, *, own: bool) -> EgressRules:
-    """Build the egress rules from the settings; ``own`` also allows calls to this node's URL."""
-    return EgressRules.read(
+    """Build the rules for which hosts jobs may call; ``own`` also allows this node's URL."""
+    return EgressRules.parse(
         allow=settings.egress_allow,
         deny=settings.egress_deny,
         ports=settings.egress_ports,
@@ -50,7 +50,7 @@ def http_client(settings: Settings, egress: EgressRules, version: str) -> HttpCl
         max_connections_per_origin=settings.max_in_flight_per_lane,
         max_idle=settings.max_in_flight,
         user_agent=f"tocsin/{version}",
-        proxies=ProxyRules.read(settings.proxy, settings.no_proxy),
+        proxies=ProxyRules.parse(settings.proxy, settings.no_proxy),
     )
 
 

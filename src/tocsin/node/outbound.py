@@ -16,7 +16,7 @@ from tocsin.delivery.executors.registry import ExecutorRouter
 from tocsin.delivery.executors.sqs import SqsExecutor
 from tocsin.delivery.http import EgressGuard, SystemResolver
 from tocsin.delivery.signing import SignerCache
-from tocsin.delivery.watchdog import EVERY as WATCHDOG_EVERY
+from tocsin.delivery.watchdog import PING_INTERVAL as WATCHDOG_EVERY
 from tocsin.delivery.watchdog import Watchdog
 from tocsin.domain.errors import Conflict
 from tocsin.domain.execution import Attempt
@@ -92,9 +92,9 @@ class OutboundComponents:
             per_instant=settings.max_in_flight - settings.max_in_flight // RESERVE,
             uses_default_tls=self.authenticated.uses_default_tls,
         )
-        self.on_forecast = demand.upcoming if settings.connect_ahead else None
+        self.on_forecast = demand.preconnect_upcoming if settings.connect_ahead else None
         http = HttpCaller(
-            expect=demand.claimed if settings.connect_ahead else None,
+            expect=demand.preconnect_claimed if settings.connect_ahead else None,
             authenticated=self.authenticated,
             client=self.client,
             clock=clock,
@@ -118,7 +118,10 @@ class OutboundComponents:
     def maintenance_tasks(
         self, problems: Callable[[], list[str]], services: Callable[[], Services], *, first: bool
     ) -> Sequence[MaintenanceTask]:
-        """Return the periodic tasks. A node's ``first`` process reports outages and polls SQS."""
+        """Return the periodic tasks that make outgoing calls.
+
+        Only the node's ``first`` process reports database outages and polls SQS queues.
+        """
         settings = self._settings
         boards = BoardUpdater(
             store=self._store,
@@ -129,12 +132,12 @@ class OutboundComponents:
         tasks = [
             MaintenanceTask(
                 name="credentials",
-                wanted=self.credentials.is_stale,
+                has_work=self.credentials.is_stale,
                 step=self.authenticated.refresh,
-                everywhere=True,
+                on_followers=True,
             ),
             MaintenanceTask(
-                name="boards", interval=5.0, wanted=lambda seen, _: seen.boards, step=boards.step
+                name="boards", interval=5.0, has_work=lambda seen, _: seen.boards, step=boards.step
             ),
         ]
         if first and settings.outage_alert_after:
@@ -161,14 +164,14 @@ class OutboundComponents:
                     name="watchdog",
                     interval=WATCHDOG_EVERY,
                     step=watchdog.step,
-                    wanted=lambda *_: not problems(),
+                    has_work=lambda *_: not problems(),
                 )
             )
         return tasks
 
-    async def try_call(self, claim: Claim) -> Attempt | None:
+    async def make_test_call(self, claim: Claim) -> Attempt | None:
         """Make a test call to a job's target; return ``None`` if this node has no valid lease."""
-        needed = claim.job.spec.target.capability
+        needed = claim.job.spec.target.required_capability
         if needed is not None and needed not in self.router.capabilities:
             raise Conflict(
                 f"this node cannot execute {needed}; save the job and trigger it instead",

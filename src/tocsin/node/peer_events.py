@@ -1,4 +1,4 @@
-"""Wiring of change notifications between this node and the others."""
+"""Set up the exchange of change events between this node and the others."""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING
@@ -56,12 +56,12 @@ class PeerEvents:
             read_jobs=read_jobs,
             own=own,
             claims_alone=claims_alone,
-            has_readers=lambda: events.readers > 0,
+            has_readers=lambda: events.reader_count > 0,
         )
         events.on_reader = relay.subscribe
         for way in (self._postgres, self._redis):
             if way is not None:
-                way.receive, way.missed = relay.receive, relay.missed
+                way.receive, way.missed = relay.receive, relay.report_lost_messages
 
     def receive(self, message: bytes) -> None:
         """Pass an event message from a sibling process or replicated node to the relay."""

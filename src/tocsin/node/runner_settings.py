@@ -1,10 +1,10 @@
-"""The settings of the runner beside a node."""
+"""The settings of the command runner that a node can start on its own host."""
 
 from pydantic import BaseModel, Field, FilePath
 
 
 class RunnerSettings(BaseModel):
-    """Without ``runner_file``, the node executes no command."""
+    """The settings of a node's local command runner, which starts only with ``runner_file``."""
 
     # --- Commands on the server
     runner_file: FilePath | None = Field(

@@ -1,9 +1,14 @@
 """Setup of the API server, the compatibility APIs and the readiness checks."""
 
 import asyncio
-from collections.abc import Sequence
+import socket
+import ssl
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
 from functools import partial
 from typing import TYPE_CHECKING
+
+from starlette.types import ASGIApp
 
 from tocsin.api.context import CompatConfig, ReadinessCheck
 from tocsin.api.monitors import pings
@@ -11,11 +16,12 @@ from tocsin.api.server.fast_path import FastPath
 from tocsin.api.server.request_metrics import MetricsMiddleware
 from tocsin.api.server.server import Config, Server
 from tocsin.engine.engine import Engine
-from tocsin.node.open_files import raise_limit
+from tocsin.node.open_files import raise_open_file_limit
 from tocsin.node.setting_checks import split_commas
 from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
 from tocsin.services.access.sign_in import SignInService
+from tocsin.services.monitors.pings import PingService
 from tocsin.services.stats.store_probe import StoreProbe
 from tocsin.telemetry.metrics import Metrics
 
@@ -34,14 +40,17 @@ def make_server(
     api: MetricsMiddleware,
     tls: ServerTls | None,
     metrics: Metrics,
-    ingest: pings.PingHandler | None,
+    ping_service: PingService | None,
 ) -> Server:
-    """Build the public HTTP server. With the handler ``ingest``, pings may bypass ``api``."""
+    """Build the public HTTP server; ``ping_service`` handles pings without the middleware."""
     trusted = split_commas(settings.trusted_proxies)
     shortcut = None
     # CORS headers and a log line for each request come from the application's layers.
-    if ingest is not None and not settings.cors_origins and settings.log_level != "debug":
-        respond = partial(api.measure_ping, pings.PingMiddleware(api, ingest=ingest).respond)
+    if ping_service is not None and not settings.cors_origins and settings.log_level != "debug":
+        handler = pings.PingMiddleware(
+            api, ingest=ping_service.ingest, find_spec=ping_service.find_spec
+        )
+        respond = partial(api.measure_ping, handler.respond)
         shortcut = FastPath(pings.PREFIX, respond, trusted=trusted)
     return Server(
         Config(
@@ -57,21 +66,55 @@ def make_server(
             timeout_graceful_shutdown=5,
         ),
         # Leave at least half of the file descriptors for outgoing calls.
-        most=min(settings.max_connections, raise_limit() // 2),
+        max_connections=min(settings.max_connections, raise_open_file_limit() // 2),
         trusted=trusted,
-        refused=lambda: metrics.rejected("connections"),
-        shortcut=shortcut,
+        on_rejected=lambda: metrics.count_rejection("connections"),
+        fast_path=shortcut,
     )
 
 
+@asynccontextmanager
+async def serve_in_background(
+    app: ASGIApp,
+    listener: socket.socket,
+    *,
+    max_connections: int,
+    tls: ssl.SSLContext | None = None,
+    keep_alive: int = 5,
+    grace: int = 1,
+) -> AsyncIterator[None]:
+    """Serve an ASGI app during an ``async with`` block, then close the listener.
+
+    Idle connections close after ``keep_alive`` seconds; at the end, requests get ``grace`` seconds.
+    """
+    config = Config(
+        app,
+        ws="none",
+        ssl_context_factory=None if tls is None else lambda _config, _default: tls,
+        server_header=False,
+        proxy_headers=False,
+        lifespan="off",
+        timeout_keep_alive=keep_alive,
+        timeout_graceful_shutdown=grace,
+    )
+    server = Server(config, max_connections=max_connections)
+    task = asyncio.create_task(server.serve(sockets=[listener]))
+    try:
+        yield
+    finally:
+        server.begin_shutdown()
+        await task
+        listener.close()
+
+
 def build_compat_config(settings: Settings, sign_in: SignInService) -> CompatConfig | None:
-    """Build the compatibility API settings, if enabled."""
+    """Build the settings of the APIs that emulate other products, if any is enabled."""
     dialects = tuple(dict.fromkeys(split_commas(settings.compat)))
     if not dialects:
         return None
     return CompatConfig(
         dialects=dialects,
-        find=sign_in.by_secret,
+        find=sign_in.authenticate_key,
         key=settings.compat_key if settings.auth == "on" else None,
         every=settings.compat_every,
         strict=settings.compat_strict,
@@ -80,17 +123,17 @@ def build_compat_config(settings: Settings, sign_in: SignInService) -> CompatCon
 
 
 async def check_readiness(
-    pulse: StoreProbe,
+    store_probe: StoreProbe,
     engine: Engine,
     participant: "ClusterParticipant | None",
     stopping: asyncio.Event,
 ) -> Sequence[ReadinessCheck]:
-    """Run the readiness checks."""
-    of_cluster = asyncio.create_task(participant.check()) if participant else None
-    store_problem = await pulse.problem()
+    """Check whether this node is ready to serve requests, for the ``/readyz`` endpoint."""
+    of_cluster = asyncio.create_task(participant.check_readiness()) if participant else None
+    store_problem = await store_probe.check_writable()
     engine_problems = engine.problems()
     engine_detail = "; ".join(engine_problems)
-    set_back = engine.rewind.set_back
+    set_back = engine.rewind.last_backward_jump
     if set_back and not engine_problems:
         engine_detail = (
             f"within the last hour the clock was set back by {set_back / 1000:,.0f} s, and "

@@ -2,16 +2,16 @@
 
 import ipaddress
 import re
+from collections.abc import Callable
 from typing import Any
 from urllib.parse import urlsplit
 
+from pydantic import AfterValidator
+
 from tocsin.cluster.addresses import NAME, Address
-from tocsin.cluster.discovery import Seeds
+from tocsin.cluster.discovery import PeerDiscovery
 from tocsin.cluster.sentinel_url import SENTINEL_SCHEMES, parse_sentinel_url
 from tocsin.domain.compat import NAMES as DIALECTS
-from tocsin.domain.credentials import IdentityGrants
-from tocsin.domain.egress import EgressRules
-from tocsin.domain.proxy import ProxyRules
 
 _ORIGIN = re.compile(r"https?://[A-Za-z0-9.\-\[\]:]+", re.ASCII)
 
@@ -22,16 +22,14 @@ def parse_byte_size(value: object) -> object:
     return int(match[1]) << {"K": 10, "M": 20, "G": 30}[match[2]] if match else value
 
 
-def validate_proxy(text: str | None) -> str | None:
-    """Validate a proxy URL."""
-    ProxyRules.read(text, "")
-    return text
+def parsed_by(parse: Callable[[Any], object]) -> AfterValidator:
+    """Build a validator that accepts a setting, unchanged, if ``parse`` raises no error."""
 
+    def validate(text: str | None) -> str | None:
+        parse(text)
+        return text
 
-def validate_no_proxy(text: str) -> str:
-    """Validate the proxy bypass list."""
-    ProxyRules.read(None, text)
-    return text
+    return AfterValidator(validate)
 
 
 def split_commas(text: str) -> tuple[str, ...]:
@@ -39,35 +37,11 @@ def split_commas(text: str) -> tuple[str, ...]:
     return tuple(word for part in text.split(",") if (word := part.strip()))
 
 
-def validate_allow_list(text: str) -> str:
-    """Validate the egress allow list."""
-    EgressRules.read(allow=text)
-    return text
-
-
-def validate_deny_list(text: str) -> str:
-    """Validate the egress deny list."""
-    EgressRules.read(deny=text)
-    return text
-
-
 def validate_dialects(text: str) -> str:
     """Validate a comma-separated list of compatibility API names."""
     for word in split_commas(text):
         if word not in DIALECTS:
             raise ValueError(f"{word!r} is not one of {', '.join(DIALECTS)}")
-    return text
-
-
-def identity_grants(text: str) -> str:
-    """Validate grants of the node's cloud identity."""
-    IdentityGrants(text)
-    return text
-
-
-def validate_ports(text: str) -> str:
-    """Validate ports and ranges."""
-    EgressRules.read(ports=text)
     return text
 
 
@@ -90,10 +64,10 @@ def validate_http_url(text: str) -> str:
     """Validate an HTTP URL."""
     try:
         parts = urlsplit(text)
-        known = parts.scheme in {"http", "https"} and parts.hostname
+        valid = parts.scheme in {"http", "https"} and parts.hostname
     except ValueError:
-        known = False
-    if text and not known:
+        valid = False
+    if text and not valid:
         raise ValueError("is not a URL such as https://tocsin.example.com")
     return text
 
@@ -122,17 +96,11 @@ def validate_redis_url(text: str | None) -> str | None:
         return text
     try:
         parts = urlsplit(text)
-        known = parts.scheme in {"redis", "rediss"} and parts.hostname and parts.port != 0
+        valid = parts.scheme in {"redis", "rediss"} and parts.hostname and parts.port != 0
     except ValueError:
-        known = False
-    if not known:
+        valid = False
+    if not valid:
         raise ValueError("is not a URL such as redis://HOST:6379/0 or rediss://HOST:6379/0")
-    return text
-
-
-def validate_seeds(text: str) -> str:
-    """Validate the cluster's node list or discovery method."""
-    Seeds.parse(text)
     return text
 
 
@@ -154,16 +122,16 @@ def validate_etcd_urls(text: str) -> str:
     return text
 
 
-def validate_replication(given: dict[str, Any]) -> None:
-    """Cross-check a replicated node's settings."""
-    name, address = given["node_name"], given["cluster_address"]
-    listed = Seeds.parse(given["cluster"]).listed
-    if given["database"].startswith("postgres"):
+def validate_replication(settings: dict[str, Any]) -> None:
+    """Check that the settings of a replicated node are consistent with each other."""
+    name, address = settings["node_name"], settings["cluster_address"]
+    listed = PeerDiscovery.parse(settings["cluster"]).listed
+    if settings["database"].startswith("postgres"):
         raise ValueError(
             "a replicated cluster keeps a SQLite file on each node; for PostgreSQL leave out "
             "--cluster and --etcd, or move the data with: tocsin database copy"
         )
-    if given["processes"] > 1:
+    if settings["processes"] > 1:
         raise ValueError("a node of a replicated cluster is one process; leave out --processes")
     if not NAME.fullmatch(name):
         raise ValueError("in a cluster node_name consists of letters, digits, '.', '_' and '-'")
@@ -174,9 +142,9 @@ def validate_replication(given: dict[str, Any]) -> None:
         )
     if listed and address not in {"", str(listed[name])}:
         raise ValueError(f"cluster_address is not {listed[name]} as in --cluster; leave it out")
-    if not given["cluster"] and not address:
+    if not settings["cluster"] and not address:
         raise ValueError("--etcd needs cluster_address: where the other nodes reach this one")
-    if (given["etcd_cert"] is None) != (given["etcd_key"] is None):
+    if (settings["etcd_cert"] is None) != (settings["etcd_key"] is None):
         raise ValueError("etcd_cert and etcd_key go together; give both or none")
 
 
@@ -198,13 +166,3 @@ def validate_origins(text: str) -> str:
         if not _ORIGIN.fullmatch(word):
             raise ValueError(f"{word!r} is not an origin such as https://tools.example.com")
     return text
-
-
-def is_loopback(host: str) -> bool:
-    """Whether only this machine can reach the host."""
-    if host == "localhost":
-        return True
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return False

@@ -1,4 +1,4 @@
-"""The types of settings that have a unit."""
+"""Types for settings whose values have a unit, such as durations and sizes."""
 
 from typing import Annotated
 

@@ -6,6 +6,7 @@ and ``cli`` read this module; other packages receive the values they need.
 """
 
 import platform
+from functools import partial
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import (
@@ -24,11 +25,17 @@ from pydantic_settings import (
     SettingsConfigDict,
 )
 
+from tocsin.cluster.discovery import PeerDiscovery
 from tocsin.domain.compat import NAMES as DIALECTS
+from tocsin.domain.credentials import IdentityGrants
+from tocsin.domain.egress import EgressRules
+from tocsin.domain.networks import is_loopback_host
+from tocsin.domain.proxy import ProxyRules
 from tocsin.node import setting_checks as checks
 from tocsin.node.external_secret_settings import ExternalSecretSettings
 from tocsin.node.memory import percent_of_memory
 from tocsin.node.runner_settings import RunnerSettings
+from tocsin.node.setting_checks import parsed_by
 from tocsin.node.setting_types import Bytes, Duration
 from tocsin.node.sqs_settings import check_inputs
 from tocsin.node.sso_settings import SsoSettings
@@ -171,7 +178,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     demo: bool = Field(False, description="Add demonstration jobs to an empty database.")
 
     # --- Replication
-    cluster: Annotated[str, AfterValidator(checks.validate_seeds)] = Field(
+    cluster: Annotated[str, parsed_by(PeerDiscovery.parse)] = Field(
         "",
         description="All nodes of a replicated cluster: `n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3`, "
         "`dns:NAME`, `srv:NAME`, `kubernetes:SELECTOR` or `serf:HOST:PORT`. Each node uses three "
@@ -300,34 +307,34 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         description="How long an idle connection stays open. Many servers close theirs after 5 s, "
         "which can force a retry.",
     )
-    egress_allow: Annotated[str, AfterValidator(checks.validate_allow_list)] = Field(
+    egress_allow: Annotated[str, parsed_by(lambda x: EgressRules.parse(allow=x))] = Field(
         "",
         description="Comma-separated non-public networks, addresses and hosts that calls may "
         "reach (`10.0.0.0/8`, `[fd00::1]:8080`, `*.internal`).",
     )
-    egress_deny: Annotated[str, AfterValidator(checks.validate_deny_list)] = Field(
+    egress_deny: Annotated[str, parsed_by(lambda x: EgressRules.parse(deny=x))] = Field(
         "",
         description="Destinations that calls may never reach; `*` is everything outside "
         "`egress_allow`.",
     )
-    egress_ports: Annotated[str, AfterValidator(checks.validate_ports)] = Field(
+    egress_ports: Annotated[str, parsed_by(lambda x: EgressRules.parse(ports=x))] = Field(
         "",
         description="Comma-separated ports and ranges (`443`, `8000-8999`) that calls may reach; "
         "by default every port.",
     )
 
-    proxy: Annotated[str | None, AfterValidator(checks.validate_proxy)] = Field(
+    proxy: Annotated[str | None, parsed_by(lambda url: ProxyRules.parse(url, ""))] = Field(
         None,
         repr=False,
         description="HTTP proxy for calls, used with CONNECT: `http://HOST:PORT` or "
         "`http://USER:PASSWORD@HOST:PORT`.",
     )
-    no_proxy: Annotated[str, AfterValidator(checks.validate_no_proxy)] = Field(
+    no_proxy: Annotated[str, parsed_by(partial(ProxyRules.parse, None))] = Field(
         "localhost,127.0.0.0/8,::1",
         description="Comma-separated hosts (with subdomains), addresses and networks that bypass "
         "the proxy, each with an optional port; `*` is all.",
     )
-    node_identity: Annotated[str, AfterValidator(checks.identity_grants)] = Field(
+    node_identity: Annotated[str, parsed_by(IdentityGrants)] = Field(
         "",
         description="Comma-separated grants of the node's own cloud identity to the credentials "
         "of a namespace (`aws:billing`, `google:*`); by default none.",
@@ -510,7 +517,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     def _check_consistency(self) -> Self:
         if self.replicated:
             checks.validate_replication(dict(self))
-        if self.auth == "off" and not checks.is_loopback(self.host):
+        if self.auth == "off" and not is_loopback_host(self.host):
             raise ValueError(
                 "auth=off is only possible where host is a loopback address (127.0.0.1, ::1 or "
                 f"localhost), and {self.host!r} is none: others could do everything"

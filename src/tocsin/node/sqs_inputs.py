@@ -19,7 +19,7 @@ from tocsin.services.monitors.reports import QueuedMessage
 def consumer_tasks(
     setting: str, client: AuthenticatedClient, services: Callable[[], Services]
 ) -> Iterator[MaintenanceTask]:
-    """Yield one task per queue. Producers have the permissions of a ping key."""
+    """Yield one task per SQS queue, which records the queue's messages as monitor reports."""
 
     async def ingest(scope: CallerScope, message: QueuedMessage) -> None:
         reports, schedulers = services().reports, services().schedulers

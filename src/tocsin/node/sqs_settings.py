@@ -9,7 +9,7 @@ from tocsin.node.setting_checks import split_commas
 
 
 class SqsInput(NamedTuple):
-    """A queue whose messages report to the monitors of one namespace."""
+    """An SQS queue whose messages are recorded as reports for the monitors of one namespace."""
 
     namespace: str
     credential: str
@@ -34,7 +34,7 @@ def parse_inputs(text: str) -> list[SqsInput]:
 
 
 def check_inputs(text: str) -> str:
-    """Validate the setting."""
+    """Validate the ``sqs_inputs`` setting, and check that the AWS library is installed."""
     if parse_inputs(text):
         try:
             require_extra("aws", "botocore")

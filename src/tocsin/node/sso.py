@@ -1,4 +1,4 @@
-"""Wiring of single sign-on."""
+"""Build the single sign-on service from the settings."""
 
 from typing import TYPE_CHECKING
 

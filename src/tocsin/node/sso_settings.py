@@ -1,17 +1,18 @@
 """The settings of single sign-on."""
 
-from typing import Self
+from typing import Annotated, Self
 from urllib.parse import urlsplit
 
 from pydantic import BaseModel, Field, field_validator, model_validator
 
+from tocsin.domain.networks import is_loopback_host
 from tocsin.domain.users import parse_role_rules
 from tocsin.node import setting_checks as checks
 from tocsin.node.setting_types import Duration
 
 
 class SsoSettings(BaseModel):
-    """A part of ``Settings``."""
+    """The settings of single sign-on with OpenID Connect."""
 
     # --- Single sign-on
     oidc_issuer: str = Field("", description="Issuer URL of the OpenID provider, as in its tokens.")
@@ -23,7 +24,7 @@ class SsoSettings(BaseModel):
     oidc_audience: str = Field(
         "", description="Audience of JWTs that programs send. If unset, programs need API keys."
     )
-    oidc_roles: str = Field(
+    oidc_roles: Annotated[str, checks.parsed_by(parse_role_rules)] = Field(
         "",
         description="Comma-separated rules `ROLE@NAMESPACE:CLAIM=VALUE`. Users who match none "
         "have no access.",
@@ -42,14 +43,8 @@ class SsoSettings(BaseModel):
     @classmethod
     def _check_issuer(cls, text: str) -> str:
         url = urlsplit(checks.validate_public_url(text))
-        if url.scheme == "http" and not checks.is_loopback(url.hostname or ""):
+        if url.scheme == "http" and not is_loopback_host(url.hostname or ""):
             raise ValueError("must be an https URL, unless its host is a loopback address")
-        return text
-
-    @field_validator("oidc_roles")
-    @classmethod
-    def _check_roles(cls, text: str) -> str:
-        parse_role_rules(text)
         return text
 
     @model_validator(mode="after")

@@ -17,7 +17,7 @@ import structlog
 
 from tocsin.domain.errors import InvalidInput, StoreFull, StoreUnavailable, TocsinError
 from tocsin.engine.clock import SharedClock, SystemClock
-from tocsin.engine.maintenance.timekeeper import create_store_clock
+from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases
 from tocsin.node.first_key import create_key_directly
 from tocsin.node.listening import listen, listener_url
@@ -27,8 +27,8 @@ from tocsin.node.processes.role import ProcessRole, pop_process_role
 from tocsin.node.processes.supervisor import SUPPORTED, Supervisor
 from tocsin.node.settings import Settings
 from tocsin.services.access.keys import KeyService
-from tocsin.services.common.facts import cluster_id
 from tocsin.services.common.ids import Uuid7
+from tocsin.services.common.store_metadata import ensure_cluster_id
 from tocsin.store.port import Store
 from tocsin.telemetry.logging import configure_logging, flush_logging
 
@@ -67,7 +67,7 @@ def run(settings: Settings) -> int:
         raise
     except (TocsinError, OSError) as error:
         code = error.code if isinstance(error, TocsinError) else "os_error"
-        log.error("start.failed", code=code, error=str(error))  # noqa: TRY400  # said, not a bug
+        log.error("start.failed", code=code, error=str(error))  # noqa: TRY400  # a traceback would not help
         return 1
     finally:
         flush_logging()
@@ -84,18 +84,18 @@ def check_migrations(settings: Settings) -> None:
     databases.check_schema(settings.database)
 
 
-def make_key(settings: Settings, given: Any, *, name: str = "") -> dict[str, Any]:
+def make_key(settings: Settings, request: Any, *, name: str = "") -> dict[str, Any]:
     """Create an API key directly in the database, and return its JSON.
 
-    ``given`` is a key request, or ``None`` for an admin key. Raises ``TocsinError`` on failure.
+    If ``request`` is ``None``, it is an admin key. Raises ``TocsinError`` on failure.
     """
 
     async def make() -> dict[str, Any]:
         if databases.is_replica(settings.database):
-            from tocsin.node.replication.home import NodeDirectory
+            from tocsin.node.replication.directory import NodeDirectory
 
             return dict(
-                await NodeDirectory(settings.database).ask_leader("make_key", [given, name])
+                await NodeDirectory(settings.database).call_leader("make_key", [request, name])
             )
         store = databases.make_store(
             settings.database, prepare=settings.database_prepare, lease_ttl=settings.lease_ttl
@@ -104,7 +104,7 @@ def make_key(settings: Settings, given: Any, *, name: str = "") -> dict[str, Any
         try:
             clock = await create_store_clock(store)
             keys = KeyService(store=store, now=clock.now, new_id=Uuid7(clock.now))
-            return await create_key_directly(keys, given, name, clock.now())
+            return await create_key_directly(keys, request, name, clock.now())
         finally:
             await store.close()
 
@@ -147,7 +147,7 @@ async def _serve(settings: Settings, role: ProcessRole | None) -> None:
                 await store.ping()
             cluster = None
             if settings.redis is not None:
-                cluster = await cluster_id(store, lambda: str(uuid.uuid4()))
+                cluster = await ensure_cluster_id(store, lambda: str(uuid.uuid4()))
             clock = await create_store_clock(store)
             node = Node(settings, store, url, clock, role, cluster=cluster)
             await _run_node(node, listener, alone=role is None)
@@ -181,7 +181,7 @@ def _on_stop_signal(node: Node, number: signal.Signals, alone: bool) -> None:
 
 
 def _tune_gc() -> None:
-    """Freeze long-lived objects and collect garbage less often."""
+    """Exempt all existing objects from garbage collection, and collect less often."""
     gc.freeze()
     gc.set_threshold(*GC_THRESHOLDS)
 
@@ -209,7 +209,6 @@ async def _open_store(settings: Settings, *, migrate: bool) -> Store:
 
 
 async def _retry_until_available(settings: Settings, act: Callable[[], Awaitable[object]]) -> None:
-    """Retry an action until the database is available."""
     # No handler exists yet, and PID 1 in a container ignores SIGTERM by default.
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, exit_immediately, signal.SIGTERM)
     give_up = time.monotonic() + settings.database_wait / 1_000
@@ -233,12 +232,12 @@ def _child_settings(settings: Settings, number: int) -> dict[str, Any]:
 
     Two processes that rotate one file would lose lines.
     """
-    given = settings.model_dump(mode="json", include=settings.model_fields_set)
-    given["node_name"] = f"{settings.node_name[:97]}-{number}"
+    values = settings.model_dump(mode="json", include=settings.model_fields_set)
+    values["node_name"] = f"{settings.node_name[:97]}-{number}"
     if settings.log_file is not None:
         path = Path(settings.log_file)
-        given["log_file"] = str(path.with_name(f"{path.stem}-{number}{path.suffix}"))
-    return given
+        values["log_file"] = str(path.with_name(f"{path.stem}-{number}{path.suffix}"))
+    return values
 
 
 def _loop_factory() -> type[asyncio.AbstractEventLoop] | None:

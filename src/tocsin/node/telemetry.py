@@ -1,10 +1,9 @@
-"""Wiring of API metrics, the metrics port and tracing."""
+"""Set up a node's API metrics, metrics port and tracing."""
 
-import asyncio
 import os
 import socket
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, closing
+from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 import structlog
@@ -13,13 +12,13 @@ from starlette.types import ASGIApp
 
 from tocsin.api.context import ApiContext
 from tocsin.api.server.route_labels import RouteLabels
-from tocsin.api.server.server import Config, Server
 from tocsin.api.system.metrics import metrics_endpoint
 from tocsin.cluster.bus import Bus, ChangeEvent, ExecutionsChanged, JobsChanged
 from tocsin.delivery.traceparent import set_sampler
 from tocsin.domain.extras import require_extra
 from tocsin.engine.notifier import Notifier
 from tocsin.node.listening import listen
+from tocsin.node.serving import serve_in_background
 from tocsin.node.settings import Settings
 from tocsin.telemetry.api_metrics import ApiMetrics
 from tocsin.telemetry.metrics import Metrics
@@ -35,7 +34,7 @@ MAX_METRICS_CONNECTIONS = 64
 
 
 class Telemetry:
-    """Instruments a node. OpenTelemetry is imported only if tracing is configured."""
+    """Adds metrics and tracing to a node. OpenTelemetry is imported only if it is configured."""
 
     def __init__(self, settings: Settings, bus: Bus, metrics: Metrics, *, version: str) -> None:
         self._settings = settings
@@ -48,7 +47,7 @@ class Telemetry:
         bus.listen(self._on_event)
 
     def trace_requests(self, api: ASGIApp, routes: RouteLabels) -> ASGIApp:
-        """Wrap the API if tracing is on."""
+        """Wrap the API so that it records a trace span per request, if tracing is on."""
         if self._tracing is None:
             return api
         from tocsin.api.server.request_tracing import TracingMiddleware
@@ -56,7 +55,7 @@ class Telemetry:
         return TracingMiddleware(api, routes, self._tracing.tracer)
 
     def trace_notifications(self, notifier: Notifier) -> Notifier:
-        """Wrap the notifier if tracing is on."""
+        """Wrap the notifier so that it records a trace span per notification, if tracing is on."""
         if self._tracing is None:
             return notifier
         from tocsin.telemetry.tracing.notifications import TracedNotifier
@@ -64,7 +63,9 @@ class Telemetry:
         return TracedNotifier(notifier, self._tracing.tracer)
 
     @asynccontextmanager
-    async def running(self, context: ApiContext, api: socket.socket) -> AsyncIterator[None]:
+    async def export_while_running(
+        self, context: ApiContext, api: socket.socket
+    ) -> AsyncIterator[None]:
         """Serve the metrics port, if any, and flush spans on exit. Raises ``OSError``."""
         settings = self._settings
         try:
@@ -77,7 +78,8 @@ class Telemetry:
             )
             host = settings.metrics_host or settings.host
             listener = listen(host, settings.metrics_port, shared=shared, prefix="--metrics-")
-            async with _serve_metrics(context, listener):
+            app = Router([Route("/metrics", metrics_endpoint(context))], redirect_slashes=False)
+            async with serve_in_background(app, listener, max_connections=MAX_METRICS_CONNECTIONS):
                 yield
         finally:
             if self._tracing is not None:
@@ -110,23 +112,3 @@ def _start_tracing(version: str, node: str) -> "Tracing | None":
         return None
     log.info("tracing.enabled", protocol=config.protocol, ratio=config.ratio)
     return tracing
-
-
-@asynccontextmanager
-async def _serve_metrics(context: ApiContext, listener: socket.socket) -> AsyncIterator[None]:
-    config = Config(
-        Router([Route("/metrics", metrics_endpoint(context))], redirect_slashes=False),
-        ws="none",
-        lifespan="off",
-        server_header=False,
-        proxy_headers=False,
-        timeout_graceful_shutdown=1,
-    )
-    server = Server(config, most=MAX_METRICS_CONNECTIONS)
-    with closing(listener):
-        serving = asyncio.create_task(server.serve(sockets=[listener]), name="metrics")
-        try:
-            yield
-        finally:
-            server.end()
-            await serving

@@ -29,7 +29,7 @@ class ServerTls:
             ) from error
         self._seen = self._stat_files()
 
-    async def run(self) -> None:
+    async def reload_on_change(self) -> None:
         """Reload the certificate whenever its files change, until cancelled."""
         while True:
             await asyncio.sleep(POLL_INTERVAL)
@@ -49,7 +49,7 @@ class ServerTls:
             self._create_context()
             self.context.load_cert_chain(*self._files)
         except (OSError, ValueError) as error:
-            log.error(  # noqa: TRY400  # said, not a bug
+            log.error(  # noqa: TRY400  # a traceback would not help
                 "tls.not_reloaded",
                 error=_describe_error(error, self._files),
                 remedy="the previous certificate stays in use",

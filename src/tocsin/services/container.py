@@ -24,13 +24,14 @@ from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.credentials.service import CredentialService
 from tocsin.services.executions.deferred import DeferredService
 from tocsin.services.executions.retries import RetryService
+from tocsin.services.executions.retry_scheduler import RetryScheduler
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.trials import RequestRenderer, TrialCaller, TrialService
 from tocsin.services.monitors.ingest import ReportIngester
 from tocsin.services.monitors.pings import PingKeyLookup, PingService
-from tocsin.services.monitors.registered import RegistrationService
+from tocsin.services.monitors.registration import RegistrationService
 from tocsin.services.monitors.reports import ReportService
 from tocsin.services.monitors.service import MonitorService
 from tocsin.services.pools.service import PoolService
@@ -43,11 +44,11 @@ from tocsin.services.search.service import SearchService
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.service import SecretService
 from tocsin.services.secrets.vault import Vault
-from tocsin.services.stats.bands import BandService
 from tocsin.services.stats.cluster import ClusterService
-from tocsin.services.stats.insights import InsightService
+from tocsin.services.stats.job_history import JobHistoryService
 from tocsin.services.stats.service import StatsService
 from tocsin.services.stats.timeline import TimelineService
+from tocsin.services.stats.timeline_periods import TimelinePeriodService
 from tocsin.store.port import StorageLimits, Store
 
 
@@ -64,9 +65,9 @@ class Services:
     retries: RetryService
     trials: TrialService
     stats: StatsService
-    insights: InsightService
+    insights: JobHistoryService
     timeline: TimelineService
-    bands: BandService
+    bands: TimelinePeriodService
     cluster: ClusterService
     members: MemberService
     keys: KeyService
@@ -113,12 +114,12 @@ def make_services(
     cipher: Cipher | None,
     cluster: ClusterService,
     call: TrialCaller,
-    show: RequestRenderer,
+    render: RequestRenderer,
     limits: StorageLimits,
     defaults: JobDefaults,
     max_batch: int,
     degraded_ratio: float,
-    keep: Millis,
+    retention: Millis,
     forget_keys: Callable[[], None],
     channels: ChannelDependencies,
     by_ping_key: PingKeyLookup,
@@ -128,14 +129,14 @@ def make_services(
 ) -> Services:
     """Build all services.
 
-    ``call`` and ``show`` are passed to ``TrialService``. ``keep`` is the execution retention.
+    ``call`` makes a job's test call, and ``render`` shows its request with secrets masked.
+    ``retention`` is how long finished executions are kept.
     """
     new_id = Uuid7(now)
     secrets = SecretService(store=store, vault=vault, cipher=cipher, now=now, new_id=new_id)
-    monitors = MonitorService(store=store, now=now, new_id=new_id, most=max_monitors)
+    monitors = MonitorService(store=store, now=now, new_id=new_id, max_monitors=max_monitors)
     incidents = IncidentService(store=store, now=now, new_id=new_id)
-    silences = SilenceService(store=store, now=now, new_id=new_id)
-    hearing = ReportIngester(store, now)
+    ingester = ReportIngester(store, now)
     jobs = JobService(
         store=store,
         bus=bus,
@@ -145,32 +146,37 @@ def make_services(
         defaults=defaults,
         max_batch=max_batch,
         vault=vault,
-        ensure_signing=secrets.ensure_signing,
+        ensure_signing=secrets.ensure_signing_key,
     )
     executions = ExecutionService(store=store, bus=bus, now=now, new_id=new_id)
     deferred = DeferredService(store=store, bus=bus, now=now, vault=vault, cipher=cipher)
     polls = RunnerPolls(store=store, bus=bus, deferred=deferred, now=now)
+    retry_scheduler = RetryScheduler(store=store, executions=executions, now=now)
     return Services(
         jobs=jobs,
         executions=executions,
         deferred=deferred,
-        runners=RunnerService(store=store, now=now, new_id=new_id, changed=polls.release),
+        runners=RunnerService(store=store, now=now, new_id=new_id, changed=polls.end_poll),
         runner_polls=polls,
-        command_runs=CommandRunService(store=store, deferred=deferred, vault=vault, now=now),
-        retries=RetryService(store=store, executions=executions, jobs=jobs),
+        command_runs=CommandRunService(
+            store=store, bus=bus, deferred=deferred, vault=vault, now=now
+        ),
+        retries=RetryService(
+            store=store, executions=executions, jobs=jobs, scheduler=retry_scheduler
+        ),
         trials=TrialService(
             call=call,
-            show=show,
+            render=render,
             now=now,
             defaults=defaults,
             store=store,
             new_id=new_id,
-            ensure_signing=secrets.ensure_signing,
+            ensure_signing=secrets.ensure_signing_key,
         ),
         stats=StatsService(store=store, now=now, limits=limits, degraded_ratio=degraded_ratio),
-        insights=InsightService(store=store, now=now, keep=keep),
+        insights=JobHistoryService(store=store, now=now, retention=retention),
         timeline=TimelineService(store=store, now=now),
-        bands=BandService(store=store, now=now),
+        bands=TimelinePeriodService(store=store, now=now),
         cluster=cluster,
         members=MemberService(store=store, membership=cluster.membership, now=now),
         keys=KeyService(store=store, now=now, new_id=new_id, forget=forget_keys, rate=rate),
@@ -186,21 +192,21 @@ def make_services(
         ),
         pools=PoolService(store=store, bus=bus, now=now, new_id=new_id),
         monitors=monitors,
-        reports=ReportService(monitors=monitors, hearing=hearing, now=now, new_id=new_id),
+        reports=ReportService(monitors=monitors, ingester=ingester, now=now, new_id=new_id),
         schedulers=RegistrationService(
-            store=store, monitors=monitors, hearing=hearing, now=now, new_id=new_id
+            store=store, monitors=monitors, ingester=ingester, now=now, new_id=new_id
         ),
         pings=PingService(
             store=store,
             monitors=monitors,
-            hearing=hearing,
+            ingester=ingester,
             by_key=by_ping_key,
             now=now,
             new_id=new_id,
         ),
         incidents=incidents,
         incident_retries=IncidentRetryService(
-            store=store, incidents=incidents, executions=executions, now=now
+            store=store, incidents=incidents, scheduler=retry_scheduler
         ),
         search=SearchService(store=store),
         channels=ChannelService(
@@ -214,8 +220,8 @@ def make_services(
             timezone=channels.timezone,
         ),
         rules=RuleService(store=store, now=now, new_id=new_id),
-        silences=silences,
-        quick_silences=QuickSilenceService(store=store, silences=silences, now=now, new_id=new_id),
+        silences=SilenceService(store=store, now=now, new_id=new_id),
+        quick_silences=QuickSilenceService(store=store, now=now, new_id=new_id),
         active_silences=ActiveSilenceService(store=store, now=now),
         boards=BoardService(store=store, now=now, new_id=new_id),
         digests=DigestService(store=store, now=now, new_id=new_id),

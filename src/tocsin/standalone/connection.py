@@ -21,13 +21,13 @@ MAX_RESPONSE_BYTES = 4 * 1_048_576
 READ_SIZE = 65_536
 
 _KEEPALIVE = {"TCP_KEEPIDLE": 10, "TCP_KEEPINTVL": 3, "TCP_KEEPCNT": 3}
-"""Detects within 20 s that the other end of a long poll is gone."""
+"""TCP options that detect within 20 s that the server of a long poll is gone."""
 
 _tls_contexts: list[ssl.SSLContext] = []
 
 
 class Connection:
-    """Posts to one server, directly or through the proxy that the environment names.
+    """An HTTP connection to one server, direct or through the proxy set in the environment.
 
     Its methods raise ``OSError`` or ``ValueError`` if no web server responds.
     """
@@ -48,7 +48,7 @@ class Connection:
         timeout: float = TIMEOUT,
         while_waiting: Callable[[], None] | None = None,
     ) -> tuple[int, bytes]:
-        """Send a request and return the status and body; the connection stays open if it can.
+        """Send a request and return the status and body; the connection is kept for reuse.
 
         ``while_waiting`` is called each second without a response, and may raise to give up.
         """
@@ -125,38 +125,38 @@ class Connection:
         return self._read_response(receive)
 
     def _read_response(self, receive: Callable[[], bool]) -> tuple[int, bytes]:
-        def take(size: int) -> bytes:
+        def read_bytes(size: int) -> bytes:
             while len(self._received) < size:
                 if not receive():
                     raise ValueError("it hung up")
             data, self._received = self._received[:size], self._received[size:]
             return data
 
-        def line() -> bytes:
+        def read_line() -> bytes:
             while b"\n" not in self._received:
                 if not receive():
-                    return take(len(self._received) or 1).strip()
-            return take(self._received.index(b"\n") + 1).strip()
+                    return read_bytes(len(self._received) or 1).strip()
+            return read_bytes(self._received.index(b"\n") + 1).strip()
 
         status, fields = 100, {}
         while status < 200:
-            status = parse_status(line())
+            status = parse_status(read_line())
             fields = {
                 name: value.strip()
-                for name, _, value in (one.lower().partition(b":") for one in iter(line, b""))
+                for name, _, value in (one.lower().partition(b":") for one in iter(read_line, b""))
             }
         body = b""
         reusable = fields.get(b"connection") != b"close"
         if fields.get(b"transfer-encoding") == b"chunked":
-            while size := int(line().partition(b";")[0], 16):
-                body += take(size)
-                line()
+            while size := int(read_line().partition(b";")[0], 16):
+                body += read_bytes(size)
+                read_line()
                 if len(body) > MAX_RESPONSE_BYTES:
                     raise ValueError("its response is too long")
-            while line():
+            while read_line():
                 pass  # trailers
         elif b"content-length" in fields or status == 204:
-            body = take(int(fields.get(b"content-length", 0)))
+            body = read_bytes(int(fields.get(b"content-length", 0)))
         else:
             while receive():
                 pass
@@ -196,7 +196,7 @@ def tls_context() -> ssl.SSLContext:
 
 
 def format_head(request: str, headers: Mapping[str, str]) -> bytes:
-    """Format the head of a request, such as ``POST /path``."""
+    """Format the request line and headers of an HTTP request."""
     lines = [f"{request} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
     return "\r\n".join([*lines, "", ""]).encode()
 
@@ -210,7 +210,7 @@ def parse_status(response: bytes) -> int:
 
 
 def is_timeout(error: Exception) -> bool:
-    """Return whether a socket's own timeout expired, as opposed to the kernel's."""
+    """Return whether an error comes from ``settimeout`` rather than the kernel's TCP timeout."""
     return isinstance(error, socket.timeout) and error.errno is None
 
 

@@ -1,4 +1,4 @@
-"""The command line of the single file, which has ``exec`` and ``runner``."""
+"""The entry point of the standalone zip archive, with the commands ``exec`` and ``runner``."""
 
 from __future__ import annotations
 
@@ -29,6 +29,7 @@ Run a command, and report its start and its end to a monitor.
   --grace DURATION       How late the start may be.
   --success-codes CODES  Exit codes to report as success besides 0.
   --no-output            Do not report the command's output.
+  --no-background        Leave no process behind to retry undelivered reports.
   --send-kept            Send undelivered reports and exit.
   --server URL           Address of the server, instead of $TOCSIN_SERVER.
   --key KEY              API key, instead of $TOCSIN_KEY or the saved one.
@@ -59,6 +60,8 @@ def main(version: str) -> None:
     if name in (["--version"], ["version"]):
         print(f"tocsin {version}")
         return
-    asked = bool(_HELP.intersection(args[1:] if name == ["exec"] else name))
-    print(EXEC_USAGE if name == ["exec"] else USAGE, end="", file=None if asked else sys.stderr)
-    sys.exit(0 if asked else 2)
+    wants_help = bool(_HELP.intersection(args[1:] if name == ["exec"] else name))
+    print(
+        EXEC_USAGE if name == ["exec"] else USAGE, end="", file=None if wants_help else sys.stderr
+    )
+    sys.exit(0 if wants_help else 2)

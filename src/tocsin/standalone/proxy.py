@@ -76,21 +76,21 @@ class NestedTls:
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls = tls_context().wrap_bio(self._incoming, self._outgoing, server_hostname=host)
         self.settimeout, self.close = outer.settimeout, outer.close
-        self._complete(self._tls.do_handshake)
+        self._run_tls_operation(self._tls.do_handshake)
 
     def sendall(self, data: bytes) -> None:
         """Send all of ``data``."""
         while data:
-            data = data[self._complete(self._tls.write, data) :]
+            data = data[self._run_tls_operation(self._tls.write, data) :]
 
     def recv(self, size: int) -> bytes:
         """Receive up to ``size`` bytes; none at the end of the stream."""
         try:
-            return self._complete(self._tls.read, size)
+            return self._run_tls_operation(self._tls.read, size)
         except ssl.SSLEOFError:
             return b""
 
-    def _complete(self, operation: Callable[..., _T], *args: object) -> _T:
+    def _run_tls_operation(self, operation: Callable[..., _T], *args: object) -> _T:
         while True:
             try:
                 result = operation(*args)

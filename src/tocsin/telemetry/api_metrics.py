@@ -40,7 +40,7 @@ class ApiMetrics(Collector):
         yield from self._requests.collect()
         durations = HistogramMetricFamily(*_DURATION, labels=["method", "route"])
         for labels, histogram in self._durations.items():
-            histogram.add_to(durations, labels)
+            histogram.add_to_family(durations, labels)
         yield durations
         for change, count in self._jobs.items():
             yield CounterMetricFamily(

@@ -69,7 +69,7 @@ def console_line(
     short, colour = _LEVELS.get(level, (level, ""))
     if not event.isprintable():
         event = _escape_unprintable(event)
-    shown, ids = [], []
+    pairs, ids = [], []
     exception = None
     for key, value in fields.items():
         if key == "exception":
@@ -79,17 +79,17 @@ def console_line(
         elif key.endswith("_id"):
             ids.append((key, _format_value(value)))
         else:
-            shown.append((key, _format_value(value)))
+            pairs.append((key, _format_value(value)))
     if colours:
         parts = [
             f"{_DIM}{_format_local_time(now)}{_RESET} {colour}{short}{_RESET} "
             f"{_BOLD}{event:<{_EVENT_WIDTH if fields else 0}}{_RESET}"
         ]
-        parts += [f"{_KEY}{key}{_RESET}={value}" for key, value in shown]
+        parts += [f"{_KEY}{key}{_RESET}={value}" for key, value in pairs]
         parts += [f"{_DIM}{key}={value}{_RESET}" for key, value in ids]
     else:
         parts = [f"{_format_local_time(now)} {short} {event:<{_EVENT_WIDTH if fields else 0}}"]
-        parts += [f"{key}={value}" for key, value in (*shown, *ids)]
+        parts += [f"{key}={value}" for key, value in (*pairs, *ids)]
     text = " ".join(parts)
     if exception is not None:
         text = f"{text}\n{exception}"

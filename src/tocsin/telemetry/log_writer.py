@@ -18,7 +18,7 @@ MAX_WAITING = 20_000
 """Maximum lines queued per sink."""
 
 MAX_BATCH = 1_000
-"""Lines that are handed to a sink at once."""
+"""The maximum number of lines that are written at once."""
 
 ATOMIC = getattr(select, "PIPE_BUF", 512)
 """Maximum size of an atomic pipe write."""
@@ -41,7 +41,7 @@ class StreamSink:
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
-        self._gone = False
+        self._broken = False
         try:
             self._fd: int | None = stream.fileno()
         except (OSError, ValueError, AttributeError):
@@ -49,7 +49,7 @@ class StreamSink:
 
     def write(self, lines: Sequence[bytes]) -> None:
         """Write whole lines in atomic chunks, so that processes do not interleave them."""
-        if self._gone:
+        if self._broken:
             return
         try:
             if self._fd is None:
@@ -59,7 +59,7 @@ class StreamSink:
                 for chunk in _join_into_chunks(lines, ATOMIC):
                     _write_all(self._fd, chunk)
         except (OSError, ValueError):
-            self._gone = True
+            self._broken = True
 
     def close(self) -> None:
         """Do nothing, because the caller owns the stream."""
@@ -106,7 +106,7 @@ class _UnbufferedRotatingHandler(RotatingFileHandler):
     """An unbuffered rotating file, so that failed writes are not flushed later."""
 
     def descriptor(self) -> int:
-        """Return the descriptor, reopening after a failed rotation."""
+        """Return the log file's descriptor, reopening the file if a rotation left it closed."""
         if self.stream is None:
             self.stream = self._open()
         return self.stream.fileno()
@@ -133,10 +133,10 @@ class LogWriter:
         self._queue: SimpleQueue[_Item] = SimpleQueue()
         # Producers and the writer thread each update one counter, so no lock is needed. Concurrent
         # producers are rare, and a lost increment is harmless.
-        self._taken = 0
-        self._handed = 0
+        self._enqueued = 0
+        self._dequeued = 0
         self._lost = 0
-        self._why = ""
+        self._lost_reason = ""
         self._closed = False
         self._thread = threading.Thread(target=self._run, name=name, daemon=True)
         self._thread.start()
@@ -150,14 +150,14 @@ class LogWriter:
             if not self._thread.is_alive():
                 self._write(list(lines))
             return
-        free = max(0, MAX_WAITING - (self._taken - self._handed))
+        free = max(0, MAX_WAITING - (self._enqueued - self._dequeued))
         if len(lines) > free:
             self._count_lost_lines(
                 len(lines) - free, "the log cannot be written as fast as it grows"
             )
             lines = lines[:free]
         if lines:
-            self._taken += len(lines)
+            self._enqueued += len(lines)
             self._queue.put(lines)
 
     def flush(self, timeout: float = 2.0) -> bool:
@@ -167,7 +167,7 @@ class LogWriter:
         return self._closed or done.wait(timeout)
 
     def close(self, timeout: float = 2.0) -> None:
-        """Flush and stop, waiting up to ``timeout`` seconds."""
+        """Write the queued lines and stop the thread, waiting up to ``timeout`` seconds."""
         if self._closed:
             return
         self._closed = True
@@ -196,7 +196,7 @@ class LogWriter:
                 marks.append(item)
             else:
                 batch += item
-                self._handed += len(item)
+                self._dequeued += len(item)
             if len(batch) >= MAX_BATCH:
                 return batch, marks, False
             try:
@@ -206,7 +206,7 @@ class LogWriter:
 
     def _write(self, lines: list[bytes]) -> None:
         if self._lost:
-            lines = [self._notice(self._lost, self._why), *lines]
+            lines = [self._notice(self._lost, self._lost_reason), *lines]
         try:
             self._sink.write(lines)
         except OSError as error:
@@ -214,10 +214,10 @@ class LogWriter:
         else:
             self._lost = 0
 
-    def _count_lost_lines(self, count: int, why: str) -> None:
+    def _count_lost_lines(self, count: int, reason: str) -> None:
         # Two threads may add at once and one addition get lost: the count is a hint.
         self._lost += count
-        self._why = why
+        self._lost_reason = reason
 
 
 def _join_into_chunks(lines: Sequence[bytes], max_bytes: int) -> Iterator[bytes]:

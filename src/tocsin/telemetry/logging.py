@@ -105,16 +105,14 @@ def configure_logging(
         as_console = format == "console" or (format == "auto" and on_terminal)
         render = _make_console_renderer(on_terminal) if as_console else json_line
         sink = StreamSink(sys.stderr)
-        outputs.add(
-            render, LogWriter(sink, name="log-stderr", notice=_make_lost_lines_renderer(render))
-        )
+        outputs.add(render, LogWriter(sink, name="log-stderr", notice=_lost_lines_warning(render)))
     close_logging()
     _outputs = outputs
     number = logging.getLevelNamesMapping()[level.upper()]
     structlog.configure(
         processors=[structlog.contextvars.merge_contextvars, _emit_event],
         wrapper_class=structlog.make_filtering_bound_logger(number),
-        logger_factory=_null_logger_factory,
+        logger_factory=structlog.ReturnLoggerFactory(),  # The last processor writes the line.
         cache_logger_on_first_use=True,
     )
     _capture_stdlib_logging(number)
@@ -133,21 +131,7 @@ def close_logging() -> None:
 atexit.register(close_logging)
 
 
-class _NullLogger:
-    """A no-op logger for structlog, whose last processor has already queued the line."""
-
-    def msg(self) -> None:
-        """Do nothing, because the log line has already been queued."""
-
-    debug = info = warning = error = critical = msg
-
-
-_NULL_LOGGER = _NullLogger()
 _DONE: tuple[tuple[()], dict[str, Any]] = ((), {})
-
-
-def _null_logger_factory(*_: object) -> _NullLogger:
-    return _NULL_LOGGER
 
 
 def _emit_event(
@@ -177,11 +161,11 @@ def _make_console_renderer(on_terminal: bool) -> Render:
     return render
 
 
-def _make_lost_lines_renderer(render: Render) -> Callable[[int, str], bytes]:
-    def notice(count: int, why: str) -> bytes:
-        return render(time.time(), "warning", "log.lines_lost", {"count": count, "why": why})
+def _lost_lines_warning(render: Render) -> Callable[[int, str], bytes]:
+    def render_warning(count: int, reason: str) -> bytes:
+        return render(time.time(), "warning", "log.lines_lost", {"count": count, "why": reason})
 
-    return notice
+    return render_warning
 
 
 def _open_file_writer(file: str, file_bytes: int, file_count: int) -> LogWriter:
@@ -191,7 +175,7 @@ def _open_file_writer(file: str, file_bytes: int, file_count: int) -> LogWriter:
         raise InvalidInput.of(
             "log_file", f"cannot open {file}: {error.strerror or error}", "unusable"
         ) from error
-    return LogWriter(sink, name="log-file", notice=_make_lost_lines_renderer(json_line))
+    return LogWriter(sink, name="log-file", notice=_lost_lines_warning(json_line))
 
 
 class _StdlibHandler(logging.Handler):

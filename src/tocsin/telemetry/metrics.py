@@ -1,6 +1,7 @@
 """The Prometheus counters, histograms and gauges of ``/metrics``."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 
 from prometheus_client import CollectorRegistry, Gauge, Info, ProcessCollector, generate_latest
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
@@ -27,7 +28,7 @@ _FINAL = tuple(state for state in State if state.final)
 
 
 class Metrics(Collector):
-    """The node's Prometheus metrics, which also implement the engine's ``Meter`` interface.
+    """The node's Prometheus metrics, which also implement the engine's ``EngineMetrics`` interface.
 
     Use only on the event loop. Updating a per-execution metric takes under a microsecond.
     """
@@ -85,34 +86,24 @@ class Metrics(Collector):
             self._store_errors,
         )
         for state in _FINAL:
-            self._fires.start(state.value)
+            self._fires.init_series(state.value)
         for state in (State.SUCCEEDED, State.FAILED):
-            self._executions.start(state.value, "")
-        self._executions.start(State.FAILED.value, Reason.LOST.value)
-        self._attempts.start("success")
+            self._executions.init_series(state.value, "")
+        self._executions.init_series(State.FAILED.value, Reason.LOST.value)
+        self._attempts.init_series("success")
         for limit in ("jobs", "bytes", "disk", "connections"):
-            self._rejections.start(limit)
+            self._rejections.init_series(limit)
 
-        self._in_flight = Gauge(
-            "tocsin_in_flight", "Running calls on this node", registry=self.registry
-        )
-        self._held = Gauge(
-            "tocsin_held", "Executions claimed by this node and not ended", registry=self.registry
-        )
-        self._lease_held = Gauge(
-            "tocsin_lease_held",
-            "Whether this node holds a valid lease",
-            registry=self.registry,
-        )
-        self._clock_set_back = Gauge(
+        gauge = partial(Gauge, registry=self.registry)
+        self._in_flight = gauge("tocsin_in_flight", "Running calls on this node")
+        self._held = gauge("tocsin_held", "Executions claimed by this node and not ended")
+        self._lease_held = gauge("tocsin_lease_held", "Whether this node holds a valid lease")
+        self._clock_set_back = gauge(
             "tocsin_clock_set_back_seconds",
             "How far the scheduling clock was set back within the last hour",
-            registry=self.registry,
         )
-        self._store_up = Gauge(
-            "tocsin_store_up",
-            "Whether the store responded when these metrics were read",
-            registry=self.registry,
+        self._store_up = gauge(
+            "tocsin_store_up", "Whether the store responded when these metrics were read"
         )
         self._store_gauges: list[Metric] = []
         self._connection_counts: tuple[Callable[[], int], ...] = (int, int, int)
@@ -121,32 +112,32 @@ class Metrics(Collector):
         )
         self.registry.register(self)
 
-    # --- told by the engine
+    # --- called by the engine
 
-    def claimed(self, *, claims: int, seconds: float) -> None:
-        """Record how many executions a claim request returned, and how long it took."""
+    def record_claims(self, *, claims: int, seconds: float) -> None:
+        """Record how many due executions one database query claimed, and how long it took."""
         self._claim_seconds.observe(seconds)
         self._claim_sizes.observe(claims)
 
-    def recorded(self, executions: Sequence[Execution], *, seconds: float) -> None:
+    def record_results(self, executions: Sequence[Execution], *, seconds: float) -> None:
         """Update metrics for a stored batch of execution results, including pending retries."""
         self._record_seconds.observe(seconds)
         self._record_sizes.observe(len(executions))
-        self._observe(executions, called=True)
+        self._count_executions(executions, called=True)
 
-    def closed(self, executions: Sequence[Execution]) -> None:
-        """Count executions that were skipped, cancelled, replaced or lost without a local call."""
-        self._observe(executions, called=False)
+    def count_ended_without_call(self, executions: Sequence[Execution]) -> None:
+        """Count executions that ended without this node calling their target, e.g. skipped ones."""
+        self._count_executions(executions, called=False)
 
-    def attempted(self, executions: Sequence[Execution]) -> None:
-        """Update metrics for executions whose deferred attempt has ended."""
-        self._observe(executions, called=True)
+    def record_deferred_results(self, executions: Sequence[Execution]) -> None:
+        """Update metrics for executions whose attempt has ended outside Tocsin, as on a runner."""
+        self._count_executions(executions, called=True)
 
-    def store_failed(self, error: StoreError) -> None:
+    def count_store_error(self, error: StoreError) -> None:
         """Count a store error."""
         self._store_errors.add((error.code,))
 
-    def _observe(self, executions: Iterable[Execution], *, called: bool) -> None:
+    def _count_executions(self, executions: Iterable[Execution], *, called: bool) -> None:
         late: list[float] = []
         durations: list[float] = []
         # Most executions in a batch share their labels, so group them before updating the series.
@@ -175,13 +166,13 @@ class Metrics(Collector):
         self._lateness.observe_all(late)
         self._calls.observe_all(durations)
 
-    # --- told by the API
+    # --- called by the API
 
-    def rejected(self, limit: str) -> None:
-        """Count a request rejected at a limit: ``jobs``, ``bytes``, ``disk``, ``connections``."""
+    def count_rejection(self, limit: str) -> None:
+        """Count a request that was rejected by a limit, such as ``jobs`` or ``connections``."""
         self._rejections.add((limit,))
 
-    # --- levels
+    # --- gauges
 
     def bind_gauges(
         self,
@@ -207,10 +198,10 @@ class Metrics(Collector):
     def bind_connections(
         self, *, full: Callable[[], int], resumed: Callable[[], int], ahead: Callable[[], int]
     ) -> None:
-        """Set the callbacks that count TLS handshakes, and connections opened before their call."""
+        """Set the callbacks that count TLS handshakes and connections opened in advance."""
         self._connection_counts = (full, resumed, ahead)
 
-    def set_store(
+    def set_store_gauges(
         self, stats: Stats, usage: StorageUsage, limits: StorageLimits, *, nodes: int
     ) -> None:
         """Update the job, queue and storage gauges; ``nodes`` is the number of live nodes."""
@@ -233,7 +224,7 @@ class Metrics(Collector):
         limit.add_metric(["bytes"], limits.max_bytes)
         self._store_gauges = [members, queue, jobs, used, limit]
 
-    def set_alerts(
+    def set_alert_gauges(
         self,
         monitors: Mapping[str, int],
         *,
@@ -242,11 +233,11 @@ class Metrics(Collector):
         failing_channels: int,
     ) -> None:
         """Update the monitor and alert gauges."""
-        watched = GaugeMetricFamily("tocsin_monitors", "Monitors by health", labels=["health"])
+        by_health = GaugeMetricFamily("tocsin_monitors", "Monitors by health", labels=["health"])
         for health in Health:
-            watched.add_metric([health.value], monitors.get(health.value, 0))
+            by_health.add_metric([health.value], monitors.get(health.value, 0))
         self._store_gauges += [
-            watched,
+            by_health,
             GaugeMetricFamily("tocsin_incidents_open", "Open incidents", value=open_incidents),
             GaugeMetricFamily(
                 "tocsin_incidents_undeliverable",
@@ -261,7 +252,7 @@ class Metrics(Collector):
         ]
 
     def set_store_down(self) -> None:
-        """Mark the store down and omit its gauges."""
+        """Report that the database did not respond, and omit the gauges that are read from it."""
         self._store_up.set(0)
         self._store_gauges = []
 
@@ -302,7 +293,7 @@ class Metrics(Collector):
             elif not with_store:
                 continue
             families.append(family)
-        return generate_latest(_StaticCollector(families))
+        return render_families(families)
 
 
 _SUCCESS = "success"
@@ -332,6 +323,11 @@ class _StaticCollector(Collector):
 
     def collect(self) -> Iterator[Metric]:
         yield from self._families
+
+
+def render_families(families: Sequence[Metric]) -> bytes:
+    """Render metric families in the Prometheus text format."""
+    return generate_latest(_StaticCollector(families))
 
 
 def merge_metrics(texts: Iterable[bytes]) -> bytes:

@@ -13,8 +13,8 @@ from tocsin.telemetry.series import FastHistogram
 class ReplicationMetrics(Collector):
     """Prometheus metrics for all replicas, so that a dead node is still reported by its peers."""
 
-    def __init__(self, look: Callable[[], ReplicationOverview], *, node: str) -> None:
-        self._look = look
+    def __init__(self, get_overview: Callable[[], ReplicationOverview], *, node: str) -> None:
+        self._get_overview = get_overview
         self._node = node
         self.commits = FastHistogram(
             "tocsin_cluster_commit_duration_seconds",
@@ -24,17 +24,17 @@ class ReplicationMetrics(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield the current leadership, log size and replica metrics."""
-        seen = self._look()
+        overview = self._get_overview()
         for name, text, value in (
-            ("leader", "Whether this node leads", seen.leader == self._node),
-            ("has_leader", "Whether this node knows a leader", seen.leader is not None),
-            ("term", "The number of the leader's term", seen.term),
-            ("log_bytes", "Space that the log takes in etcd", seen.log_bytes),
-            ("log_quota_bytes", "Space that the log may take", seen.quota_bytes),
+            ("leader", "Whether this node leads", overview.leader == self._node),
+            ("has_leader", "Whether this node knows a leader", overview.leader is not None),
+            ("term", "The number of the leader's term", overview.term),
+            ("log_bytes", "Space that the log takes in etcd", overview.log_bytes),
+            ("log_quota_bytes", "Space that the log may take", overview.quota_bytes),
         ):
             yield GaugeMetricFamily(f"tocsin_cluster_{name}", text, value=value)
         yield CounterMetricFamily(
-            "tocsin_cluster_elections", "Elections since the cluster began", value=seen.term
+            "tocsin_cluster_elections", "Elections since the cluster began", value=overview.term
         )
         position, lag, healthy = (
             GaugeMetricFamily(f"tocsin_copy_{name}", text, labels=["copy"])
@@ -44,7 +44,7 @@ class ReplicationMetrics(Collector):
                 ("healthy", "Whether a copy leads or follows without a problem"),
             )
         )
-        for copy in seen.copies:
+        for copy in overview.copies:
             position.add_metric([copy.name], copy.position)
             lag.add_metric([copy.name], copy.lag_ms / 1_000)
             healthy.add_metric([copy.name], copy.usable and not (copy.problem or copy.degraded))

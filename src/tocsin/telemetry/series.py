@@ -23,7 +23,7 @@ class FastCounter:
         self._labels = tuple(labels)
         self._values: dict[tuple[str, ...], float] = {}
 
-    def start(self, *labels: str) -> None:
+    def init_series(self, *labels: str) -> None:
         """Initialize a series to zero."""
         self._values.setdefault(labels, 0)
 
@@ -67,11 +67,11 @@ class FastHistogram:
     def collect(self) -> Iterator[Metric]:
         """Yield the metric family."""
         family = HistogramMetricFamily(self._name, self._text)
-        self.add_to(family, ())
+        self.add_to_family(family, ())
         yield family
 
-    def add_to(self, family: HistogramMetricFamily, labels: Sequence[str]) -> None:
-        """Add the samples to a family, with these label values."""
+    def add_to_family(self, family: HistogramMetricFamily, labels: Sequence[str]) -> None:
+        """Add this histogram to a Prometheus metric family, with the given label values."""
         below = 0
         buckets = []
         for bound, count in zip((*self._bounds, float("inf")), self._buckets, strict=True):

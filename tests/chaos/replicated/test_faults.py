@@ -123,7 +123,7 @@ def leader_in_minority(scene: Scene, network: Hosts) -> None:
         _refuses_writes(node)
         scene.wait_working(scene.but(node))
         scene.wait_revoked(node)
-        scene.wait_said(node, "no node leads")
+        scene.wait_said(node, "has no leader")
         scene.wait_said(scene.but(node)[0], f"{node.name} is not responding")
 
 
@@ -138,7 +138,7 @@ def no_majority(scene: Scene, network: Hosts) -> None:
     with _dropping(network, "iif eth0"):
         _refuses_writes(node)
         for one in scene.nodes:
-            scene.wait_said(one, "no node leads")
+            scene.wait_said(one, "has no leader")
         until(
             lambda: any(one.client.get("/api/v1/jobs?limit=1").is_success for one in scene.nodes),
             "reads go on",

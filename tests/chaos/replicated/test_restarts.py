@@ -24,12 +24,12 @@ WEEK = 7 * 86_400
 # More entries than etcd keeps for a member that is away.
 _MANY_ENTRIES = """
 import asyncio, sys
-from tocsin.cluster.etcd.client import EtcdConfig, Etcd
+from tocsin.cluster.etcd.client import EtcdConfig, EtcdClient
 
 async def main():
-    etcd = Etcd(EtcdConfig(endpoints=sys.argv[1:], prefix="other/"))
+    etcd = EtcdClient(EtcdConfig(endpoints=sys.argv[1:], prefix="other/"))
     for _ in range(64):
-        puts = [etcd.change({"key": b"1"}, when={}, timeout=5) for _ in range(100)]
+        puts = [etcd.compare_and_set({"key": b"1"}, when={}, timeout=5) for _ in range(100)]
         await asyncio.gather(*puts, return_exceptions=True)
     await etcd.close()
 

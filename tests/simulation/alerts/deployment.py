@@ -63,7 +63,7 @@ class _HttpClient:
     def __init__(self, respond):
         self._respond = respond
 
-    def head(self, *_):
+    def build_head(self, *_):
         return SimpleNamespace(start=b"")
 
     def start(self, *_, **__):
@@ -71,7 +71,7 @@ class _HttpClient:
 
     async def call(self, request):
         started = now()
-        headers = dict(line.lower().split(": ", 1) for line in request.own.splitlines())
+        headers = dict(line.lower().split(": ", 1) for line in request.raw_headers.splitlines())
         headers |= request.headers
         status = retry_after = error = None
         try:
@@ -100,7 +100,7 @@ class _HttpClient:
 class _Server:
     def __init__(self, *_):
         self._ended = asyncio.Event()
-        self.end = self._ended.set
+        self.begin_shutdown = self._ended.set
 
     async def serve(self, sockets):
         await self._ended.wait()

@@ -132,7 +132,7 @@ class Oracle:
         for message in messages:
             if len(message.down) == self._caps.get("subjects per incident"):
                 self.checked["limit of subjects per incident"] += 1
-            if message.incident[:36] in known:
+            if message.incident[:36] in known or message.names_known:
                 continue
             for name in sorted(message.down & namespace.subjects.keys()):
                 about = namespace.subjects[name], channel

@@ -22,6 +22,8 @@ class Message:
     acknowledged: bool = False
     in_digest: bool = False
     is_open: bool = True
+    names_known: bool = False
+    """For a pager, whose digests do not identify their incidents: it repeats a known subject."""
 
     @classmethod
     def of(cls, incident, event=""):
@@ -132,6 +134,7 @@ class PagerDuty(Receiver):
                 for name, text in details.items()
                 if name.islower() and not text.startswith(over)
             }
+            message.names_known = not message.down.isdisjoint(self.alerting()[0])
             message.acknowledged = key in self.incidents and self.incidents[key].acknowledged
             self.incidents[key] = message
         elif key in self.incidents:

@@ -46,8 +46,8 @@ def test_a_silent_run_is_reported_when_the_rule_that_hid_it_is_deleted():
 @pytest.mark.parametrize(
     ("function", "fault", "behaviour", "violation"),
     [
-        ("deferred_timeouts._silent_at", lambda _: None, "die", "not detected"),
-        ("deferred_timeouts.waits_in_silence", lambda _: False, "die", "second run"),
+        ("deferred_timeouts._heartbeat_deadline", lambda _: None, "die", "not detected"),
+        ("deferred_timeouts.waits_for_lost_worker", lambda _: False, "die", "second run"),
         (
             "deferred_timeouts._has_passed",
             lambda at, now: at is not None and at <= now + 880_000,
@@ -65,7 +65,7 @@ def test_a_fault_is_noticed(monkeypatch, function, fault, behaviour, violation):
 @pytest.mark.parametrize("behaviour", ["absent", "mismatched", "die"])
 def test_a_missing_or_silent_runner_is_reported(monkeypatch, behaviour, faulty):
     if faulty:
-        monkeypatch.setattr("tocsin.domain.deferred_timeouts._silent_at", lambda _: None)
+        monkeypatch.setattr("tocsin.domain.deferred_timeouts._heartbeat_deadline", lambda _: None)
     world = World(0)
     scenario, namespace = RunnerScenario(world), world.namespaces[0]
     limits = {"timeout": 900, "start_timeout": 900, "heartbeat_timeout": 30, "on_silence": "wait"}

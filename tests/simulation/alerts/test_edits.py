@@ -1,4 +1,4 @@
-"""An edit applies to what a monitor has already reported or missed."""
+"""An edit applies to the failures and misses that came before it."""
 
 import asyncio
 
@@ -6,6 +6,7 @@ import pytest
 
 from tests.simulation.alerts.oracle import AT_ONCE
 from tests.simulation.alerts.scenario import Scenario
+from tests.simulation.alerts.subjects import Job
 from tests.simulation.alerts.world import World
 
 
@@ -38,5 +39,51 @@ def test_a_lowered_threshold_applies_at_once(change, down):
         await asyncio.sleep(80)
         assert await alerts_after("PATCH", url, change) == down
         assert not await alerts_after("POST", f"{url}/reports", {"status": "succeeded"})
+
+    assert world.run(run) == {}
+
+
+@pytest.mark.parametrize("kind", ["job", "monitor"])
+def test_a_failure_is_reported_when_an_edit_leaves_the_rule_that_tolerated_it(kind):
+    world = World(0)
+    scenario, namespace = Scenario(world), world.namespaces[0]
+
+    async def run():
+        await scenario.save_channel(namespace, "ops", {})
+        namespace.rules["a"] = {"when": {"tags": ["flaky"]}, "failures": 3}
+        await world.api(namespace, "PUT", "/api/v1/rules/a", namespace.rules["a"])
+        fields = {"tags": ["flaky"], "schedule": {"cron": "*/5 * * * *"}}
+        if kind == "job":
+            definition, _ = scenario.define_job("job", 1, **fields)
+            subject = await scenario.create_job(Job(namespace, definition, 300))
+            subject.behaviour = "reject"
+        else:
+            program = await scenario.add_program(namespace, "monitor", 300, "end", fields)
+            subject = program.monitor
+            subject.behaviour = "fail"
+            world.spawn(program.run_on_schedule())
+        await asyncio.sleep(340)
+        assert namespace.channels["ops"].alerting() == (set(), 0)
+        await world.api(namespace, "PATCH", subject.url, {"tags": []})
+        subject.definition["tags"] = []
+        await asyncio.sleep(AT_ONCE)
+        assert namespace.channels["ops"].alerting() == ({subject.name}, 0)
+
+    assert world.run(run) == {}
+
+
+def test_a_job_that_a_rule_has_paused_stays_in_its_incident_when_it_is_edited():
+    world = World(0)
+    scenario, namespace = Scenario(world), world.namespaces[0]
+
+    async def run():
+        await world.api(namespace, "PUT", "/api/v1/rules/a", {"pause_after": 1})
+        definition, _ = scenario.define_job("job", 1, schedule={"every": 60})
+        job = await scenario.create_job(Job(namespace, definition, 60))
+        job.behaviour = "reject"
+        await asyncio.sleep(65)
+        edited = await world.api(namespace, "PATCH", job.url, {"description": "Edited"})
+        assert edited["status"] == "paused"
+        assert len(await world.open_incidents(namespace)) == 1
 
     assert world.run(run) == {}

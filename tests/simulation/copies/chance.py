@@ -17,7 +17,7 @@ from tests.support.build import HOUR, SECOND
 from tests.support.copies import rebuilt
 from tocsin.domain.errors import StoreError
 from tocsin.store.replicated import log
-from tocsin.store.replicated.decisions import trim_position
+from tocsin.store.replicated.decisions import safe_trim_position
 from tocsin.store.replicated.roster import LEADER, Leader, encode_record
 
 TROUBLE = 9.0
@@ -106,7 +106,7 @@ class _Chance:
             await asyncio.sleep(self.rng.uniform(0, 2))
             for node in self.cluster.leaders:
                 copies = node.replica.roster.replicas(silent=2)
-                self.cluster.etcd.trim(trim_position(copies, crowded=self.worst == "crowded"))
+                self.cluster.etcd.trim(safe_trim_position(copies, crowded=self.worst == "crowded"))
 
     async def damage(self, name: str) -> None:
         cluster = self.cluster
@@ -154,7 +154,7 @@ class _Chance:
                 await self.between_steps(node, node.resign)
             case "depose":
                 await self.between_steps(node, lambda: None)
-                await cluster.etcd.change({LEADER: encode_record(Leader())}, when={})
+                await cluster.etcd.compare_and_set({LEADER: encode_record(Leader())}, when={})
             case "jump":
                 cluster.skews[node.name] += rng.choice((-1, 1)) * rng.choice((SECOND, 7_000, HOUR))
 

@@ -108,7 +108,7 @@ class Cluster:
     @property
     def leaders(self) -> list[Node]:
         """Those that believe that they lead."""
-        return [node for node in self.living if node.status.leads]
+        return [node for node in self.living if node.status.is_leader]
 
     async def until(self, condition: Callable[[], object], within: float = 30) -> None:
         began = self.loop.time()

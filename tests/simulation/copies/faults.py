@@ -79,13 +79,13 @@ class ToEtcd(_Link):
     def _member(self) -> Any:
         return self.cluster.members.get(self.name, self.cluster.etcd)
 
-    async def change(
+    async def compare_and_set(
         self, put: Mapping[str, bytes], *, timeout: float, **how: Any
     ) -> ConsensusResponse:
         key = next(iter(put))
 
         async def change() -> ConsensusResponse:
-            answer = await self._member.change(put, **how)
+            answer = await self._member.compare_and_set(put, **how)
             self.cluster.note(
                 self.name, "puts" if answer.done else "may not put", key, answer.revision
             )
@@ -117,14 +117,14 @@ class ToEtcd(_Link):
 class ToPeers(_Link):
     """``Peers`` as one node sees them."""
 
-    async def ask(self, address: str, what: str, given: Any, *, timeout: float) -> Any:
+    async def call(self, address: str, what: str, given: Any, *, timeout: float) -> Any:
         store, text = self.cluster.nodes[address].store, json.dumps(given)
         said = await self._at(
             address, what, lambda: store.handle_rpc(what, json.loads(text)), timeout
         )
         return json.loads(json.dumps(said))
 
-    async def fetch(self, address: str, into: Path) -> None:
+    async def download_snapshot(self, address: str, into: Path) -> None:
         readers = self.cluster.nodes[address].replica.readers
         made = into.with_name(self.cluster.new_id())
         await self._at(address, "snapshot", lambda: readers.snapshot(made), 2)

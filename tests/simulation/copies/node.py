@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from tests.simulation.copies.faults import SlowRunner, ToEtcd, ToPeers
 from tests.support.build import NOW, attempt
 from tests.support.copies import Rows, rows_in, rows_of
+from tests.support.no_metrics import NoMetrics
 from tests.support.virtual_loop import Process
 from tocsin.cluster.bus import Bus
 from tocsin.domain.errors import StoreError, StoreFull
@@ -14,7 +15,6 @@ from tocsin.domain.instant import Millis
 from tocsin.engine.caller import CallCallback, CallResult
 from tocsin.engine.clock import SharedClock
 from tocsin.engine.engine import Engine
-from tocsin.engine.meter import NoMeter
 from tocsin.engine.options import EngineOptions
 from tocsin.store.port import Claim
 from tocsin.store.replicated.replica import Replica
@@ -71,7 +71,7 @@ class Node(Process):
         return rows_of(self.copy.path)
 
     def _commit(self, position: int) -> None:
-        with self.copy._connected() as conn:
+        with self.copy._connection() as conn:
             if self.cluster.befalls("failed commit", self.name):
                 raise StoreFull("the disk is full")
             ReplicaFile.commit(self.copy, position)
@@ -88,24 +88,24 @@ class Node(Process):
             caller=self,
             clock=SharedClock(self),
             bus=Bus(),
-            meter=NoMeter(),
+            meter=NoMetrics(),
             new_id=self.cluster.new_id,
             new_entry_id=self.cluster.new_id,
             options=EngineOptions(node_name=self.name, shutdown_grace=3_000),
         )
-        engine.follow()
+        engine.become_follower()
         await engine.start()
         self.engine, status = engine, self.status
         while True:
-            await status.wait_until(lambda: status.leads)
+            await status.wait_until(lambda: status.is_leader)
             term = status.term
             try:
-                await engine.lead()
+                await engine.become_leader()
             except StoreError:
                 await asyncio.sleep(0.5)
                 continue
             await status.wait_until(lambda: term is None or status.term is not term)  # noqa: B023
-            engine.follow()
+            engine.become_follower()
 
     def prepare(self, claim: Claim, at: Millis) -> None:
         """Nothing."""
@@ -124,7 +124,7 @@ class Node(Process):
     def resign(self) -> None:
         if self.status.term is not None:
             self.status.term.end("it was told to")
-            self.status.changed()
+            self.status.notify_waiters()
 
     async def stop(self) -> None:
         """As on SIGTERM: hand over, finish the calls, close."""
@@ -135,7 +135,7 @@ class Node(Process):
             if self._firing is not None:
                 self._firing.cancel()
             if self.engine is not None:
-                self.engine.follow()
+                self.engine.become_follower()
                 await self.engine.stop()
             await self.store.close()
 

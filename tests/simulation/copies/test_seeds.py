@@ -27,7 +27,7 @@ def test_a_seed_replays_exactly() -> None:
 
 
 def test_the_checks_notice_a_log_that_takes_every_append(monkeypatch: pytest.MonkeyPatch) -> None:
-    change = MemoryConsensus.change
+    change = MemoryConsensus.compare_and_set
 
     def unfenced(self: MemoryConsensus, put: Mapping[str, bytes], **how: Any) -> Any:
         return change(self, put, **({"when": {}} if LOG in put else how))
@@ -36,6 +36,6 @@ def test_the_checks_notice_a_log_that_takes_every_append(monkeypatch: pytest.Mon
         for seed in range(1, 100, WITH_ENGINES):
             build(seed).run(story)
 
-    monkeypatch.setattr(MemoryConsensus, "change", unfenced)
+    monkeypatch.setattr(MemoryConsensus, "compare_and_set", unfenced)
     with pytest.raises((AssertionError, ReplicaUnusable)):
         search()

@@ -45,7 +45,7 @@ class Users:
         while True:
             await asyncio.sleep(rng.choice((0, 0, 0.001, 0.1, 0.4, 0.8)))
             nodes = [one for one in cluster.nodes.values() if one.alive]
-            leaders = [one for one in nodes if one.status.leads]
+            leaders = [one for one in nodes if one.status.is_leader]
             act = rng.choice((self.put, self._draw, self._draw, self._fail, self._look, self._ask))
             if among := nodes if act == self.put else leaders:
                 cluster.outside.spawn(self._request(act, rng.choice(among)))
@@ -63,7 +63,7 @@ class Users:
         """A write that followers pass on."""
         name = self._cluster.new_id()
         try:
-            assert await node.store.set_fact(name, "", if_value=None), "a write was made twice"
+            assert await node.store.set_metadata(name, "", if_value=None), "a write was made twice"
         except NotLeader:
             self._refused.add(name)
             raise

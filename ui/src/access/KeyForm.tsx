@@ -80,7 +80,7 @@ export function KeyForm({ onCreated }: { onCreated: (key: CreatedKey) => void })
           <NativeSelect
             label="Expiration"
             data={[
-              { value: "", label: "Never, unless your own key expires" },
+              { value: "", label: "None (or when your key expires)" },
               { value: "30d", label: "30 days" },
               { value: "90d", label: "90 days" },
               { value: "365d", label: "1 year" },
@@ -98,7 +98,7 @@ export function KeyForm({ onCreated }: { onCreated: (key: CreatedKey) => void })
             <MultiSelect
               size="sm"
               label="Actions"
-              description="For a ping key, choose the operator role and ping. An editor needs command to save command jobs."
+              description="For a ping key, choose the operator role and the ping action. Saving command jobs requires the command action."
               placeholder={editor.form.actions.length ? "" : "The role's default actions"}
               data={ACTIONS}
               {...editor.list("actions", 12)}

@@ -29,7 +29,7 @@ export function ChannelFields({
       ))}
       <Switch
         label="Default channel"
-        description="Receives alerts for which no rule or monitor names a channel."
+        description="Receives alerts unless a rule or monitor specifies other channels."
         {...editor.toggle("default")}
       />
       <Switch label="Enabled" {...editor.toggle("enabled")} />

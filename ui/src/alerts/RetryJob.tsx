@@ -44,7 +44,7 @@ export function RetryJob({ id, name, ...rest }: ButtonProps & { id: string; name
         }),
       );
       const last = found.items[0];
-      if (!last) throw new Error("It has no failed execution.");
+      if (!last) throw new Error("No failed execution to retry.");
       const job = await take(api.GET("/api/v1/jobs/{ref}", { params: { path: { ref: id } } }));
       return { last, job };
     },

@@ -28,9 +28,9 @@ export function SilenceFields({ editor }: { editor: Props }) {
       <Section title="Scope" description="Incidents are still recorded, but nobody is notified.">
         <ScopeFields value={form.when} errors={errors} onChange={(when) => set({ when })} />
         <NativeSelect
-          label="Still send"
+          label="Exceptions"
           data={[
-            { value: "", label: "No alerts" },
+            { value: "", label: "None" },
             { value: "critical", label: "Critical alerts" },
             { value: "warning", label: "Warning and critical alerts" },
             ...(form.passes === "info" ? [{ value: "info", label: "All alerts" }] : []),

@@ -123,7 +123,7 @@ export function ruleWords(form: RuleForm): string[] {
   }
   const whom = form.told === "default" ? "the default channels" : listed(form.channels);
   const when =
-    Number(form.failures) > 1 ? `after ${form.failures} failures in a row` : "immediately";
+    Number(form.failures) > 1 ? `after ${form.failures} consecutive failures` : "immediately";
   const severity = form.severity && AS[form.severity];
   const found = [`Notifies ${whom} ${when}${severity}.`];
   if (form.on.length)
@@ -145,7 +145,7 @@ export function ruleWords(form: RuleForm): string[] {
 }
 
 function pauseWords({ pause_after: after }: RuleForm): string[] {
-  return after ? [`Pauses a job after ${after} failures in a row.`] : [];
+  return after ? [`Pauses a job after ${after} consecutive failures.`] : [];
 }
 
 function troubleVerb(trouble: Trouble): string {

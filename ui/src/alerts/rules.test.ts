@@ -75,12 +75,12 @@ it("says what a rule does", () => {
       pause_after: "5",
     }),
   ).toEqual([
-    "Notifies ops after 3 failures in a row, as critical.",
+    "Notifies ops after 3 consecutive failures, as critical.",
     "Only when a job or monitor fails or misses a run.",
     "Also alerts when a job starts more than 5m late.",
     "Until acknowledged: reminds every 1h, escalates to boss after 15m.",
     "Does not notify on recovery.",
-    "Pauses a job after 5 failures in a row.",
+    "Pauses a job after 5 consecutive failures.",
   ]);
   expect(ruleWords({ ...NEW_RULE, told: "nobody" })).toEqual(["Notifies nobody."]);
 });

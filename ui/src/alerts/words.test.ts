@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { IncidentOut, SubjectOut } from "../api/schema";
-import { byWeight, canRetry, conditionOf, titleOf } from "./words";
+import { byWeight, canRetry, conditionOf, lastedOf, titleOf } from "./words";
 
 const NOW = Date.parse("2026-12-24T09:00:00Z");
 
@@ -58,7 +58,7 @@ it("says since when something is down, and how often it failed", () => {
     "failing since Tue 01:30, 2 in a row",
   );
   expect(how({ trouble: "missed", since: "2026-12-03T01:00:00Z" })).toBe(
-    "missed the run of 3 Dec 02:00",
+    "missed the run due 3 Dec 02:00",
   );
   expect(how({ recovered_at: "2026-12-24T02:00:00Z" })).toBe("recovered 03:00, after 1h 30m");
   expect(how({ recovered_at: "2026-12-24T02:00:00Z", set_aside: true })).toBe(
@@ -95,4 +95,15 @@ it("only what failed or did not run is run again", () => {
     "missed",
   ]);
   expect(canRetry({ kind: "monitor", trouble: "failed" })).toBe(false);
+});
+
+it("measures an incident by the times of late reports, not by their arrival", () => {
+  const [since, recovered_at] = ["2026-12-07T09:00:00Z", "2026-12-08T09:00:00Z"];
+  const incident = {
+    opened_at: "2026-12-24T08:59:00Z",
+    closed_at: "2026-12-24T08:59:01Z",
+    subjects: [subject({ since, recovered_at })],
+    subject_count: 1,
+  } as IncidentOut;
+  expect(lastedOf(incident, NOW)).toBe("1d");
 });

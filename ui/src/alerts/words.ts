@@ -30,7 +30,7 @@ export function troubleLabel(trouble: string): string {
     overrun: "running too long",
     stale: "no heartbeat",
     never_reported: "never reported",
-    silent: "silent",
+    silent: "no report after outage",
   };
   return known[trouble as Trouble] ?? trouble;
 }
@@ -52,13 +52,13 @@ export function conditionOf(subject: Sick, zone: string, now: number): string {
   const known: Record<Trouble, string> = {
     failed: many ? `failing since ${when}, ${subject.count} in a row` : `failed ${when}`,
     missed: many
-      ? `missing since ${when}, ${subject.count} runs in a row`
-      : `missed the run of ${when}`,
+      ? `missed ${subject.count} runs in a row since ${when}`
+      : `missed the run due ${when}`,
     late: `late since ${when}`,
     overrun: `running too long since ${when}`,
     stale: `no heartbeat since ${when}`,
     never_reported: `never reported, expected since ${when}`,
-    silent: `silent since ${when}, when Tocsin itself was down`,
+    silent: `no report since a Tocsin outage, ${when}`,
   };
   return known[subject.trouble as Trouble] ?? `${subject.trouble} since ${when}`;
 }
@@ -81,8 +81,8 @@ export function closingWords(closing: string | null): string {
   const known: Record<Closing, string> = {
     recovered: "recovered",
     by_hand: "closed manually",
-    deleted: "closed by deletion",
-    paused: "closed by a pause",
+    deleted: "closed on deletion",
+    paused: "closed on pause",
     expired: "expired",
   };
   return known[closing as Closing] ?? closing ?? "closed";
@@ -93,8 +93,8 @@ export function tellingLabel(telling: string): string {
   const known: Record<NotificationType, string> = {
     opened: "Opened",
     changed: "Updated",
-    grew: "More affected",
-    reopened: "Down again",
+    grew: "Expanded",
+    reopened: "Reopened",
     reminder: "Reminder",
     escalated: "Escalated",
     acknowledged: "Acknowledged",

@@ -368,7 +368,7 @@ export interface paths {
         put?: never;
         /**
          * Retry failed executions in a time range
-         * @description At most 1,000 executions, oldest first; `more` says whether others remain. Executions retried in the last 24 hours are excluded, so the request is safe to repeat.
+         * @description At most 1,000 executions, oldest first; `more` says whether others remain. They start at once, or one per `interval`. Runs whose retry has succeeded or is unfinished are excluded, so the request is safe to repeat.
          */
         post: operations["retryExecutions"];
         delete?: never;
@@ -2068,7 +2068,10 @@ export interface components {
         ActiveSilenceList: {
             /** Items */
             items: components["schemas"]["ActiveSilenceOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -2302,7 +2305,10 @@ export interface components {
         AuditPage: {
             /** Items */
             items: components["schemas"]["AuditEntryOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -2326,7 +2332,7 @@ export interface components {
         };
         /**
          * AuthorizationOut
-         * @description The provider's sign-in page.
+         * @description The URL of the OpenID provider's sign-in page.
          */
         AuthorizationOut: {
             /** Url */
@@ -2334,7 +2340,7 @@ export interface components {
         };
         /**
          * BandKind
-         * @description The kind of period.
+         * @description The kind of period that is marked on a timeline.
          * @enum {string}
          */
         BandKind: "outage" | "pause" | "silence";
@@ -2345,7 +2351,10 @@ export interface components {
         BandList: {
             /** Items */
             items: components["schemas"]["BandOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -2452,7 +2461,10 @@ export interface components {
         BoardList: {
             /** Items */
             items: components["schemas"]["BoardOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -2548,7 +2560,7 @@ export interface components {
         };
         /**
          * CallbackIn
-         * @description The parameters of the provider's redirect.
+         * @description The query parameters with which the OpenID provider redirected the browser back.
          */
         CallbackIn: {
             /** Code */
@@ -2611,7 +2623,10 @@ export interface components {
         ChannelKindList: {
             /** Items */
             items: components["schemas"]["ChannelKindOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -2638,7 +2653,10 @@ export interface components {
         ChannelList: {
             /** Items */
             items: components["schemas"]["ChannelOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -2886,7 +2904,10 @@ export interface components {
         CredentialList: {
             /** Items */
             items: components["schemas"]["CredentialOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -3112,7 +3133,10 @@ export interface components {
         DeliveryPage: {
             /** Items */
             items: components["schemas"]["DeliveryOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -3155,7 +3179,10 @@ export interface components {
         DigestList: {
             /** Items */
             items: components["schemas"]["DigestOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -3497,7 +3524,7 @@ export interface components {
         };
         /**
          * FailureRateOut
-         * @description The namespace's executions in the last 10 minutes of the window.
+         * @description How many executions succeeded and failed in the last 10 minutes of the requested period.
          */
         FailureRateOut: {
             /**
@@ -3527,7 +3554,7 @@ export interface components {
         };
         /**
          * FindingOut
-         * @description One finding of a schedule simulation, such as moved runs or a burst of calls to a host.
+         * @description A notable effect that a schedule simulation found, such as a burst of calls to one host.
          */
         FindingOut: {
             /**
@@ -3582,7 +3609,7 @@ export interface components {
         };
         /**
          * FireOut
-         * @description An upcoming fire time.
+         * @description A time at which a schedule will next run a job.
          */
         FireOut: {
             /**
@@ -3604,7 +3631,7 @@ export interface components {
         };
         /**
          * GlanceOut
-         * @description An execution summary.
+         * @description The state and timing of an execution, as shown in the job list.
          */
         GlanceOut: {
             /** Attempt Count */
@@ -3631,7 +3658,7 @@ export interface components {
         };
         /**
          * GroupBy
-         * @description What the rows of a report are.
+         * @description What a reliability report groups its rows by.
          * @enum {string}
          */
         GroupBy: "namespace" | "tag" | "job" | "monitor";
@@ -3695,6 +3722,11 @@ export interface components {
          * @description Confirmation of a heartbeat.
          */
         HeartbeatOut: {
+            /**
+             * Ignored Fields
+             * @description The fields of this report or registration that had no effect.
+             */
+            ignored_fields?: string[];
             /** Message */
             message: string;
             /** Scheduler Id */
@@ -3783,7 +3815,10 @@ export interface components {
         IncidentPage: {
             /** Items */
             items: components["schemas"]["IncidentOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -4066,7 +4101,7 @@ export interface components {
         };
         /**
          * JobPutOut
-         * @description The result for one job of a bulk create-or-replace or compare request.
+         * @description The result for one job in a request that creates, replaces or compares many jobs.
          */
         JobPutOut: {
             /**
@@ -4370,18 +4405,21 @@ export interface components {
         KeyPage: {
             /** Items */
             items: components["schemas"]["KeyOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
          * Kind
-         * @description The kind of finding, most important first.
+         * @description The kind of effect that a simulated job change has, most important first.
          * @enum {string}
          */
         Kind: "gone" | "removed" | "never" | "moved" | "new" | "added" | "crowd" | "clocks" | "overlap";
         /**
          * LabelKind
-         * @description What a row of a report stands for.
+         * @description The kind of resource that a row of a reliability report describes.
          * @enum {string}
          */
         LabelKind: "job" | "monitor" | "one_off" | "tag" | "namespace";
@@ -4502,7 +4540,7 @@ export interface components {
         };
         /**
          * LiveExecutions
-         * @description Unfinished executions.
+         * @description A job's executions that have not finished yet.
          */
         LiveExecutions: {
             /** Items */
@@ -4603,7 +4641,7 @@ export interface components {
         };
         /**
          * MisfireOut
-         * @description The policy for missed fire times.
+         * @description What a job does about scheduled runs that it missed, such as during an outage.
          */
         MisfireOut: {
             /**
@@ -4850,6 +4888,11 @@ export interface components {
             id: string;
             /** Ignore Keywords */
             ignore_keywords: boolean;
+            /**
+             * Ignored Fields
+             * @description The fields of this report or registration that had no effect.
+             */
+            ignored_fields?: string[];
             /** Last Duration Ms */
             last_duration_ms: number | null;
             /** Last Report At */
@@ -4949,7 +4992,10 @@ export interface components {
         MonitorPage: {
             /** Items */
             items: components["schemas"]["MonitorOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -5135,7 +5181,10 @@ export interface components {
         NamespacePage: {
             /** Items */
             items: components["schemas"]["NamespaceOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -5145,7 +5194,10 @@ export interface components {
         NamespaceSummaryList: {
             /** Items */
             items: components["schemas"]["NamespaceSummaryOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -5295,7 +5347,7 @@ export interface components {
         };
         /**
          * OpenAttemptOut
-         * @description A deferred attempt in progress. It joins `attempts` when it ends.
+         * @description An attempt that is still running outside Tocsin. It is added to `attempts` when it ends.
          */
         OpenAttemptOut: {
             /** Deadline At */
@@ -5332,7 +5384,7 @@ export interface components {
         };
         /**
          * OutputChunkOut
-         * @description A piece of an execution's output.
+         * @description One chunk of an execution's output, with its position.
          */
         OutputChunkOut: {
             /** Attempt */
@@ -5352,7 +5404,7 @@ export interface components {
         };
         /**
          * OutputOut
-         * @description A part of an execution's output.
+         * @description A page of an execution's output.
          */
         OutputOut: {
             /** Items */
@@ -5395,12 +5447,15 @@ export interface components {
         OwnerList: {
             /** Items */
             items: components["schemas"]["OwnerOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
          * OwnerOut
-         * @description A named set of files for `tocsin apply` (an owner), with the resources that they define.
+         * @description A record of which resources a named set of `tocsin apply` files manages.
          */
         OwnerOut: {
             /**
@@ -5433,7 +5488,7 @@ export interface components {
         };
         /**
          * PartyOut
-         * @description The actor or the subject of an audit entry.
+         * @description The actor of an audit log entry, or the resource that the action affected.
          */
         PartyOut: {
             /** Id */
@@ -5487,7 +5542,7 @@ export interface components {
         };
         /**
          * PastStepOut
-         * @description Counts by result of the executions that ended in one time bucket of the timeline.
+         * @description The number of executions with each result that ended in one time bucket of the timeline.
          */
         PastStepOut: {
             /** Cancelled */
@@ -5600,12 +5655,15 @@ export interface components {
         PoolList: {
             /** Items */
             items: components["schemas"]["PoolOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
          * PoolOut
-         * @description A pool's limits and current use. A null limit does not apply.
+         * @description A pool's concurrency and rate limits, and its current use. A null limit does not apply.
          */
         PoolOut: {
             /**
@@ -5655,7 +5713,7 @@ export interface components {
         };
         /**
          * PoolQueueOut
-         * @description The first executions that run in a pool, and the next ones to start.
+         * @description The executions that are running in a pool, and those that will start next.
          */
         PoolQueueOut: {
             /** Running */
@@ -5665,7 +5723,7 @@ export interface components {
         };
         /**
          * PoolWaitOut
-         * @description What an execution waits for.
+         * @description Why an execution is waiting in a pool, and its position in the queue.
          */
         PoolWaitOut: {
             /**
@@ -5729,7 +5787,7 @@ export interface components {
         };
         /**
          * Problem
-         * @description Problem details (RFC 9457).
+         * @description An error response in the problem details format (RFC 9457).
          */
         Problem: {
             /**
@@ -5794,7 +5852,7 @@ export interface components {
         Reason: "misfire" | "overlap" | "queue_full" | "paused" | "deleted" | "changed" | "replaced" | "requested" | "lost";
         /**
          * RecentOut
-         * @description Job summaries, in request order.
+         * @description The recent executions of each requested job, in the order of the request.
          */
         RecentOut: {
             /** Items */
@@ -5802,7 +5860,7 @@ export interface components {
         };
         /**
          * RegistrationIn
-         * @description A program's registration. Other fields are ignored.
+         * @description A program's registration. Other fields are listed in the response's `ignored_fields`.
          */
         RegistrationIn: {
             /**
@@ -5902,7 +5960,7 @@ export interface components {
         };
         /**
          * RekeyOut
-         * @description The result of a master key change.
+         * @description The result of re-encrypting all secrets with a new master key.
          */
         RekeyOut: {
             /**
@@ -5913,7 +5971,7 @@ export interface components {
         };
         /**
          * ReliabilityChange
-         * @description Current minus previous figures; null unless both are known.
+         * @description The change in each statistic since the previous period; null unless both values are known.
          */
         ReliabilityChange: {
             /** Incidents */
@@ -5933,7 +5991,7 @@ export interface components {
         };
         /**
          * ReliabilityDay
-         * @description One UTC day.
+         * @description The reliability statistics of one day in UTC.
          */
         ReliabilityDay: {
             /** Date */
@@ -5943,7 +6001,7 @@ export interface components {
         };
         /**
          * ReliabilityFigures
-         * @description Rates from 0 to 1, means and counts. A rate or mean of nothing is null.
+         * @description Reliability statistics for one period. Rates are from 0 to 1, and null without data.
          */
         ReliabilityFigures: {
             /** Down Ms */
@@ -6033,7 +6091,7 @@ export interface components {
         };
         /**
          * ReliabilityRow
-         * @description One job, monitor, tag or namespace, or all one-off jobs with the same tags.
+         * @description The statistics of one job, monitor, tag, namespace, or group of one-off jobs.
          */
         ReliabilityRow: {
             change: components["schemas"]["ReliabilityChange"];
@@ -6340,7 +6398,10 @@ export interface components {
         ReportPage: {
             /** Items */
             items: components["schemas"]["ReportOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -6374,6 +6435,11 @@ export interface components {
              * @description Of the last attempt.
              */
             error_kind?: string | null;
+            /**
+             * Interval
+             * @description Time between two retries, up to 1m; by default none.
+             */
+            interval?: string | number | null;
             /**
              * Job
              * @description Id or name of a job.
@@ -6582,7 +6648,10 @@ export interface components {
         RuleList: {
             /** Items */
             items: components["schemas"]["RuleOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -6682,6 +6751,11 @@ export interface components {
             last_seen_at: string | null;
             /** Name */
             name: string;
+            /**
+             * Revision
+             * @description Increases with each change of the labels. Use it in `If-Match`.
+             */
+            revision: number;
             /** Running */
             running: components["schemas"]["RunnerRunOut"][];
             /**
@@ -6690,7 +6764,10 @@ export interface components {
              * @enum {string}
              */
             status: "new" | "online" | "offline";
-            /** Version */
+            /**
+             * Version
+             * @description The version of its software.
+             */
             version: string;
         };
         /**
@@ -6700,7 +6777,10 @@ export interface components {
         RunnerList: {
             /** Items */
             items: components["schemas"]["RunnerOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -6732,6 +6812,11 @@ export interface components {
             last_seen_at: string | null;
             /** Name */
             name: string;
+            /**
+             * Revision
+             * @description Increases with each change of the labels. Use it in `If-Match`.
+             */
+            revision: number;
             /** Running */
             running: components["schemas"]["RunnerRunOut"][];
             /**
@@ -6740,7 +6825,10 @@ export interface components {
              * @enum {string}
              */
             status: "new" | "online" | "offline";
-            /** Version */
+            /**
+             * Version
+             * @description The version of its software.
+             */
             version: string;
         };
         /**
@@ -6757,7 +6845,7 @@ export interface components {
         };
         /**
          * RunOut
-         * @description A run that has not ended.
+         * @description A run of a monitored program that has started and not yet ended.
          */
         RunOut: {
             /**
@@ -6781,7 +6869,7 @@ export interface components {
         };
         /**
          * RunResultIn
-         * @description The result of a deferred attempt.
+         * @description The result that a target reports for work that it had accepted with status 202.
          */
         RunResultIn: {
             /**
@@ -6809,7 +6897,7 @@ export interface components {
         };
         /**
          * RunStatusOut
-         * @description The response to a report.
+         * @description The response to a heartbeat, output or result, which tells the target whether to stop.
          */
         RunStatusOut: {
             /**
@@ -6887,6 +6975,11 @@ export interface components {
             error_message: string | null;
             /** Execution Time Ms */
             execution_time_ms: number | null;
+            /**
+             * Ignored Fields
+             * @description The fields of this report or registration that had no effect.
+             */
+            ignored_fields?: string[];
             /** Job Name */
             job_name: string;
             /** Last Heartbeat */
@@ -6920,7 +7013,7 @@ export interface components {
         };
         /**
          * SchedulerReportOut
-         * @description A report from a registered program.
+         * @description A status report from a program that registered itself for monitoring.
          */
         SchedulerReportOut: {
             /** Error Message */
@@ -6960,7 +7053,7 @@ export interface components {
         };
         /**
          * ScopeOut
-         * @description Selects the jobs and monitors that match every non-empty field.
+         * @description A filter that selects the jobs and monitors that match every non-empty field.
          */
         ScopeOut: {
             /** Kinds */
@@ -6977,7 +7070,10 @@ export interface components {
         SearchHitList: {
             /** Items */
             items: components["schemas"]["SearchHitOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -7078,7 +7174,10 @@ export interface components {
         SecretPage: {
             /** Items */
             items: components["schemas"]["SecretOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -7153,7 +7252,7 @@ export interface components {
         };
         /**
          * SessionUserOut
-         * @description A user of the OpenID provider.
+         * @description A user who signed in through the OpenID Connect provider.
          */
         SessionUserOut: {
             /** Name */
@@ -7170,7 +7269,7 @@ export interface components {
         };
         /**
          * SettingOut
-         * @description One setting of a kind of channel.
+         * @description The description of one setting that a kind of alert channel accepts.
          */
         SettingOut: {
             /**
@@ -7358,7 +7457,10 @@ export interface components {
         SilenceList: {
             /** Items */
             items: components["schemas"]["SilenceOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -7452,7 +7554,7 @@ export interface components {
         };
         /**
          * StatusIn
-         * @description A registered program's status. Other fields are ignored.
+         * @description A registered program's status. Other fields are listed in the response's `ignored_fields`.
          */
         StatusIn: {
             /** Error Message */
@@ -7483,7 +7585,7 @@ export interface components {
         SubjectKind: "job" | "monitor";
         /**
          * SubjectOut
-         * @description A job or a monitor within an incident.
+         * @description A job or monitor that is affected by an incident.
          */
         SubjectOut: {
             /**
@@ -7568,7 +7670,10 @@ export interface components {
         TagList: {
             /** Items */
             items: components["schemas"]["TagOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -8003,7 +8108,10 @@ export interface components {
         TransitionPage: {
             /** Items */
             items: components["schemas"]["TransitionOut"][];
-            /** Next Cursor */
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
             next_cursor: string | null;
         };
         /**
@@ -8045,7 +8153,7 @@ export interface components {
         WaitReason: "concurrency" | "rate" | "paused" | "missing" | "node";
         /**
          * YearOut
-         * @description A simulation of the current jobs' scheduled runs over the coming year.
+         * @description The simulated runs of the current jobs over the coming year.
          */
         YearOut: {
             /**
@@ -13303,7 +13411,7 @@ export interface operations {
                 content: {
                     /**
                      * @example {"line":1,"status":201,"id":"019b5144-0000-7abc-8def-0123456789ab","name":"nightly-report","next_fire_at":"2026-11-28T01:00:00Z"}
-                     *     {"line":2,"status":409,"problem":{"type":"urn:tocsin:problem:name_taken","title":"The name is taken","status":409,"detail":"name: the name 'tick' is taken by another job; choose another name","code":"name_taken","errors":[{"field":"name","message":"the name 'tick' is taken by another job; choose another name","code":"name_taken"}]}}
+                     *     {"line":2,"status":409,"problem":{"type":"urn:tocsin:problem:name_taken","title":"The name is taken","status":409,"detail":"name: the name 'tick' is already used by another job","code":"name_taken","errors":[{"field":"name","message":"the name 'tick' is already used by another job","code":"name_taken"}]}}
                      *     {"complete":true,"created":1,"replayed":0,"refused":1}
                      */
                     "application/x-ndjson": string;
@@ -17338,7 +17446,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Up to 100 kB of any type */
+            /** @description Up to 120 kB of any type */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -20004,6 +20112,8 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
+                /** @description Only if the resource still has this version, as `"3"`; `*`: any. */
+                "If-Match"?: string;
                 /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
@@ -20065,6 +20175,24 @@ export interface operations {
             };
             /** @description Not found */
             404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The If-Match or If-None-Match precondition failed */
+            412: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -21442,6 +21570,8 @@ export interface operations {
                 dry_run?: boolean;
             };
             header?: {
+                /** @description Only if the resource still has this version, as `"3"`; `*`: any. */
+                "If-Match"?: string;
                 /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
                 "Tocsin-Namespace"?: string;
             };
@@ -21518,6 +21648,15 @@ export interface operations {
             };
             /** @description Conflict with the current state */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The If-Match or If-None-Match precondition failed */
+            412: {
                 headers: {
                     [name: string]: unknown;
                 };

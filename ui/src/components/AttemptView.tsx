@@ -10,6 +10,13 @@ import { Steps } from "./Steps";
 import { ClockTime } from "./Time";
 import { Waterfall } from "./Waterfall";
 
+/** The details of a command's attempt. Other targets may report any JSON, also a `worker`. */
+function commandDetails({ details, http_status }: AttemptOut) {
+  if (http_status !== null || typeof details?.worker !== "string") return null;
+  const fromRunner = (name: string) => COMMAND_DETAILS.has(name) || name === "late_result";
+  return Object.keys(details).every(fromRunner) ? details : null;
+}
+
 /** One call: how it ended, where its time went, what came back. */
 export function AttemptView({
   attempt,
@@ -20,6 +27,7 @@ export function AttemptView({
   of?: number;
   scale?: number;
 }) {
+  const command = commandDetails(attempt);
   return (
     <div className="attempt" data-attempt={attempt.number}>
       <div style={{ display: "flex", gap: "4px 14px", flexWrap: "wrap", marginBottom: 8 }}>
@@ -34,9 +42,9 @@ export function AttemptView({
       {attempt.error && (
         <p style={{ margin: "0 0 8px", overflowWrap: "anywhere" }}>{attempt.error}</p>
       )}
-      {attempt.details?.worker !== undefined && <CommandResult details={attempt.details} />}
+      {command && <CommandResult details={command} />}
       {Object.entries(attempt.details ?? {}).map(([name, value]) => {
-        if (attempt.details?.worker !== undefined && COMMAND_DETAILS.has(name)) return null;
+        if (command && COMMAND_DETAILS.has(name)) return null;
         const label = capital(name.replaceAll("_", " "));
         const text = typeof value === "string" ? value.trimEnd() : JSON.stringify(value, null, 2);
         return (

@@ -40,6 +40,7 @@ export function Code({
         className="copy"
         variant="default"
         size={26}
+        disabled={text === ""}
         onClick={() => void copy()}
         aria-label={`Copy: ${label}`}
         data-tip={said || "Copy"}

@@ -35,7 +35,7 @@ function isLive(copy: CopyOut): boolean {
 export function CopyTable({ copies, here }: { copies: readonly CopyOut[]; here: string }) {
   return (
     <ScrollX label="Database replicas">
-      <table className="table">
+      <table className="table stacked">
         <thead>
           <tr>
             <th>Node</th>
@@ -52,14 +52,21 @@ export function CopyTable({ copies, here }: { copies: readonly CopyOut[]; here: 
                 <span style={{ fontWeight: 550 }}>{copy.name}</span>
                 {copy.name === here && <span className="dim"> this node</span>}
               </td>
-              <td>
+              <td data-label="State">
                 <Role copy={copy} />
               </td>
-              <td className="right num">{copy.position.toLocaleString("en")}</td>
-              <td className={`right nowrap${copy.lag_ms > BIG_LAG ? " tone-warn" : ""}`}>
+              <td data-label="Position" className="right num">
+                {copy.position.toLocaleString("en")}
+              </td>
+              <td
+                data-label="Lag"
+                className={`right nowrap${copy.lag_ms > BIG_LAG ? " tone-warn" : ""}`}
+              >
                 {isLive(copy) ? millis(copy.lag_ms) : "–"}
               </td>
-              <td className="mono">{copy.address}</td>
+              <td data-label="Cluster address" className="mono">
+                {copy.address}
+              </td>
             </tr>
           ))}
         </tbody>

@@ -185,7 +185,7 @@ function Head({ grid, withJob, sticky }: { grid: string; withJob: boolean; stick
       >
         <span role="columnheader">Result</span>
         {withJob && <span role="columnheader">Job</span>}
-        <span role="columnheader">Fire time</span>
+        <span role="columnheader">Scheduled</span>
         {!withJob && <span role="columnheader">Trigger</span>}
         <span role="columnheader" className="right">
           Delay
@@ -301,10 +301,10 @@ function Cells({ one, withJob }: RowProps) {
 
 function happened(one: ExecutionOut): string {
   if (one.state === "skipped" || one.state === "cancelled") {
-    const range = one.skipped_count && one.skipped_count > 1 ? `${one.skipped_count} fires: ` : "";
+    const range = one.skipped_count && one.skipped_count > 1 ? `${one.skipped_count} runs: ` : "";
     return range + reasonWords(one.reason);
   }
-  if (one.state === "pending" && one.available_at === null) return "waits for its pool";
+  if (one.state === "pending" && one.available_at === null) return "waiting for its pool";
   if (one.state === "pending" && one.attempt_count > 0) return "waiting to retry";
   if (one.queued) return "waiting for the previous run";
   if (one.error) return one.error;

@@ -33,7 +33,11 @@ export function FirstStep() {
       void navigate(`/jobs/${job.name}`);
     },
     onError: (error) =>
-      notifications.show({ color: "red", title: "Not created", message: messageOf(error) }),
+      notifications.show({
+        color: "red",
+        title: "Could not create the job",
+        message: messageOf(error),
+      }),
   });
   const door = useDoor();
   const curl = [

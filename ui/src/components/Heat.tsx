@@ -127,6 +127,6 @@ function wordsOf(day: CalendarDayOut): string {
   ].filter(([number]) => number) as [number, string][];
   const text = parts.map(([number, word]) => `${number} ${word}`).join(", ");
   return day.more
-    ? `latest 100: ${text}${day.any_failed && !day.failed ? "; some earlier ones failed" : ""}`
+    ? `latest 100: ${text}${day.any_failed && !day.failed ? "; earlier runs also had failures" : ""}`
     : text;
 }

@@ -90,13 +90,13 @@ export function History({ job: only, sticky = true }: { job?: string; sticky?: b
           {(["since", "until"] as const).map((name) => (
             <TextInput
               key={name}
-              leftSection={<span className="dim">{name === "since" ? "from" : "before"}</span>}
-              leftSectionWidth={name === "since" ? 40 : 50}
+              leftSection={<span className="dim">{name === "since" ? "From" : "Before"}</span>}
+              leftSectionWidth={name === "since" ? 44 : 54}
               leftSectionPointerEvents="none"
-              w={name === "since" ? 212 : 222}
+              w={name === "since" ? 216 : 226}
               size="xs"
               type="datetime-local"
-              aria-label={name === "since" ? "Fire time from" : "Fire time before"}
+              aria-label={name === "since" ? "Scheduled from" : "Scheduled before"}
               value={wallOf(params.get(name), zone)}
               onChange={(event) => {
                 const at = fromWall(event.currentTarget.value, zone);

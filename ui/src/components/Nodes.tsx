@@ -35,7 +35,7 @@ export function NodeList({ cluster }: { cluster: ClusterOut }) {
 export function NodeTable({ cluster }: { cluster: ClusterOut }) {
   return (
     <ScrollX label="Nodes">
-      <table className="table">
+      <table className="table stacked">
         <thead>
           <tr>
             <th>Node</th>
@@ -64,20 +64,21 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
                     {node.this && <span className="dim"> this node</span>}
                   </div>
                 </td>
-                <td>
+                <td data-label="Lease">
                   <Lease held={held}>
                     {held
                       ? `Active, ${(node.lease.remaining_ms / 1_000).toFixed(1)} s left`
                       : `Expired ${span(node.lease.remaining_ms)} ago`}
                   </Lease>
                 </td>
-                <td>
+                <td data-label="In flight">
                   <Load value={node.load.in_flight} most={node.load.max_in_flight} />
                 </td>
-                <td>
+                <td data-label="Claimed">
                   <Load value={node.load.held} most={node.load.max_held} />
                 </td>
                 <td
+                  data-label="Clock offset"
                   className={`right nowrap${offset !== null && Math.abs(offset) > BIG_OFFSET ? " tone-warn" : ""}`}
                 >
                   {offset === null ? (
@@ -94,12 +95,18 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
                     </span>
                   )}
                 </td>
-                <td className="right nowrap">{span(node.uptime_ms)}</td>
-                <td>
+                <td data-label="Uptime" className="right nowrap">
+                  {span(node.uptime_ms)}
+                </td>
+                <td data-label="Heartbeat">
                   <RelTime at={node.heartbeat_at} />
                 </td>
-                <td className="num">{node.version}</td>
-                <td className="mono">{node.address}</td>
+                <td data-label="Version" className="num">
+                  {node.version}
+                </td>
+                <td data-label="Address" className="mono">
+                  {node.address}
+                </td>
               </tr>
             );
           })}

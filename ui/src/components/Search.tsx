@@ -24,7 +24,6 @@ export function Search({
   useEffect(() => setTyped(value), [value]);
   return (
     <TextInput
-      miw={190}
       size="xs"
       className="search"
       data-page-search

@@ -194,18 +194,25 @@ function SideInner({
         ))}
       </nav>
       <div className="side-foot">
-        <LiveLine />
+        <div className="side-row">
+          <LiveLine />
+          <a className="side-button" href="/api/docs" target="_blank" rel="noreferrer">
+            API <span className="dim num">{serverVersion}</span>
+          </a>
+        </div>
         <ZoneMenu />
-        <ThemeMenu />
-        <button type="button" className="side-button" onClick={openHelp}>
-          <IconKeyboard size={16} stroke={1.75} aria-hidden="true" /> Shortcuts <kbd>?</kbd>
-        </button>
-        <a className="side-button" href="/api/docs" target="_blank" rel="noreferrer">
-          <IconBook size={16} stroke={1.75} aria-hidden="true" /> API
-          <span className="dim num" style={{ marginLeft: "auto", fontSize: "0.6875rem" }}>
-            {serverVersion}
-          </span>
-        </a>
+        <div className="side-row">
+          <ThemeMenu />
+          <button
+            type="button"
+            className="side-button"
+            aria-label="Shortcuts"
+            data-tip="Keyboard shortcuts (?)"
+            onClick={openHelp}
+          >
+            <IconKeyboard size={16} stroke={1.75} aria-hidden="true" />
+          </button>
+        </div>
         {session.auth === "on" && (
           <button type="button" className="side-button" onClick={() => void session.signOut()}>
             <IconLogout size={16} stroke={1.75} aria-hidden="true" />
@@ -248,7 +255,7 @@ function LiveDot() {
 
 function LiveLine() {
   return (
-    <div style={{ padding: "5px 12px" }} data-testid="live">
+    <div className="side-live" data-testid="live">
       <LiveDot />
     </div>
   );

@@ -26,7 +26,7 @@ export function TagPicker({
   return (
     <>
       <Select
-        w={140}
+        w={104}
         size="xs"
         aria-label="Filter by tag"
         placeholder="Tag"

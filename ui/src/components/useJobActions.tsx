@@ -164,7 +164,7 @@ export function useJobActions(after?: (verb: Verb, done: readonly Named[]) => vo
       ),
       labels: {
         confirm: verb === "remove" ? "Delete" : "Trigger",
-        cancel: verb === "remove" ? "Cancel" : "Cancel",
+        cancel: "Cancel",
       },
       ...(verb === "remove" ? { confirmProps: { color: "red.8" } } : {}),
       onConfirm: () => void run(verb, jobs),

@@ -1,7 +1,7 @@
 import { NativeSelect, TagsInput, Textarea, TextInput } from "@mantine/core";
 import { errorsAt, type Form } from "../lib/form";
 import { jsonProblem } from "../lib/json";
-import { POLICY_HELP } from "../lib/words";
+import { commandRetryNote, POLICY_HELP } from "../lib/words";
 import { PoolInput } from "../pools/PoolInput";
 import { orChosen } from "./choices";
 
@@ -28,9 +28,10 @@ interface Props {
   errors: Errors;
 }
 
-export function retrySummary({ retry }: Form): string {
+export function retrySummary({ retry, target }: Form): string {
   const attempts = retry.max_attempts.trim() || "3";
-  return attempts === "1" || retry.on?.length === 0 ? "Off" : `Up to ${attempts} attempts`;
+  if (attempts === "1" || retry.on?.length === 0) return "Off";
+  return `Up to ${attempts} attempts${commandRetryNote(target.kind, retry.on)}`;
 }
 
 export function policySummary({ overlap, misfire, delivery }: Form): string {
@@ -131,10 +132,10 @@ export function PolicyFields({ form, set, errors }: Props) {
         description={POLICY_HELP.overlap[(form.overlap || "allow") as "allow"]}
         data={orChosen(
           [
-            { value: "allow", label: "allow (default)" },
-            { value: "skip", label: "skip" },
-            { value: "queue", label: "queue" },
-            { value: "replace", label: "replace" },
+            { value: "allow", label: "Allow (default)" },
+            { value: "skip", label: "Skip" },
+            { value: "queue", label: "Queue" },
+            { value: "replace", label: "Replace" },
           ],
           form.overlap || "allow",
         )}
@@ -148,9 +149,9 @@ export function PolicyFields({ form, set, errors }: Props) {
         description={POLICY_HELP.misfire[(form.misfire.policy || "latest") as "latest"]}
         data={orChosen(
           [
-            { value: "latest", label: "latest (default)" },
-            { value: "all", label: "all" },
-            { value: "skip", label: "skip" },
+            { value: "latest", label: "Latest (default)" },
+            { value: "all", label: "All" },
+            { value: "skip", label: "Skip" },
           ],
           form.misfire.policy || "latest",
         )}
@@ -166,8 +167,8 @@ export function PolicyFields({ form, set, errors }: Props) {
         description={POLICY_HELP.delivery[(form.delivery || "at_least_once") as "at_least_once"]}
         data={orChosen(
           [
-            { value: "at_least_once", label: "at least once (default)" },
-            { value: "at_most_once", label: "at most once" },
+            { value: "at_least_once", label: "At least once (default)" },
+            { value: "at_most_once", label: "At most once" },
           ],
           form.delivery || "at_least_once",
         )}

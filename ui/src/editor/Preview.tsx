@@ -67,7 +67,7 @@ export function SchedulePreview({
                     </span>
                     {fire.offset_changed && (
                       <span className="tag tone-warn">
-                        {offsetName(at, data.timezone)} from here on
+                        Changes to {offsetName(at, data.timezone)}
                       </span>
                     )}
                     <span className="end dim">

@@ -4,7 +4,7 @@ import { RelTime } from "../components/Time";
 function activity(attempt: OpenAttemptOut): string {
   if (attempt.waits_for) return `is waiting for ${attempt.waits_for}`;
   if (attempt.phase === "calling") return "is calling the target";
-  return attempt.silent ? "has gone silent" : "is running";
+  return attempt.silent ? "is not responding" : "is running";
 }
 
 /** A deferred attempt that has not ended. */
@@ -18,11 +18,12 @@ export function OpenAttempt({ attempt }: { attempt: OpenAttemptOut }) {
     <div className="attempt grid" style={{ gap: 8 }}>
       <strong>
         Attempt {attempt.number} {activity(attempt)}
+        {typeof attempt.details?.worker === "string" && ` on ${attempt.details.worker}`}
       </strong>
       {attempt.silent && !attempt.waits_for && (
         <div className="note warn">
           Its heartbeat is overdue, but the work may still be running. The execution stays open, and
-          a late result counts.
+          a late result is accepted.
         </div>
       )}
       <dl className="facts">

@@ -56,7 +56,7 @@ export function Output({ one }: { one: ExecutionOut }) {
   }, [data]);
   const sections = data?.sections ?? [];
   if (sections.length === 0 && !one.open_attempt && !error) return null;
-  const status = error ? `Not up to date: ${messageOf(error)}` : data?.live ? "Live" : undefined;
+  const status = error ? `Could not refresh: ${messageOf(error)}` : data?.live ? "Live" : undefined;
   return (
     <Panel title="Output" aside={status}>
       {sections.length === 0 ? (

@@ -122,7 +122,7 @@ export function DeleteButton<F, Out extends Identified>({ editor }: { editor: Ed
     mutationFn: editor.remove,
     onSuccess: () => notifications.show({ message: `${editor.stored?.name} deleted` }),
     onError: (error) =>
-      notifications.show({ color: "red", title: "Not deleted", message: messageOf(error) }),
+      notifications.show({ color: "red", title: "Could not delete", message: messageOf(error) }),
   });
   const confirm = () =>
     modals.openConfirmModal({

@@ -25,6 +25,10 @@ export interface Resource<F, Out> {
   readOnly?: readonly string[];
   /** Replaces the default way to parse a response. */
   read?: (text: string) => Stored<Out>;
+  /** Replaces the request for one item. */
+  fetch?: (ref: string, signal?: AbortSignal) => Promise<string>;
+  /** Replaces the requests that create an item, and that update `base`. */
+  write?: (body: Definition, base: Stored<Out> | null) => Promise<string>;
   /** Omitted for a resource that can only be created. */
   toForm?: (stored: Stored<Out>) => F;
   /** Fields that this omits keep their stored values. It adds local errors to `typos`. */
@@ -84,10 +88,12 @@ function itemPath({ path }: { path: string }, ref: string): string {
 }
 
 export async function load<F, Out>(resource: Resource<F, Out>, ref: string, signal?: AbortSignal) {
-  return parseResponse(resource, await send("get", itemPath(resource, ref), { signal }));
+  const text = resource.fetch?.(ref, signal) ?? send("get", itemPath(resource, ref), { signal });
+  return parseResponse(resource, await text);
 }
 
 export async function create<F, Out>(resource: Resource<F, Out>, body: Definition, key: string) {
+  if (resource.write) return parseResponse(resource, await resource.write(body, null));
   const headers = { "Idempotency-Key": key };
   return parseResponse(resource, await send("post", resource.path, { body, headers }));
 }
@@ -98,10 +104,11 @@ export async function update<F, Out extends Identified>(
   base: Stored<Out>,
   wanted: Definition,
 ) {
+  if (resource.write) return parseResponse(resource, await resource.write(wanted, base));
   const patch = resource.patch ? mergePatch(base.definition, wanted) : null;
   const text = await send(patch ? "patch" : "put", itemPath(resource, refOf(base)), {
     body: patch ?? wanted,
-    headers: base.version === undefined ? {} : { "If-Match": `"${base.version}"` },
+    headers: { "If-Match": `"${base.version}"` },
   });
   return parseResponse(resource, text);
 }

@@ -64,7 +64,7 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
           <>
             <dt>Last success</dt>
             <dd>
-              <RelTime at={success?.last_success_at} none="None on record" />
+              <RelTime at={success?.last_success_at} none="None recorded" />
               {success && of(success)}
             </dd>
             <dt>Last change</dt>

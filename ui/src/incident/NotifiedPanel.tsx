@@ -17,7 +17,7 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
   const items = deliveries.data?.items ?? [];
   const last = items.filter((one) => one === items.find(({ channel }) => channel === one.channel));
   return (
-    <Panel title="Who was notified" flush>
+    <Panel title="Notifications" flush>
       {deliveries.error && !deliveries.data ? (
         <Problem error={deliveries.error} retry={() => void deliveries.refetch()} />
       ) : !deliveries.data ? (
@@ -26,7 +26,7 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
         <>
           {items.every((one) => one.error !== null) && (
             <p className="panel-note wrap">
-              <strong>Nobody.</strong> {whyNobody(incident, items.length > 0)}
+              <strong>Nobody was notified.</strong> {whyNobody(incident, items.length > 0)}
             </p>
           )}
           {items.length > 0 && (
@@ -70,7 +70,7 @@ function DeliveryRow({ delivery }: { delivery: DeliveryOut }) {
         <Link className="name" to={`/channels/${encodeURIComponent(delivery.channel)}`}>
           {delivery.channel}
         </Link>{" "}
-        <span className="dim">{tellingLabel(delivery.telling)}</span>
+        <span className="dim">· {tellingLabel(delivery.telling)}</span>
         {delivery.error && <div className="tone-bad wrap">Not delivered: {delivery.error}</div>}
       </div>
       <span className="end">

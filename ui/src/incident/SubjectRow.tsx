@@ -22,7 +22,7 @@ export function SubjectRow({ subject, incident }: { subject: SubjectOut; inciden
           <Link className="name entry-name" to={pageOf(subject)}>
             {calledOf(subject)}
           </Link>{" "}
-          <span className="dim">{subject.kind}</span> <SilenceMark silence={silence} />
+          <span className="dim">· {subject.kind}</span> <SilenceMark silence={silence} />
           <div className={down ? "tone-bad" : "dim"}>{capital(condition)}</div>
           <div className="subject-links">
             {subject.execution_id && (

@@ -8,7 +8,7 @@ import { Segments } from "../components/Segments";
 import { ClockTime } from "../components/Time";
 import type { Job } from "../lib/definition";
 import { asCurl, asJson, asPython, asYaml } from "../lib/export";
-import { POLICY_HELP } from "../lib/words";
+import { commandRetryNote, POLICY_HELP } from "../lib/words";
 import { poolPage } from "../pools/query";
 import { kindOf, TARGETS } from "../targets";
 
@@ -72,10 +72,14 @@ export function JobDefinition({ job }: { job: Job }) {
           <dd>
             {job.retry.max_attempts === 1
               ? "1 (no retries)"
-              : `Up to ${job.retry.max_attempts}; initial delay ${job.retry.initial}, backoff factor ${job.retry.factor}, maximum delay ${job.retry.max}`}
+              : `Up to ${job.retry.max_attempts}; initial delay ${job.retry.initial}, backoff factor ${job.retry.factor}, maximum delay ${job.retry.max}${commandRetryNote(kindOf(job.target), job.retry.on)}`}
           </dd>
-          <dt>Success</dt>
-          <dd>{job.success.join(", ")}</dd>
+          {kindOf(job.target) !== "command" && (
+            <>
+              <dt>Success</dt>
+              <dd>{job.success.join(", ")}</dd>
+            </>
+          )}
           <dt>Overlap</dt>
           <dd>
             {POLICY_HELP.overlap[job.overlap]} <span className="dim mono">{job.overlap}</span>

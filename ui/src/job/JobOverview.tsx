@@ -13,7 +13,7 @@ import { Segments } from "../components/Segments";
 import { StateMark } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
 import { useZone } from "../lib/prefs";
-import { percent } from "../lib/text";
+import { count, percent } from "../lib/text";
 import { clockTime, dayOf, exactTime, millis, offsetName } from "../lib/time";
 import { oneOf, useUrlState } from "../lib/useUrlState";
 import { outcomeLabel, stateWords, statusWords } from "../lib/words";
@@ -86,7 +86,7 @@ export function JobOverview({ job }: { job: JobOut }) {
             note={data ? `p95 ${millis(data.attempt_duration_ms.p95)}` : ""}
           />
           <Figure
-            label="Lateness p50"
+            label="Start delay p50"
             value={data ? millis(data.lateness_ms.p50) : <Skeleton width={70} height={20} />}
             note={data ? `p95 ${millis(data.lateness_ms.p95)}` : ""}
           />
@@ -132,10 +132,14 @@ function Charts({ job }: { job: JobOut }) {
       {(
         [
           ["Duration with retries", points.duration, "var(--busy-fill)"],
-          ["Lateness", points.lateness, "var(--warn-fill)"],
+          ["Start delay", points.lateness, "var(--warn-fill)"],
         ] as const
       ).map(([title, found, stroke]) => (
-        <Panel key={title} title={title} aside={`last ${found.length || ""} executions`}>
+        <Panel
+          key={title}
+          title={title}
+          aside={found.length > 0 && `last ${count(found.length, "execution")}`}
+        >
           {!history.data ? (
             <Skeleton height={104} />
           ) : found.length === 0 ? (

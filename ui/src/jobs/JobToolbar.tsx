@@ -65,8 +65,8 @@ export const JobToolbar = memo(function JobToolbar({
         aria-label="Last result"
         data={[
           { value: "", label: "Any result" },
-          { value: "failed", label: "Last failed" },
-          { value: "succeeded", label: "Last succeeded" },
+          { value: "failed", label: "Last run failed" },
+          { value: "succeeded", label: "Last run succeeded" },
         ]}
         value={result}
         allowDeselect={false}

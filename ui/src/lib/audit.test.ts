@@ -6,7 +6,9 @@ describe("the audit log in words", () => {
   it.each([
     ["job.pause", "Paused"],
     ["key.revoke", "Revoked"],
-    ["node.join", "Admitted"],
+    ["incident.acknowledge", "Acknowledged"],
+    ["incident.close", "Closed"],
+    ["node.join", "Joined"],
     ["node.leave", "Removed"],
     ["session.create", "Signed in"],
     ["job.of_a_later_version", "job.of_a_later_version"],

@@ -16,10 +16,13 @@ const VERBS: Record<string, string> = {
   set: "Set",
   rekey: "Re-encrypted",
   reveal: "Revealed",
-  join: "Admitted",
+  join: "Joined",
   add: "Added",
   leave: "Removed",
   expire: "Pruned",
+  create_batch: "Created",
+  acknowledge: "Acknowledged",
+  close: "Closed",
 };
 
 const SUBJECTS: Record<string, string> = {

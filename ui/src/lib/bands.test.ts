@@ -20,11 +20,11 @@ const band = (more: Partial<BandOut>): BandOut => ({
 
 it("says what held, and when", () => {
   const words = (more: Partial<BandOut>, named = false) => bandWords(band(more), ZONE, NOW, named);
-  expect(words({})).toBe("No node ran from 02:55 to 05:20");
+  expect(words({})).toBe("Tocsin was down from 02:55 to 05:20");
   expect(words({ since: "2026-12-22T21:00:00Z", until: "2026-12-23T05:00:00Z" })).toBe(
-    "No node ran from Tue 22:00 to Wed 06:00",
+    "Tocsin was down from Tue 22:00 to Wed 06:00",
   );
-  expect(words({ until: "2026-12-24T01:55:40Z" })).toBe("No node ran at 02:55");
+  expect(words({ until: "2026-12-24T01:55:40Z" })).toBe("Tocsin was down at 02:55");
   const pause = { kind: "pause", by: "ana", job_name: "import", until: null } as const;
   expect(words(pause)).toBe("Paused by ana, since 02:55");
   expect(words(pause, true)).toBe("import paused by ana, since 02:55");

@@ -13,10 +13,11 @@ export function stretch(band: BandOut, zone: string, now: number): string {
   return `${begins} to ${sameDay ? clockTime(until, zone, false) : moment(until, zone, now)}`;
 }
 
-/** What a band says: `No node ran from Thu 02:55 to 05:20`; with `named` also what it concerned. */
+/** What a band says: `Tocsin was down from Thu 02:55 to 05:20`; with `named` also what it concerned. */
 export function bandWords(band: BandOut, zone: string, now: number, named = false): string {
   const when = stretch(band, zone, now);
-  if (band.kind === "outage") return `No node ran ${when.includes(" to ") ? "from " : ""}${when}`;
+  if (band.kind === "outage")
+    return `Tocsin was down ${when.includes(" to ") ? "from " : ""}${when}`;
   if (band.kind === "pause") {
     const what = named && band.job_name ? `${band.job_name} paused` : "Paused";
     return `${what}${band.by ? ` by ${band.by}` : ""}, ${when}`;

@@ -3,7 +3,7 @@ import type { Role } from "../api/session";
 export interface NavItem {
   path: string;
   label: string;
-  group: "Watch" | "Work" | "Alerts" | "System";
+  group: "Status" | "Workloads" | "Alerts" | "System";
   /** The key that follows `g`. */
   key: string;
   /** Shown only where the server has it: `/api/v1/<feature>`. */
@@ -13,15 +13,15 @@ export interface NavItem {
 
 /** Every place there is, in its order; what the server does not have is not shown. */
 export const NAV: readonly NavItem[] = [
-  { path: "/", label: "Overview", group: "Watch", key: "o" },
-  { path: "/incidents", label: "Incidents", group: "Watch", key: "i", feature: "incidents" },
-  { path: "/timeline", label: "Timeline", group: "Watch", key: "t" },
-  { path: "/reliability", label: "Reliability", group: "Watch", key: "y" },
-  { path: "/jobs", label: "Jobs", group: "Work", key: "j" },
-  { path: "/executions", label: "Executions", group: "Work", key: "e" },
-  { path: "/monitors", label: "Monitors", group: "Work", key: "m", feature: "monitors" },
-  { path: "/pools", label: "Pools", group: "Work", key: "p", feature: "pools" },
-  { path: "/runners", label: "Runners", group: "Work", key: "u", feature: "runners" },
+  { path: "/", label: "Overview", group: "Status", key: "o" },
+  { path: "/incidents", label: "Incidents", group: "Status", key: "i", feature: "incidents" },
+  { path: "/timeline", label: "Timeline", group: "Status", key: "t" },
+  { path: "/reliability", label: "Reliability", group: "Status", key: "y" },
+  { path: "/jobs", label: "Jobs", group: "Workloads", key: "j" },
+  { path: "/executions", label: "Executions", group: "Workloads", key: "e" },
+  { path: "/monitors", label: "Monitors", group: "Workloads", key: "m", feature: "monitors" },
+  { path: "/pools", label: "Pools", group: "Workloads", key: "p", feature: "pools" },
+  { path: "/runners", label: "Runners", group: "Workloads", key: "u", feature: "runners" },
   { path: "/channels", label: "Channels", group: "Alerts", key: "h", feature: "channels" },
   { path: "/rules", label: "Rules", group: "Alerts", key: "r", feature: "rules" },
   { path: "/silences", label: "Silences", group: "Alerts", key: "q", feature: "silences" },
@@ -57,7 +57,7 @@ export const NAV: readonly NavItem[] = [
 export const ALL_NAMESPACES: NavItem = {
   path: "/namespaces",
   label: "All namespaces",
-  group: "Watch",
+  group: "Status",
   key: "a",
 };
 

@@ -11,11 +11,11 @@ it("counts in words", () => {
 
 it("never rounds a failure away", () => {
   expect([1, 0.99999, 0.5, 0.00001, 0, null].map((ratio) => percent(ratio))).toEqual([
-    "100 %",
-    "99.9 %",
-    "50.0 %",
-    "0.1 %",
-    "0 %",
+    "100%",
+    "99.9%",
+    "50.0%",
+    "0.1%",
+    "0%",
     "–",
   ]);
 });

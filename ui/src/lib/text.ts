@@ -8,12 +8,12 @@ export function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** `99.2 %`, `100 %` only where nothing failed. */
+/** `99.2%`, `100%` only where nothing failed. */
 export function percent(ratio: number | null | undefined): string {
   if (ratio === null || ratio === undefined) return "–";
-  if (ratio === 1 || ratio === 0) return `${ratio * 100} %`;
+  if (ratio === 1 || ratio === 0) return `${ratio * 100}%`;
   const shown = Math.min(99.9, Math.max(0.1, ratio * 100));
-  return `${shown.toFixed(1)} %`;
+  return `${shown.toFixed(1)}%`;
 }
 
 /** A rate per minute with as many digits as it deserves. */

@@ -27,7 +27,7 @@ const FINE: Facts = {
 
 describe("is everything fine?", () => {
   it("says so only where it is", () => {
-    expect(verdict(FINE)).toMatchObject({ tone: "good", title: "Everything is fine" });
+    expect(verdict(FINE)).toMatchObject({ tone: "good", title: "All systems operational" });
   });
 
   // Each of these alone keeps it from saying that all is well.
@@ -74,7 +74,7 @@ describe("is everything fine?", () => {
       "monitors alone",
       { jobs: { active: 0, paused: 0, completed: 0, cancelled: 0 }, monitors: 2 },
       "good",
-      "Everything is fine",
+      "All systems operational",
     ],
     [
       "nothing at all",

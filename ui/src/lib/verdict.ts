@@ -84,7 +84,7 @@ export function verdict(facts: Facts): Verdict {
           : acknowledged === 0
             ? incidents === 1
               ? "Not acknowledged yet."
-              : "No incident is acknowledged yet."
+              : "None acknowledged yet."
             : `${acknowledged} of ${count(incidents, "incident")} acknowledged.`,
     };
   }
@@ -134,7 +134,7 @@ export function verdict(facts: Facts): Verdict {
   ];
   return {
     tone: "good",
-    title: "Everything is fine",
+    title: "All systems operational",
     detail: `${watched.filter(Boolean).join(" and ")}, nothing down.`,
   };
 }

@@ -32,7 +32,7 @@ export function reasonWords(reason: string | null): string {
   const known: Record<Reason, string> = {
     misfire: "the run was missed",
     overlap: "the previous run was still in progress",
-    queue_full: "the queue was full (10 runs)",
+    queue_full: "the queue was full",
     paused: "the job was paused",
     deleted: "the job was deleted",
     changed: "the job was changed",
@@ -53,7 +53,7 @@ export function reasonLabel(reason: string): string {
     deleted: "job deleted",
     changed: "job changed",
     replaced: "replaced",
-    requested: "on request",
+    requested: "by user",
     lost: "node lost",
   };
   return known[reason as Reason] ?? reason;
@@ -96,9 +96,9 @@ export function outcomeLabel(one: {
 /** What asked for an execution. */
 export function triggerLabel(trigger: string): string {
   const known: Record<TriggerKind, string> = {
-    schedule: "schedule",
-    manual: "manual",
-    retry: "retry",
+    schedule: "Schedule",
+    manual: "Manual",
+    retry: "Retry",
   };
   return known[trigger as TriggerKind] ?? trigger;
 }
@@ -123,12 +123,12 @@ interface Explanation {
 /** For attempts that went on after a 202 response. */
 const DEFERRED: Record<string, Explanation> = {
   timeout: {
-    title: "The target did not report in time",
+    title: "Target did not report in time",
     what: "It accepted the work, but a heartbeat or the result was overdue.",
     todo: "Check that the work is running and can reach Tocsin's public URL, or raise the timeouts.",
   },
   exception: {
-    title: "The target reported a failure",
+    title: "Target reported a failure",
     what: "It accepted the work, and could not complete it.",
     todo: "See the attempt's error and the output.",
   },
@@ -154,17 +154,17 @@ export function explain(kind: string, status: number | null): Explanation {
       todo: "Check that the service is listening on this host and port, and that no firewall blocks it.",
     },
     exit: {
-      title: "The command failed",
+      title: "Command failed",
       what: "It was killed by a signal, or exited with a status that does not count as success.",
       todo: "Read its output. If the status is expected, add it to the job's exit codes.",
     },
     not_started: {
-      title: "The command did not start",
+      title: "Command did not start",
       what: "The runner refused it, could not start it, or did not take it in time.",
-      todo: "Check the error below, the Runners page and the runner's local file.",
+      todo: "Check the error below, the Runners page and the runner's configuration file.",
     },
     runner_lost: {
-      title: "The outcome is unknown",
+      title: "Outcome unknown",
       what: "The runner lost track of the command, for example because its host restarted.",
       todo: "Check what the command has done before you retry it.",
     },
@@ -199,7 +199,7 @@ export function explain(kind: string, status: number | null): Explanation {
       todo: "An administrator can allow the network with TOCSIN_EGRESS_ALLOW.",
     },
     exception: {
-      title: "The function raised an exception",
+      title: "Function raised an exception",
       what: "The function started but did not complete.",
       todo: "See the traceback of the attempt.",
     },
@@ -265,3 +265,8 @@ export const POLICY_HELP = {
     at_most_once: "Never resend a call. A call may be lost.",
   },
 } as const;
+
+/** Qualifies a number of attempts: a failed command is retried only if `on` has `exit`. */
+export function commandRetryNote(kind: string, on: readonly string[] | null): string {
+  return kind === "command" && !on?.includes("exit") ? " (failed commands are not retried)" : "";
+}

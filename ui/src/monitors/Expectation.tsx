@@ -15,7 +15,7 @@ export function Expectation({ monitor }: { monitor: MonitorOut }) {
     <Panel title="Settings">
       <dl className="facts">
         <dt>Schedule</dt>
-        <dd>{monitor.schedule?.description ?? "None; only failures and timeouts alert"}</dd>
+        <dd>{monitor.schedule?.description ?? "None (alerts on failures and timeouts only)"}</dd>
         {monitor.schedule && (
           <>
             <dt>Grace period</dt>
@@ -26,8 +26,9 @@ export function Expectation({ monitor }: { monitor: MonitorOut }) {
         <dd>{monitor.longest_run ?? "Until the next deadline, up to 24 hours"}</dd>
         <dt>Down after</dt>
         <dd>
-          {count(failures, "failure")}
-          {monitor.schedule && ` or ${count(misses, "miss", "misses")}`} in a row
+          {count(failures, failures > 1 ? "consecutive failure" : "failure")}
+          {monitor.schedule &&
+            ` or ${count(misses, misses > 1 ? "consecutive missed run" : "missed run")}`}
         </dd>
         {monitor.stale_after && (
           <>

@@ -31,7 +31,11 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
           {(monitor.links.length > 0 || monitor.owner) && (
             <div className="help">
               <Links links={monitor.links} />
-              {monitor.owner && <span className="dim">Owner: {monitor.owner}</span>}
+              {monitor.owner && (
+                <span className="dim" style={{ display: "inline-block" }}>
+                  Owner: {monitor.owner}
+                </span>
+              )}
             </div>
           )}
         </div>
@@ -54,16 +58,16 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
         )}
         <Figure
           label="Last report"
-          value={<RelTime at={monitor.last_report_at} none="none" />}
+          value={<RelTime at={monitor.last_report_at} none="–" />}
           note={monitor.last_report_at ? <ClockTime at={monitor.last_report_at} /> : "never"}
         />
         <Figure
-          label={overdue ? "Was due" : "Next due"}
+          label={overdue ? "Overdue" : "Next due"}
           value={<RelTime at={monitor.due_at} none="–" />}
           note={
             monitor.deadline_at ? (
               <>
-                by <ClockTime at={monitor.deadline_at} /> at the latest
+                deadline <ClockTime at={monitor.deadline_at} />
               </>
             ) : monitor.status === "paused" ? (
               "paused"

@@ -24,7 +24,7 @@ export const MonitorToolbar = memo(function MonitorToolbar({
     <div className="toolbar">
       <Search
         label="Search monitors"
-        placeholder="Name, title or description"
+        placeholder="Name or description"
         value={text}
         onChange={(value) => change({ text: value })}
       />
@@ -52,7 +52,7 @@ export const MonitorToolbar = memo(function MonitorToolbar({
       <Segments
         label="Sort by"
         data={[
-          { value: "health", label: "Worst first" },
+          { value: "health", label: "Unhealthy first" },
           { value: "name", label: "Name (A-Z)" },
         ]}
         value={byName ? "name" : "health"}

@@ -28,7 +28,7 @@ type Writer = (of: Reported & { ping: string; cron: string }) => Omit<Snippet, "
 
 const WRITERS: Record<string, Writer> = {
   crontab: ({ ping, cron, timezone }) => ({
-    hint: `Wrap your command in both calls. Cron uses its machine's time zone; this monitor uses ${timezone}.`,
+    hint: `Put your command between the two pings. Cron uses its machine's time zone; this monitor uses ${timezone}.`,
     text: `${cron} ${CURL} ${ping}/start; ${COMMAND}; ${CURL} ${ping}/$?`,
   }),
 

@@ -26,14 +26,16 @@ it("says how a monitor is and since when", () => {
   expect(how({ reason: "failed", failures_in_a_row: 2, since: "2026-12-22T00:30:00Z" })).toBe(
     "Failing since Tue 01:30, 2 in a row",
   );
-  expect(how({ reason: "missed", due_at: "2026-12-24T01:00:00Z" })).toBe("Missed the run of 02:00");
+  expect(how({ reason: "missed", due_at: "2026-12-24T01:00:00Z" })).toBe(
+    "Missed the run due 02:00",
+  );
   expect(
     how({
       reason: "missed",
       since: "2026-12-22T00:30:00Z",
       last_report_at: "2026-12-23T00:00:00Z",
     }),
-  ).toBe("Down since Tue 01:30: it missed a run");
+  ).toBe("Down since Tue 01:30: missed a run");
   expect(how({ health: "up" })).toBe("Up since 01:30");
   expect(how({ health: "paused", paused_until: "2026-12-25T07:00:00Z" })).toBe(
     "Paused until Fri 08:00",
@@ -45,7 +47,7 @@ it("says by when a report is expected", () => {
   expect(how({ health: "late", ...due })).toBe(
     "Late: expected 09:55, down at 10:05 without a report",
   );
-  expect(how({ health: "new", ...due })).toBe("Waiting for its first report, by 10:05");
+  expect(how({ health: "new", ...due })).toBe("Waiting for the first report, due by 10:05");
   expect(how({ health: "new", deadline_at: "2026-12-24T08:00:00Z" })).toBe(
     "Never reported, expected by 09:00",
   );

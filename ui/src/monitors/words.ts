@@ -41,16 +41,14 @@ export function conditionOf(monitor: Facts, zone: string, now: number): string {
       `Late: expected ${when(monitor.due_at)}, ${deadline ? `down at ${when(deadline)} without a report` : "no report yet"}`,
     unknown: () =>
       monitor.reason === "silent"
-        ? `Unknown since ${since}: it was due during a Tocsin outage`
-        : `Unknown since ${since}: waiting for its next report`,
+        ? `Unknown since ${since}: due during a Tocsin outage`
+        : `Unknown since ${since}: waiting for the next report`,
     new: () =>
       deadline && Date.parse(deadline) < now
         ? `Never reported, expected by ${when(deadline)}`
-        : `Waiting for its first report${deadline ? `, by ${when(deadline)}` : ""}`,
+        : `Waiting for the first report${deadline ? `, due by ${when(deadline)}` : ""}`,
     paused: () =>
-      monitor.paused_until
-        ? `Paused until ${when(monitor.paused_until)}`
-        : `Paused since ${since}, until resumed`,
+      monitor.paused_until ? `Paused until ${when(monitor.paused_until)}` : `Paused since ${since}`,
     up: () => `Up since ${since}`,
   };
   return known[monitor.health as Health]?.() ?? `${capital(monitor.health)} since ${since}`;
@@ -64,10 +62,10 @@ function troubleOf(monitor: Facts, when: (at: string | null) => string): string 
     // A start since then has moved the due time on.
     missed:
       Date.parse(monitor.last_report_at ?? "") > Date.parse(monitor.since)
-        ? `Down since ${since}: it missed a run`
-        : `Missed the run of ${when(monitor.due_at)}`,
+        ? `Down since ${since}: missed a run`
+        : `Missed the run due ${when(monitor.due_at)}`,
     overrun: `Running too long since ${since}`,
-    stale: `Stale since ${since}: its heartbeats stopped`,
+    stale: `No heartbeat since ${since}`,
   };
   return known[monitor.reason as Trouble] ?? `Down since ${since}`;
 }
@@ -79,8 +77,8 @@ export function reasonOf(health: string, reason: string | null): string {
     missed: "a run was missed",
     overrun: "a run took too long",
     stale: "heartbeats stopped",
-    never_reported: "it never reported",
-    silent: "it was due during a Tocsin outage",
+    never_reported: "never reported",
+    silent: "due during a Tocsin outage",
   };
   if (reason !== null) return known[reason as Trouble] ?? reason;
   return health === "up" ? "report received" : health === "late" ? "no report when due" : "";

@@ -31,7 +31,7 @@ export function DownNow({
   const hidden = incidents.length - SHOWN;
   return (
     <>
-      <ul className="entries" aria-label="What is down">
+      <ul className="entries" aria-label="Current problems">
         {incidents
           .toSorted(byWeight)
           .slice(0, SHOWN)

@@ -14,7 +14,7 @@ function useAxis(windowMs: number, step: number): [number, number] {
   return [until - windowMs, until];
 }
 
-const RESULTS = ["succeeded", "failed", "did not run"] as const;
+const RESULTS = ["succeeded", "failed", "missed"] as const;
 
 interface ChartProps {
   minutes: readonly MinuteOut[];
@@ -58,7 +58,7 @@ export function EndedChart({ minutes, windowMs, step }: ChartProps) {
           <br />
           {bar.values[1]?.toLocaleString("en")} failed
           <br />
-          {bar.values[2]?.toLocaleString("en")} did not run
+          {bar.values[2]?.toLocaleString("en")} missed
         </>
       )}
     />
@@ -88,7 +88,7 @@ export function LatenessChart({ minutes, windowMs, step }: ChartProps) {
       until={until}
       height={132}
       log
-      label={`How late calls left: ${valuesInWords(points, ["p50", "p99"], millis)}`}
+      label={`Start delay: ${valuesInWords(points, ["p50", "p99"], millis)}`}
       series={[
         { label: "p50", stroke: "var(--busy-fill)" },
         { label: "p99", stroke: "var(--warn-fill)" },
@@ -107,5 +107,5 @@ export function LatenessChart({ minutes, windowMs, step }: ChartProps) {
 }
 
 function Nothing({ of }: { of: number }) {
-  return <div className="chart-empty">Nothing ended within the last {span(of)}.</div>;
+  return <div className="chart-empty">No executions finished in the last {span(of)}.</div>;
 }

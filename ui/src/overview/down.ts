@@ -63,7 +63,7 @@ function verbOf({ kind, trouble }: Sick): string {
     overrun: "is running too long",
     stale: "stopped sending heartbeats",
     never_reported: "never reported",
-    silent: "is silent",
+    silent: "has not reported since an outage",
   };
   return known[trouble] ?? "is down";
 }

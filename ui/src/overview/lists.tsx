@@ -60,7 +60,7 @@ export function Missed() {
           </Link>
           <span
             className="dim cut beside"
-            data-tip={`${one.skipped_count && one.skipped_count > 1 ? `${count(one.skipped_count, "fire")}: ` : ""}${reasonWords(one.reason)}`}
+            data-tip={`${one.skipped_count && one.skipped_count > 1 ? `${count(one.skipped_count, "run")}: ` : ""}${reasonWords(one.reason)}`}
           >
             {one.skipped_count && one.skipped_count > 1 ? `${one.skipped_count}× ` : ""}
             {one.reason ? reasonLabel(one.reason) : stateWords(one.state).label}

@@ -26,7 +26,7 @@ export default function Audit() {
           ) : items.length === 0 ? (
             <div className="blank">No audit entries yet.</div>
           ) : (
-            <table className="table">
+            <table className="table stacked">
               <thead>
                 <tr>
                   <th>Time</th>
@@ -41,17 +41,23 @@ export default function Audit() {
                 {items.map((one, index) => (
                   <tr key={one.id ?? index}>
                     <td className="nowrap">{one.at && <ClockTime at={one.at} />}</td>
-                    <td className="nowrap" title={one.actor.type}>
+                    <td data-label="Actor" className="nowrap" title={one.actor.type}>
                       {one.actor.name}
                     </td>
-                    <td className="nowrap" data-tip={one.action}>
+                    <td data-label="Action" className="nowrap" data-tip={one.action}>
                       {actionWords(one.action)}
                     </td>
-                    <td className="audit-on" title={one.subject.id ?? undefined}>
+                    <td
+                      data-label="Resource"
+                      className="audit-on"
+                      title={one.subject.id ?? undefined}
+                    >
                       <span className="dim">{subjectWords(one.subject.type)}</span>{" "}
                       {one.subject.name}
                     </td>
-                    <td className="dim nowrap">{one.address ?? "–"}</td>
+                    <td data-label="Source" className="dim nowrap">
+                      {one.address ?? "–"}
+                    </td>
                     <td className="dim audit-rest">
                       <Details lines={linesOf(one)} />
                     </td>

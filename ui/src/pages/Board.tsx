@@ -43,7 +43,7 @@ export default function Board() {
             />
             <NativeSelect
               label="Channel"
-              description="Incoming webhooks cannot carry a board."
+              description="Incoming webhooks do not support boards."
               data={orChosen(slack, editor.form.channel)}
               {...editor.input("channel")}
             />
@@ -64,7 +64,7 @@ export default function Board() {
             />
             <ZoneSelect
               span={4}
-              description="For the window and the days."
+              description="Applies to the window and days."
               value={editor.form.timezone}
               error={errorsAt(editor.errors, "timezone")}
               onChange={(timezone) => editor.set({ timezone })}

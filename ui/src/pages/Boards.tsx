@@ -64,7 +64,7 @@ function Row({ board }: { board: BoardOut }) {
           {board.title}
         </Link>{" "}
         <span className="dim">
-          {board.title !== board.name && board.name}
+          {board.title !== board.name && `· ${board.name}`}
           {!board.enabled && " · disabled"}
         </span>
         <div>

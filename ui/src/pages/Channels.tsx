@@ -75,7 +75,7 @@ function Row({ channel, title }: { channel: ChannelOut; title: string }) {
         <Link className="name entry-name" to={`/channels/${encodeURIComponent(channel.name)}`}>
           {channel.name}
         </Link>{" "}
-        <span className="dim">{title}</span>
+        <span className="dim">· {title}</span>
         <div style={{ display: "flex", gap: "0 12px", flexWrap: "wrap" }}>
           <ChannelState channel={channel} />
           {channel.default && <span className="dim">default channel</span>}

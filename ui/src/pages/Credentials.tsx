@@ -1,6 +1,7 @@
 import { Button, Modal, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
+import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { ask } from "../api/client";
 import { messageOf } from "../api/problem";
@@ -29,7 +30,7 @@ export default function Credentials() {
   const remove = useMutation({
     mutationFn: (name: string) => ask("DELETE", `${CREDENTIALS}/${name}`),
     onError: (failure) =>
-      notifications.show({ color: "red", title: "Not deleted", message: messageOf(failure) }),
+      notifications.show({ color: "red", title: "Could not delete", message: messageOf(failure) }),
     onSettled: () => refetch(),
   });
   const confirmDelete = (name: string) =>
@@ -52,7 +53,11 @@ export default function Credentials() {
         <div className="actions">
           <Guarded reason={refused}>
             {(disabled) => (
-              <Button disabled={disabled} onClick={() => change({ new: "1" })}>
+              <Button
+                disabled={disabled}
+                onClick={() => change({ new: "1" })}
+                leftSection={<IconPlus size={15} aria-hidden="true" />}
+              >
                 New credential
               </Button>
             )}
@@ -71,7 +76,7 @@ export default function Credentials() {
               CA.
             </div>
           ) : (
-            <table className="table">
+            <table className="table stacked">
               <thead>
                 <tr>
                   <th>Name</th>
@@ -90,9 +95,13 @@ export default function Credentials() {
                       <span className="mono">{one.name}</span>
                       {one.error && <div style={{ color: "var(--bad)" }}>{one.error}</div>}
                     </td>
-                    <td>{TYPES[one.type].label}</td>
-                    <td className="mono">{one.origins.join(" ")}</td>
-                    <td>{one.expires_at && <RelTime at={one.expires_at} />}</td>
+                    <td data-label="Type">{TYPES[one.type].label}</td>
+                    <td data-label="Origins" className="mono">
+                      {one.origins.join(" ")}
+                    </td>
+                    <td data-label="Certificate expiry">
+                      {one.expires_at && <RelTime at={one.expires_at} />}
+                    </td>
                     <td className="right nowrap">
                       {refused === null && (
                         <>

@@ -41,7 +41,7 @@ function JobForm({ editor, title }: { editor: Editor<Form, JobOut>; title?: stri
   const trial = useMutation({
     mutationFn: async () => tryJob(editor.validated()),
     onMutate: () => editor.setProblem(null),
-    onError: (error) => editor.setProblem({ title: "Test not sent", error }),
+    onError: (error) => editor.setProblem({ title: "Could not send the test", error }),
   });
   return (
     <FormPage

@@ -22,15 +22,9 @@ import { useZone } from "../lib/prefs";
 import { count } from "../lib/text";
 import { exactTime, millis } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
-import { afterFailure, reasonWords, stateWords } from "../lib/words";
+import { afterFailure, reasonWords, stateWords, triggerLabel } from "../lib/words";
 import { PoolWait } from "../pools/PoolWait";
 import { NotFound } from "./NotFound";
-
-const TRIGGERS: Record<string, string> = {
-  schedule: "Schedule",
-  manual: "Manual",
-  retry: "Retry",
-};
 
 /** An attempt is stored when it ends: until then nothing can be told of it. */
 const UNDER_WAY = "A call is in progress. It appears here when it finishes.";
@@ -88,14 +82,9 @@ function Found({ one }: { one: ExecutionOut }) {
       <div className="grid">
         <section className="panel" aria-label="Statistics">
           <div className="figures" style={{ borderTop: 0 }}>
+            <Figure label="Trigger" value={triggerLabel(one.trigger)} />
             <Figure
-              label="Trigger"
-              value={
-                <small style={{ color: "inherit" }}>{TRIGGERS[one.trigger] ?? one.trigger}</small>
-              }
-            />
-            <Figure
-              label="Lateness"
+              label="Start delay"
               value={one.lateness_ms === null ? "–" : millis(one.lateness_ms)}
             />
             <Figure
@@ -135,7 +124,7 @@ function Found({ one }: { one: ExecutionOut }) {
               <span className="dim mono">{one.reason}</span>
               {one.skipped_count !== null && one.skipped_count > 1 && one.skipped_until && (
                 <div>
-                  Covers {count(one.skipped_count, "fire time")}, until{" "}
+                  Covers {count(one.skipped_count, "scheduled run")}, until{" "}
                   {exactTime(Date.parse(one.skipped_until), zone)}.
                 </div>
               )}
@@ -156,7 +145,7 @@ function Found({ one }: { one: ExecutionOut }) {
           <Panel
             title="Attempts"
             flush
-            aside={one.attempts.length > 1 ? "same time scale" : undefined}
+            aside={one.attempts.length > 1 ? "Bars share one scale" : undefined}
           >
             {one.open_attempt && <OpenAttempt attempt={one.open_attempt} />}
             {one.attempts.length === 0 && !one.open_attempt && (
@@ -292,7 +281,7 @@ function Actions({ one }: { one: ExecutionOut }) {
     modals.openConfirmModal({
       title: "End this execution without confirmation?",
       children: (
-        <Text size="sm">The work may still be running, and the next run can start beside it.</Text>
+        <Text size="sm">The work may still be running, and the next run may overlap with it.</Text>
       ),
       labels: { confirm: "End execution", cancel: "Keep waiting" },
       confirmProps: { color: "red.8" },

@@ -1,7 +1,7 @@
 import { Button, Modal, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
-import { IconKey, IconRefresh, IconTrash } from "@tabler/icons-react";
+import { IconPlus, IconRefresh, IconTrash } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { type CreatedKey, KeyForm } from "../access/KeyForm";
@@ -58,7 +58,7 @@ export default function Keys() {
           <Guarded reason={refusal("admin")}>
             {(disabled) => (
               <Button
-                leftSection={<IconKey size={15} aria-hidden="true" />}
+                leftSection={<IconPlus size={15} aria-hidden="true" />}
                 disabled={disabled}
                 onClick={() => change({ new: "1" })}
               >
@@ -75,7 +75,7 @@ export default function Keys() {
           {!keys.data ? (
             <Lines />
           ) : (
-            <table className="table">
+            <table className="table stacked">
               <thead>
                 <tr>
                   <th>Name</th>
@@ -94,19 +94,21 @@ export default function Keys() {
                 {keys.data.items.map((key) => (
                   <tr key={key.id}>
                     <td style={{ fontWeight: 550 }}>{key.name}</td>
-                    <td className="mono">{key.prefix}…</td>
-                    <td>
+                    <td data-label="Prefix" className="mono">
+                      {key.prefix}…
+                    </td>
+                    <td data-label="Role">
                       {key.role}
                       <div className="dim">{restrictionsOf(key)}</div>
                     </td>
-                    <td>{key.namespace === "*" ? "all" : key.namespace}</td>
-                    <td>
+                    <td data-label="Namespace">{key.namespace === "*" ? "all" : key.namespace}</td>
+                    <td data-label="Created">
                       <RelTime at={key.created_at} />
                     </td>
-                    <td>
+                    <td data-label="Last used">
                       <RelTime at={key.last_used_at} none="never" />
                     </td>
-                    <td>
+                    <td data-label="Expires">
                       {key.status !== "active" ? (
                         <span className="tone-bad">{key.status}</span>
                       ) : (

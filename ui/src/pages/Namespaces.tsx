@@ -2,14 +2,16 @@ import { IconCheck } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { IncidentMark } from "../alerts/Severity";
 import { SilenceMark } from "../alerts/Silenced";
-import { byWeight, titleOf } from "../alerts/words";
+import { byWeight, conditionOf, titleOf } from "../alerts/words";
 import { api, take } from "../api/client";
-import type { NamespaceSummaryOut } from "../api/schema";
+import type { NamespaceSummaryOut, SubjectOut } from "../api/schema";
 import { Figure, Lines } from "../components/Panel";
 import { Problem } from "../components/Problem";
 import { RelTime } from "../components/Time";
+import { serverTime } from "../lib/clock";
 import { hrefOf } from "../lib/namespace";
-import { count, percent } from "../lib/text";
+import { useZone } from "../lib/prefs";
+import { capital, count, percent } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 
 /** The state of every namespace that the key can access, those with incidents first. */
@@ -92,7 +94,7 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
                   {titleOf(one)}
                 </a>{" "}
                 <SilenceMark silence={one.silences[0]} />
-                <div className="dim cut">{one.subjects[0]?.error}</div>
+                <Cause subject={one.subjects[0]} />
                 {one.acknowledged_at && (
                   <div className="dim wrap">Acknowledged by {one.acknowledged_by}</div>
                 )}
@@ -108,5 +110,16 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
         </a>
       )}
     </section>
+  );
+}
+
+/** The error of a job or monitor or, if it has none, what it has missed. */
+function Cause({ subject }: { subject: SubjectOut | undefined }) {
+  const zone = useZone();
+  if (!subject) return null;
+  return (
+    <div className="dim cut">
+      {subject.error ?? capital(conditionOf(subject, zone, serverTime.now()))}
+    </div>
   );
 }

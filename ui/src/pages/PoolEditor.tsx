@@ -45,7 +45,7 @@ export default function PoolEditor() {
             <TextInput
               label="Concurrency"
               description="Attempts that may run at once. 0 pauses the pool."
-              placeholder="no limit"
+              placeholder="No limit"
               inputMode="numeric"
               {...editor.input("concurrency", 6)}
             />
@@ -58,13 +58,13 @@ export default function PoolEditor() {
             <TextInput
               label="Rate"
               description="Such as 10/second, 600/minute or 1000/hour."
-              placeholder="no limit"
+              placeholder="No limit"
               {...editor.input("rate", 6)}
             />
             <TextInput
               label="Burst"
               description="Attempts that may start together."
-              placeholder="evenly spaced"
+              placeholder="Evenly spaced"
               inputMode="numeric"
               {...editor.input("burst", 6)}
             />

@@ -1,3 +1,4 @@
+import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { useSession } from "../api/session";
@@ -19,12 +20,16 @@ export default function Pools() {
       <div className="page-head">
         <div>
           <h1>Pools</h1>
-          <div className="dim">Limits on concurrency and rate that jobs share on all nodes.</div>
+          <div className="dim">Concurrency and rate limits that jobs share across all nodes.</div>
         </div>
         <div className="actions">
           <Guarded reason={refused}>
             {(disabled) => (
-              <LinkButton to="/pools/new" disabled={disabled}>
+              <LinkButton
+                to="/pools/new"
+                leftSection={<IconPlus size={15} aria-hidden="true" />}
+                disabled={disabled}
+              >
                 New pool
               </LinkButton>
             )}
@@ -43,7 +48,7 @@ export default function Pools() {
               within the rate limit of an API.
             </div>
           ) : (
-            <table className="table">
+            <table className="table stacked">
               <thead>
                 <tr>
                   <th>Name</th>
@@ -57,15 +62,21 @@ export default function Pools() {
                 {data.items.map((one) => (
                   <tr key={one.name}>
                     <td>
-                      <Link className="name" to={poolPage(one.name)}>
+                      <Link className="name entry-name" to={poolPage(one.name)}>
                         {one.name}
                       </Link>
                       {one.description && <div className="dim">{one.description}</div>}
                     </td>
-                    <td>{limitsOf(one)}</td>
-                    <td className="right num">{one.running.toLocaleString("en")}</td>
-                    <td className="right num">{one.waiting.toLocaleString("en")}</td>
-                    <td>{one.waiting_since && <RelTime at={one.waiting_since} />}</td>
+                    <td data-label="Limits">{limitsOf(one)}</td>
+                    <td data-label="Running" className="right num">
+                      {one.running.toLocaleString("en")}
+                    </td>
+                    <td data-label="Waiting" className="right num">
+                      {one.waiting.toLocaleString("en")}
+                    </td>
+                    <td data-label="Waiting since">
+                      {one.waiting_since && <RelTime at={one.waiting_since} />}
+                    </td>
                   </tr>
                 ))}
               </tbody>

@@ -233,7 +233,7 @@ function Breakdown({ report, more }: { report: ReliabilityOut; more: (() => void
           {rows.length < total && (
             <span className="dim">
               Showing the {rows.length.toLocaleString("en")} least reliable of{" "}
-              {total.toLocaleString("en")}. The CSV has all.
+              {total.toLocaleString("en")}. Export CSV for the full list.
             </span>
           )}
           {rows.length < total && more && (

@@ -32,7 +32,11 @@ export default function Rules() {
       }
     },
     onError: (error) =>
-      notifications.show({ color: "red", title: "Not moved", message: messageOf(error) }),
+      notifications.show({
+        color: "red",
+        title: "Could not move the rule",
+        message: messageOf(error),
+      }),
     onSettled: () => client.invalidateQueries({ queryKey: ["rules"] }),
   });
   return (
@@ -107,7 +111,7 @@ function Row({
           {scopeTitle(rule.when)}
         </Link>{" "}
         <span className="dim">
-          {rule.name}
+          · {rule.name}
           {!rule.enabled && " · disabled"}
         </span>
         <div>{ruleWords(ruleFormOf(rule)).join(" ")}</div>
@@ -145,7 +149,7 @@ function Otherwise({ any }: { any: boolean }) {
     <li className="entry">
       <span className="entry-number" />
       <div className="entry-text">
-        <span className="entry-name">{any ? "Everything else" : "Everything"}</span>
+        <span className="entry-name">{any ? "All other alerts" : "All alerts"}</span>
         <div>
           {told.length
             ? `Notifies the default channels immediately: ${listed(told.map((one) => one.name))}.`

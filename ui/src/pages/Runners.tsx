@@ -1,6 +1,7 @@
 import { Button, Modal, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
+import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
@@ -15,6 +16,7 @@ import { Problem } from "../components/Problem";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
 import { useTitle } from "../lib/useTitle";
+import { useUrlState } from "../lib/useUrlState";
 import { RUNNERS, runnersQuery } from "../runners/query";
 import { RunnerForm } from "../runners/RunnerForm";
 
@@ -32,11 +34,13 @@ export default function Runners() {
   useTitle("Runners");
   const { data, error, refetch } = useQuery(runnersQuery);
   const refused = useSession().refusal("admin");
-  const [editing, setEditing] = useState<{ stored?: RunnerOut } | null>(null);
+  const [params, change] = useUrlState();
+  const editing = params.get("edit") ?? undefined;
+  const close = () => change({ edit: null, new: null });
   const [shown, setShown] = useState<RunnerKey | null>(null);
   const outcome = {
     onError: (failure: Error) =>
-      notifications.show({ color: "red", title: "Not changed", message: messageOf(failure) }),
+      notifications.show({ color: "red", title: "Action failed", message: messageOf(failure) }),
     onSettled: () => refetch(),
   };
   const rotate = useMutation({
@@ -49,7 +53,7 @@ export default function Runners() {
     ...outcome,
   });
   const actions = (runner: RunnerOut) => ({
-    Edit: () => setEditing({ stored: runner }),
+    Edit: () => change({ edit: runner.name }),
     "Rotate key": () =>
       confirm(
         `Rotate the key of ${runner.name}?`,
@@ -70,12 +74,18 @@ export default function Runners() {
       <div className="page-head">
         <div>
           <h1>Runners</h1>
-          <div className="dim">Runners execute command jobs. Each host decides what may run.</div>
+          <div className="dim">
+            Runners execute command jobs. Each host controls which commands are allowed.
+          </div>
         </div>
         <div className="actions">
           <Guarded reason={refused}>
             {(disabled) => (
-              <Button disabled={disabled} onClick={() => setEditing({})}>
+              <Button
+                disabled={disabled}
+                onClick={() => change({ new: "1" })}
+                leftSection={<IconPlus size={15} aria-hidden="true" />}
+              >
                 New runner
               </Button>
             )}
@@ -89,7 +99,7 @@ export default function Runners() {
         ) : data.items.length === 0 ? (
           <div className="blank">No runners yet. Add one for each host that runs commands.</div>
         ) : (
-          <table className="table">
+          <table className="table stacked">
             <thead>
               <tr>
                 <th>Name</th>
@@ -113,6 +123,7 @@ export default function Runners() {
                         <Button
                           key={label}
                           {...ROW_BUTTON}
+                          {...(label === "Remove" && { c: "var(--bad)" })}
                           aria-label={`${label}: ${runner.name}`}
                           onClick={act}
                         >
@@ -127,15 +138,15 @@ export default function Runners() {
         )}
       </ScrollX>
       <Modal
-        opened={editing !== null}
-        onClose={() => setEditing(null)}
-        title={editing?.stored ? `Edit ${editing.stored.name}` : "New runner"}
+        opened={editing !== undefined || params.has("new")}
+        onClose={close}
+        title={editing ? `Edit ${editing}` : "New runner"}
       >
-        {editing && (
+        {(editing || params.has("new")) && (
           <RunnerForm
-            name={editing.stored?.name}
+            name={editing}
             onSaved={({ name, key }) => {
-              setEditing(null);
+              close();
               if (key) setShown({ name, key });
             }}
           />
@@ -164,9 +175,11 @@ function RunnerCells({ runner }: { runner: RunnerOut }) {
         <div style={{ fontWeight: 550 }}>{runner.name}</div>
         <div className="dim">{[runner.hostname, runner.version].filter(Boolean).join(" · ")}</div>
       </td>
-      <td className="nowrap">{STATUS[runner.status]}</td>
-      <td>{runner.labels.join(", ")}</td>
-      <td>
+      <td data-label="Status" className="nowrap">
+        {STATUS[runner.status]}
+      </td>
+      <td data-label="Labels">{runner.labels.join(", ")}</td>
+      <td data-label="Commands">
         {commands.slice(0, LISTED).join(", ")}
         {commands.length > LISTED && (
           <details>
@@ -175,7 +188,7 @@ function RunnerCells({ runner }: { runner: RunnerOut }) {
           </details>
         )}
       </td>
-      <td>
+      <td data-label="Running">
         {runner.running.slice(0, LISTED).map((run) => (
           <div key={run.execution_id}>
             <Link to={`/executions/${run.execution_id}`}>{run.job_name}</Link>
@@ -185,7 +198,7 @@ function RunnerCells({ runner }: { runner: RunnerOut }) {
           <span className="dim">{runner.running.length - LISTED} more</span>
         )}
       </td>
-      <td className="nowrap">
+      <td data-label="Last seen" className="nowrap">
         <RelTime at={runner.last_seen_at} none="never" />
       </td>
     </>
@@ -206,15 +219,16 @@ function KeyDialog({ runner, onClose }: { runner: RunnerKey; onClose: () => void
       size="lg"
       onClose={onClose}
       closeOnClickOutside={false}
-      title={`Key of ${runner.name}`}
+      title={`Key for ${runner.name}`}
     >
       <Text size="sm" mb={10}>
-        It is shown only once. Save it on the host as <code>/etc/tocsin/runner.key</code>, readable
-        only by the runner.
+        This key is shown only once. Save it on the host as <code>/etc/tocsin/runner.key</code>,
+        readable only by the runner.
       </Text>
       <Code text={runner.key} wrap label="Runner key" />
       <Text size="sm" my={10}>
-        List the permitted commands in <code>/etc/tocsin/runner.toml</code>, and start the runner:
+        Create <code>/etc/tocsin/runner.toml</code> with the permitted commands, then start the
+        runner:
       </Text>
       <Code text={start.join("\n")} wrap label="Commands that start the runner" />
       {insecure && (

@@ -1,9 +1,9 @@
-import { Button, Modal, PasswordInput, Switch, Text, TextInput } from "@mantine/core";
+import { Button, Modal, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
-import { IconLock, IconTrash } from "@tabler/icons-react";
+import { IconPlus, IconTrash } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { type FormEvent, useState } from "react";
+import { SecretForm } from "../access/SecretForm";
 import { SigningKey } from "../access/SigningKey";
 import { ask } from "../api/client";
 import { messageOf } from "../api/problem";
@@ -16,19 +16,22 @@ import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
 import { count } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
+import { useUrlState } from "../lib/useUrlState";
 
 export default function Secrets() {
   useTitle("Secrets");
   const client = useQueryClient();
   const secrets = useQuery(secretsQuery());
   const refused = useSession().refusal("editor");
-  const [editing, setEditing] = useState<string | null>(null);
+  const [params, change] = useUrlState();
+  const editing = params.get("edit") ?? undefined;
+  const close = () => change({ edit: null, new: null });
   const refresh = () => client.invalidateQueries({ queryKey: ["secrets"] });
   const remove = useMutation({
     mutationFn: (secret: SecretOut) =>
       ask("DELETE", `/api/v1/secrets/${encodeURIComponent(secret.name)}`),
     onError: (error) =>
-      notifications.show({ color: "red", title: "Not deleted", message: messageOf(error) }),
+      notifications.show({ color: "red", title: "Could not delete", message: messageOf(error) }),
     onSettled: refresh,
   });
   return (
@@ -44,9 +47,9 @@ export default function Secrets() {
           <Guarded reason={refused}>
             {(disabled) => (
               <Button
-                leftSection={<IconLock size={15} aria-hidden="true" />}
+                leftSection={<IconPlus size={15} aria-hidden="true" />}
                 disabled={disabled}
-                onClick={() => setEditing("")}
+                onClick={() => change({ new: "1" })}
               >
                 New secret
               </Button>
@@ -65,7 +68,7 @@ export default function Secrets() {
               No secrets yet. Add a token, then reference it in a job's headers.
             </div>
           ) : (
-            <table className="table">
+            <table className="table stacked">
               <thead>
                 <tr>
                   <th>Name</th>
@@ -82,7 +85,7 @@ export default function Secrets() {
                 {secrets.data.items.map((secret) => (
                   <tr key={secret.name}>
                     <td className="mono">{secret.name}</td>
-                    <td>
+                    <td data-label="Source">
                       {secret.source ? (
                         <span className="mono">{secret.source}</span>
                       ) : (
@@ -90,13 +93,13 @@ export default function Secrets() {
                       )}
                       {secret.error && <div style={{ color: "var(--bad)" }}>{secret.error}</div>}
                     </td>
-                    <td>
+                    <td data-label="Created">
                       <RelTime at={secret.created_at} />
                     </td>
-                    <td>
+                    <td data-label="Updated">
                       <RelTime at={secret.updated_at} />
                     </td>
-                    <td className="right">
+                    <td data-label="Used by" className="right">
                       {secret.used_by === undefined ? "" : count(secret.used_by, "job")}
                     </td>
                     <td className="right nowrap">
@@ -106,7 +109,7 @@ export default function Secrets() {
                             variant="subtle"
                             color="gray"
                             size="compact-xs"
-                            onClick={() => setEditing(secret.name)}
+                            onClick={() => change({ edit: secret.name })}
                           >
                             {secret.source ? "Edit" : "Update value"}
                           </Button>
@@ -146,94 +149,12 @@ export default function Secrets() {
         <SigningKey />
       </div>
       <Modal
-        opened={editing !== null}
-        onClose={() => setEditing(null)}
+        opened={editing !== undefined || params.has("new")}
+        onClose={close}
         title={editing ? `Update ${editing}` : "New secret"}
       >
-        <SecretForm
-          name={editing ?? ""}
-          taken={secrets.data?.items.map((one) => one.name) ?? []}
-          initialSource={secrets.data?.items.find((one) => one.name === editing)?.source ?? ""}
-          onDone={() => {
-            setEditing(null);
-            void refresh();
-          }}
-        />
+        {(editing || params.has("new")) && <SecretForm name={editing} onDone={close} />}
       </Modal>
     </>
-  );
-}
-
-function SecretForm({
-  name,
-  taken,
-  initialSource,
-  onDone,
-}: {
-  name: string;
-  taken: readonly string[];
-  initialSource: string;
-  onDone: () => void;
-}) {
-  const [typed, setTyped] = useState(name);
-  const [value, setValue] = useState("");
-  const [source, setSource] = useState(initialSource);
-  const [external, setExternal] = useState(initialSource !== "");
-  const isTaken = name === "" && taken.includes(typed);
-  const body = external ? { source: source.trim() } : { value };
-  const save = useMutation({
-    mutationFn: () => ask("PUT", `/api/v1/secrets/${encodeURIComponent(typed)}`, body),
-    onSuccess: onDone,
-  });
-  return (
-    <form
-      className="grid"
-      onSubmit={(event: FormEvent) => {
-        event.preventDefault();
-        save.mutate();
-      }}
-    >
-      <TextInput
-        label="Name"
-        placeholder="API_TOKEN"
-        required
-        disabled={name !== ""}
-        value={typed}
-        error={isTaken && "A secret with this name already exists."}
-        onChange={(event) => setTyped(event.currentTarget.value)}
-      />
-      <Switch
-        label="Read from Vault or a mounted file"
-        checked={external}
-        onChange={(event) => setExternal(event.currentTarget.checked)}
-      />
-      {external ? (
-        <TextInput
-          label="Source"
-          description="vault:MOUNT/data/PATH#FIELD or file:/PATH"
-          required
-          data-autofocus
-          value={source}
-          onChange={(event) => setSource(event.currentTarget.value)}
-        />
-      ) : (
-        <PasswordInput
-          label="Value"
-          required
-          autoComplete="off"
-          data-autofocus
-          value={value}
-          onChange={(event) => setValue(event.currentTarget.value)}
-        />
-      )}
-      {save.error && <Problem error={save.error} />}
-      <Button
-        type="submit"
-        loading={save.isPending}
-        disabled={!typed || isTaken || !(external ? source : value)}
-      >
-        Save
-      </Button>
-    </form>
   );
 }

@@ -72,10 +72,11 @@ function Summary({ form }: { form: SilenceForm }) {
         )}
       </div>
       {periods.length > 0 && (
-        <ul className="next-times">
+        <ul className="next-times" aria-label="Next periods">
           {periods.slice(0, 4).map(([begins, ends]) => (
             <li key={ends} className="num">
               {dated(begins)} to {dated(ends)}
+              {form.timezone !== zone && <span className="dim">{zone}</span>}
             </li>
           ))}
         </ul>

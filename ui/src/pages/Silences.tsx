@@ -35,7 +35,7 @@ export default function Silences() {
       <div className="page-head">
         <div>
           <h1>Silences</h1>
-          <div className="dim">Periods without alerts: quiet hours, maintenance, mute.</div>
+          <div className="dim">Suppress alerts during maintenance or quiet hours.</div>
         </div>
         <div className="actions">
           <Guarded reason={refusal("editor")}>
@@ -99,7 +99,7 @@ function Row({ silence }: { silence: SilenceOut }) {
           {scopeTitle(silence.when)}
         </Link>{" "}
         <span className="dim">
-          {silence.name}
+          · {silence.name}
           {!silence.enabled && " · disabled"}
         </span>
         <div>{words}</div>

@@ -179,9 +179,7 @@ function BandList({ bands }: { bands: readonly BandOut[] }) {
           <BandLabel band={band} named />
         </li>
       ))}
-      {bands.length > BANDS && (
-        <li className="band">and {count(bands.length - BANDS, "earlier one")}</li>
-      )}
+      {bands.length > BANDS && <li className="band">and {bands.length - BANDS} more</li>}
     </ul>
   );
 }
@@ -216,7 +214,7 @@ function LaneCount({
 
 function nothing(lanes: LanesOut | undefined, text: string): string {
   if (lanes?.left_out) {
-    return `No activity in the jobs checked. Search to check the ${count(lanes.left_out, "other")}.`;
+    return `No activity found. Use search to include ${count(lanes.left_out, "more job")}.`;
   }
   return text
     ? `No jobs matching “${text}” have activity in this range.`

@@ -24,7 +24,7 @@ export function ChangeMany({ names }: { names: readonly string[] }) {
         .map((job) => ({ ...job, definition: edit.change(job.definition, first, second) }));
       const ended = jobs
         .filter(hasEnded)
-        .map((thing): Step => ({ thing, act: "refuse", notes: [`It is ${thing.status}.`] }));
+        .map((thing): Step => ({ thing, act: "refuse", notes: [`This job is ${thing.status}.`] }));
       return ended.concat(await makePlan(wanted, namespace, jobs));
     },
   });

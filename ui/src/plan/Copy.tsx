@@ -67,7 +67,8 @@ export function Copy({ names }: { names?: readonly string[] }) {
           {comes
             ? "An export from another server, or a file for tocsin apply. Resources that it does not list are not changed."
             : `${names ? "The selected jobs" : `The jobs, monitors, pools, credentials, channels, rules, silences, boards and digests of ${here}`}, without secrets, history and jobs that have ended.`}
-          {way === "To a file" && " On the other server: Jobs, Copy, From a file."}
+          {way === "To a file" &&
+            " To import the file, choose Copy > From a file on the Jobs page."}
         </span>
         {way === "To a namespace" && (
           <TextInput

@@ -63,7 +63,7 @@ async function planOne(thing: Thing, before: Thing | undefined, namespace: strin
   if (same(before?.definition, body)) return { thing, act: "keep", notes: [] };
   const hidden = Object.entries(body.settings ?? {}).find(([, value]) => value === "***");
   if (hidden && !before) {
-    const why = `settings.${hidden[0]} is a credential, and those are not copied: create the channel there first`;
+    const why = `settings.${hidden[0]} is a credential and cannot be copied. Create the channel in the destination first.`;
     return { thing, act: "refuse", notes: [why] };
   }
   const text = await send("put", `${pathOf(thing)}?dry_run=true`, { body, namespace });
@@ -107,13 +107,13 @@ async function planJobs(
     const { result, status = 0, problem, changes = [] } = told[index] ?? {};
     const before = known.get(thing.name);
     if (deferred[index]) {
-      const notes = [`is checked after its ${deferred[index].noun} is saved`];
+      const notes = [`Validated after its ${deferred[index].noun} is saved`];
       return { thing, act: before ? "update" : "create", notes, version: before?.version ?? 0 };
     }
     if (!result) return refused(thing, new ApiError(status, problem));
     const notes = changes.flatMap((field) =>
       field === "status"
-        ? [`was ${before?.status}, and its status changes with this`]
+        ? [`status changes from ${before?.status}`]
         : differences(valueAt(before?.definition, field), valueAt(thing.definition, field), field),
     );
     return { thing, act: ACTS[result], notes, version: before?.version ?? 0 };

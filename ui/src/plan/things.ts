@@ -43,6 +43,7 @@ export const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn
   last_duration_ms: true,
   runs: true,
   ping_url: true,
+  ignored_fields: true,
 };
 const OF_CHANNELS: readonly (keyof ChannelOut)[] = ["error", "last_delivery"];
 const OF_SETTINGS = [
@@ -144,7 +145,7 @@ function entriesOf(document: unknown): (readonly [Kind, unknown])[] {
     // Other entries are places for anchors, unless they look like a list that is mistyped.
     if (Array.isArray(items) && items.some(isObject) && !name.startsWith("x-")) {
       throw new Error(
-        `${name} is not one of ${KINDS.join(", ")}. For files of other schedulers: tocsin import FILE`,
+        `${name} is not one of ${KINDS.join(", ")}. To import from another scheduler, run tocsin import FILE.`,
       );
     }
     return [];

@@ -19,7 +19,7 @@ export function PoolInput({ value, error, onChange }: Props) {
       <TextInput
         style={{ gridColumn: "span 12" }}
         label="Pool"
-        description="Shares limits on concurrency and rate with other jobs."
+        description="Shares concurrency and rate limits with other jobs."
         placeholder="none"
         list={list}
         spellCheck={false}

@@ -16,8 +16,7 @@ export function PoolWait({ wait }: { wait: PoolWaitOut }) {
           : {wait.description}.
         </strong>
         <div>
-          It is number {wait.position.toLocaleString("en")} in the queue, which it entered{" "}
-          <RelTime at={wait.since} />.
+          Queue position {wait.position.toLocaleString("en")}, queued <RelTime at={wait.since} />.
         </div>
         {wait.reason === "concurrency" &&
           wait.holders.map((one) => (

@@ -3,16 +3,16 @@ import type { FindingOut, RehearsalOut } from "../api/schema";
 import { count } from "../lib/text";
 import "./findings.css";
 
-const TONES: Record<FindingOut["kind"], string> = {
-  gone: "bad",
-  removed: "bad",
-  never: "bad",
-  moved: "warn",
-  new: "good",
-  added: "good",
-  crowd: "warn",
-  clocks: "warn",
-  overlap: "warn",
+const KINDS: Record<FindingOut["kind"], { label: string; tone: string }> = {
+  gone: { label: "Deleted", tone: "bad" },
+  removed: { label: "Removed", tone: "bad" },
+  never: { label: "Ends", tone: "bad" },
+  moved: { label: "Moved", tone: "warn" },
+  new: { label: "New", tone: "good" },
+  added: { label: "Added", tone: "good" },
+  crowd: { label: "Spike", tone: "warn" },
+  clocks: { label: "DST", tone: "warn" },
+  overlap: { label: "Overlap", tone: "warn" },
 };
 
 /** What `tocsin rehearse` prints: how many fires a year has, and what becomes of them. */
@@ -30,7 +30,7 @@ export function Findings({
     <ul>
       {some.map((one) => (
         <li key={one.kind + one.text}>
-          <span className={`tone-${TONES[one.kind]}`}>{one.kind}</span>
+          <span className={`tone-${KINDS[one.kind].tone}`}>{KINDS[one.kind].label}</span>
           <span>
             {one.text} {beside?.(one)}
           </span>
@@ -41,7 +41,7 @@ export function Findings({
   return (
     <div className="findings">
       <strong>
-        {count(fires.after, "fire")} in a year
+        {count(fires.after, "run")} per year
         {more !== 0 &&
           fires.before > 0 &&
           `, ${Math.abs(more).toLocaleString("en")} ${more > 0 ? "more" : "fewer"} than before`}

@@ -18,7 +18,7 @@ export function YearOfAll({ few, onShow }: { few: boolean; onShow: (at: number) 
     <>
       {number === 1 && (
         <Button variant="subtle" size="compact-xs" component={Link} to={`/jobs/${jobs[0]}`}>
-          Open
+          View job
         </Button>
       )}
       {at && data && Date.parse(at) < Date.parse(data.since) + REACH && (
@@ -45,7 +45,9 @@ export function YearOfAll({ few, onShow }: { few: boolean; onShow: (at: number) 
         <>
           <Findings rehearsal={data} beside={beside} />
           {data.left_out > 0 && (
-            <p className="dim">Excludes the {count(data.left_out, "job")} that run last.</p>
+            <p className="dim">
+              Too many jobs to simulate: {count(data.left_out, "job")} not included.
+            </p>
           )}
         </>
       ) : (

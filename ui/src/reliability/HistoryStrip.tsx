@@ -7,7 +7,7 @@ import "./reliability.css";
 const MARKS = {
   up: { label: "Up", className: "day-up", height: 14 },
   partial: { label: "Some downtime", className: "day-partial", height: 18 },
-  down: { label: "Down half or more", className: "day-down", height: 22 },
+  down: { label: "Down 50% or more", className: "day-down", height: 22 },
   none: { label: "No data", className: "day-none", height: 4 },
 };
 const HEIGHT = 22;

@@ -22,7 +22,7 @@ export function RowTable({
   const shown = metrics.filter((one) => rows.some((row) => (row.current?.[one] ?? null) !== null));
   return (
     <ScrollX label={label}>
-      <table className="table reliability-table">
+      <table className="table stacked reliability-table">
         <thead>
           <tr>
             <th>Name</th>

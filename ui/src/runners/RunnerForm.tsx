@@ -9,14 +9,15 @@ const RUNNER: Resource<Form, Saved> = {
   noun: "runner",
   path: "/runners",
   queryKey: "runners",
-  // Leaves out `version`, which is that of the runner's software.
+  // The response's `version` is that of the runner's software.
   read(text) {
-    const { name, labels, key } = JSON.parse(text) as Saved;
-    return { name, labels, key, definition: { name, labels } };
+    const { name, labels, key, revision } = JSON.parse(text) as Saved & { revision: number };
+    return { name, labels, key, version: revision, definition: { name, labels } };
   },
   toForm: ({ name, labels }) => ({ name, labels }),
   toBody: (form) => ({ ...form, name: form.name.trim() }),
   patch: true,
+  role: "admin",
 };
 
 /** Registers a runner, or changes the labels of the one with this name. */
@@ -36,7 +37,7 @@ export function RunnerForm({
             label="Labels"
             description="The runner receives the commands and secrets of jobs that select these labels."
             splitChars={[",", " "]}
-            {...editor.list("labels")}
+            {...editor.list("labels", 12)}
           />
         </InlineForm>
       )}

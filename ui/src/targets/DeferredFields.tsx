@@ -61,7 +61,7 @@ export function DeferredFields({ value, onChange, errors }: FieldsProps<Deferred
           />
           <NativeSelect
             style={{ gridColumn: "span 4" }}
-            label="If the target goes silent"
+            label="On heartbeat timeout"
             description="Waiting opens an incident."
             data={[
               { value: "fail", label: "Fail the attempt" },

@@ -59,7 +59,7 @@ function variables(value: string, typos: Typo[]): Record<string, string> {
 export const command: TargetKind<CommandForm> = {
   label: "Command",
   summary: (target) =>
-    `Runs ${target.shell ? "shell text" : `the command ${target.command}`} on ${
+    `Runs ${target.shell ? "a shell script" : `the command ${target.command}`} on ${
       target.all_runners ? "every" : "one"
     } runner that matches ${target.runner?.join(", ")}`,
   toForm: (target) => ({
@@ -140,7 +140,7 @@ function CommandFields(form: FieldsProps<CommandForm>) {
       <NativeSelect
         style={{ gridColumn: "span 4" }}
         label="Run on"
-        description="If several match."
+        description="Applies if several runners match."
         data={[
           { value: "one", label: "One runner" },
           { value: "all", label: "Every runner" },
@@ -150,7 +150,7 @@ function CommandFields(form: FieldsProps<CommandForm>) {
       />
       <div style={{ gridColumn: "1 / -1" }}>
         <Segments
-          label="Kind of command"
+          label="Command type"
           data={[
             { value: "named", label: "Named" },
             { value: "free", label: "Free-form" },
@@ -162,8 +162,8 @@ function CommandFields(form: FieldsProps<CommandForm>) {
       {value.freeForm ? (
         <>
           <Textarea
-            label="Shell text"
-            description='It has no placeholders. Read arguments as "$1" and variables as "$NAME".'
+            label="Script"
+            description='Placeholders are not expanded. Read arguments as "$1" and variables as "$NAME".'
             required
             {...area("command", 12)}
           />
@@ -178,7 +178,7 @@ function CommandFields(form: FieldsProps<CommandForm>) {
             name="command"
             span={12}
             label="Command name"
-            description="From the runner's local file."
+            description="Defined in the runner's configuration file."
             required
             list="runner-commands"
           />
@@ -229,7 +229,7 @@ function CommandFields(form: FieldsProps<CommandForm>) {
       />
       <NativeSelect
         style={{ gridColumn: "span 4" }}
-        label="If the runner is silent"
+        label="On heartbeat timeout"
         data={[
           { value: "wait", label: "Alert and wait" },
           { value: "retry", label: "Retry (may run twice)" },

@@ -13,7 +13,7 @@ export const pythonFunction: TargetKind<{ function: string; timeout: string }> =
       <TextInput
         style={{ gridColumn: "span 8" }}
         label="Function"
-        description="PROGRAM/NAME. It runs only in a process that declares it."
+        description="PROGRAM/NAME. Runs only in a process that declares this function."
         placeholder="shop/clean-up"
         required
         spellCheck={false}

@@ -57,7 +57,7 @@ export function Axis({
         }}
       >
         <div className="lane-name dim" style={{ alignSelf: "start", paddingTop: phone ? 4 : 10 }}>
-          Density <div className="per">per {span(view.step)}</div>
+          Runs <div className="per">per {span(view.step)}</div>
         </div>
         {data ? (
           <Density data={data} view={view} width={width} x={x} onSelect={onSelect} />

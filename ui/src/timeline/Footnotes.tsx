@@ -45,7 +45,7 @@ export function Footnotes({
           known < view.until && known > now
             ? `Upcoming runs are counted until ${exactTime(known, zone)}.`
             : "",
-          "Drag over the strip to zoom.",
+          "Drag across the top chart to zoom.",
         ]
           .filter(Boolean)
           .join(" ")}

@@ -1,1 +1,1 @@
-"""Keys, sessions, namespaces and the audit log."""
+"""API routes for keys, sessions, namespaces and the audit log."""

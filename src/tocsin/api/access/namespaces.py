@@ -14,6 +14,7 @@ from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.responses import items_json, json_response
+from tocsin.api.http.schemas import page_schema
 from tocsin.domain.access import DEFAULT_NAMESPACE, Action
 from tocsin.domain.instant import HOUR
 from tocsin.domain.job import JobStatus
@@ -39,14 +40,14 @@ class NamespaceSummaryOut(TypedDict):
     incidents: Annotated[list[IncidentOut], Field(description="The newest 5 open incidents.")]
 
 
-class NamespaceSummaryList(TypedDict):
-    """The state of all namespaces that a key can access, by name."""
+NamespaceSummaryList = page_schema(
+    "NamespaceSummaryList",
+    NamespaceSummaryOut,
+    "The state of all namespaces that a key can access, by name.",
+)
 
-    items: list[NamespaceSummaryOut]
-    next_cursor: str | None
 
-
-async def list_namespaces(context: ApiContext, caller: Caller) -> list[str]:
+async def accessible_namespaces(context: ApiContext, caller: Caller) -> list[str]:
     """Return the sorted namespaces that a caller can access."""
     return sorted(caller.namespaces or {DEFAULT_NAMESPACE, *await context.namespaces()})
 
@@ -57,16 +58,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/api/v1/namespaces",
-        tags=["access"],
         summary="List accessible namespaces",
         description="Namespaces that have jobs, monitors, keys or alert settings, and `default`. "
         "The first of these creates a namespace.",
-        operation_id="listNamespaces",
         responses=response_docs(200, NamespacePage, "Namespaces, by name"),
     )
     @requires(Action.READ)
-    async def list_names(request: Request) -> Response:
-        names = await list_namespaces(context, get_caller(request))
+    async def list_namespaces(request: Request) -> Response:
+        names = await accessible_namespaces(context, get_caller(request))
         return json_response(items_json(({"name": name} for name in names), None))
 
     async def summarize(scope: CallerScope) -> dict[str, Any]:
@@ -74,29 +73,27 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         monitors = await services.monitors.with_scope(scope).count()
         incidents = services.incidents.with_scope(scope)
         newest = await incidents.list(open=True, limit=LISTED_INCIDENTS)
-        silences = await services.active_silences.with_scope(scope).of_incidents(newest)
+        silences = await services.active_silences.with_scope(scope).list_for_incidents(newest)
         return {
             "name": scope.namespace,
             "active_jobs": stats.jobs.get(JobStatus.ACTIVE, 0),
-            "succeeded": stats.tally.succeeded,
-            "failed": stats.tally.failed,
+            "succeeded": stats.totals.succeeded,
+            "failed": stats.totals.failed,
             "monitors": monitors.total,
             "monitors_down": monitors.healths.get(Health.DOWN, 0),
             "open_incidents": await incidents.count_open() if newest else 0,
-            "undeliverable_incidents": len(await incidents.undeliverable()) if newest else 0,
+            "undeliverable_incidents": len(await incidents.list_undeliverable()) if newest else 0,
             "incidents": [incident_json(one, silences[one.state.id]) for one in newest],
         }
 
     @app.get(
         "/api/v1/namespaces:summary",
-        tags=["access"],
         summary="Summarize the state of all accessible namespaces",
-        operation_id="summarizeNamespaces",
         responses=response_docs(200, NamespaceSummaryList, "Namespaces, by name"),
     )
-    @requires(Action.READ, whole=True)
-    async def summarize_all(request: Request) -> Response:
+    @requires(Action.READ, all_tags=True)
+    async def summarize_namespaces(request: Request) -> Response:
         caller = get_caller(request)
-        names = await list_namespaces(context, caller)
-        items = [await summarize(caller.scope_in(name)) for name in names]
+        names = await accessible_namespaces(context, caller)
+        items = [await summarize(caller.scope_in_namespace(name)) for name in names]
         return json_response(items_json(items, None))

@@ -7,7 +7,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import Caller
-from tocsin.api.http.schemas import Instant
+from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.domain.access import Action
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis, format_instant, format_optional
@@ -44,11 +44,7 @@ class KeyCreatedOut(KeyOut):
     key: str
 
 
-class KeyPage(TypedDict):
-    """A page of keys."""
-
-    items: list[KeyOut]
-    next_cursor: str | None
+KeyPage = page_schema("KeyPage", KeyOut, "A page of keys.")
 
 
 class SessionKeyOut(TypedDict):
@@ -60,7 +56,7 @@ class SessionKeyOut(TypedDict):
 
 
 class SessionUserOut(TypedDict):
-    """A user of the OpenID provider."""
+    """A user who signed in through the OpenID Connect provider."""
 
     subject: str
     name: str
@@ -99,15 +95,11 @@ class NamespaceOut(TypedDict):
     name: str
 
 
-class NamespacePage(TypedDict):
-    """All namespaces that a key can access."""
-
-    items: list[NamespaceOut]
-    next_cursor: str | None
+NamespacePage = page_schema("NamespacePage", NamespaceOut, "All namespaces that a key can access.")
 
 
 class PartyOut(TypedDict):
-    """The actor or the subject of an audit entry."""
+    """The actor of an audit log entry, or the resource that the action affected."""
 
     type: str
     id: str | None
@@ -128,11 +120,7 @@ class AuditEntryOut(TypedDict):
     after: Any
 
 
-class AuditPage(TypedDict):
-    """A page of the audit log, newest first."""
-
-    items: list[AuditEntryOut]
-    next_cursor: str | None
+AuditPage = page_schema("AuditPage", AuditEntryOut, "A page of the audit log, newest first.")
 
 
 def key_json(key: ApiKey, now: Millis) -> KeyOut:
@@ -168,7 +156,7 @@ def session_json(caller: Caller, auth: str, namespaces: Sequence[str]) -> Sessio
         "namespace": grant.namespace,
         "namespaces": list(namespaces),
         "tags": None if grant.tags is None else sorted(grant.tags),
-        "actions": _action_names(grant.allowed),
+        "actions": _action_names(grant.allowed_actions),
         "key": None if key is None else {"id": key.id, "name": key.name, "prefix": key.prefix},
         "csrf_token": caller.csrf,
         "expires_at": None if caller.session is None else format_instant(caller.session.expires_at),

@@ -1,17 +1,17 @@
 """Routes for signing a browser in through an OpenID provider.
 
-The provider redirects to the web UI, which posts the code. Unlike a redirect, that request carries
-``SameSite=Strict`` cookies, and a follower forwards it to the leader.
+The provider redirects the browser to the web UI, which then posts the authorization code to the
+API. Unlike a redirect, this POST carries ``SameSite=Strict`` cookies and is forwarded to the
+leader.
 """
 
 from typing import TYPE_CHECKING, Annotated
 
 from fastapi import FastAPI, Request, Response
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.api.access.examples import CALLBACK_EXAMPLE
-from tocsin.api.auth.authenticator import check_same_origin, get_client_address, sso_rejection
+from tocsin.api.auth.authenticator import check_same_origin, get_client_address, sso_error_to_http
 from tocsin.api.auth.cookies import COOKIE, read_cookie, set_cookie
 from tocsin.api.auth.permissions import public_route
 from tocsin.api.context import ApiContext
@@ -32,20 +32,17 @@ SIGN_IN_TIMEOUT = 15 * MINUTE
 
 
 class AuthorizationOut(TypedDict):
-    """The provider's sign-in page."""
+    """The URL of the OpenID provider's sign-in page."""
 
     url: str
 
 
 @with_config(STRICT)
 class CallbackIn(TypedDict):
-    """The parameters of the provider's redirect."""
+    """The query parameters with which the OpenID provider redirected the browser back."""
 
     code: Annotated[str, Field(pattern=r"^[ -~]+$")]
     state: Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
-
-
-_CALLBACK = TypeAdapter(CallbackIn)
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -60,49 +57,47 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.post(
         PATH,
-        tags=["access"],
         summary="Begin single sign-on",
         description="Sets a cookie that binds the sign-in to this browser.",
-        operation_id="beginSingleSignOn",
         responses=response_docs(200, AuthorizationOut, "Where to send the browser", 403, 409, 502),
     )
     @public_route()
-    async def begin(request: Request) -> Response:
+    async def begin_single_sign_on(request: Request) -> Response:
         try:
-            url, state, verifier = await require_sso(request).begin()
+            url, state, verifier = await require_sso(request).begin_sign_in()
         except SsoError as error:
-            raise sso_rejection(request, error) from None
+            raise sso_error_to_http(request, error) from None
         response = json_response({"url": url})
-        set_cookie(request, response, _verifier_cookie(state), verifier, SIGN_IN_TIMEOUT)
+        set_cookie(request, response, _verifier_cookie_name(state), verifier, SIGN_IN_TIMEOUT)
         return response
 
     @app.post(
         f"{PATH}/callback",
         status_code=204,
-        tags=["access"],
         summary="Complete single sign-on",
-        operation_id="completeSingleSignOn",
-        responses=response_docs(204, None, "Signed in", 400, 401, 403, 409, 413, 415, 502),
-        openapi_extra=request_docs(CallbackIn, CALLBACK_EXAMPLE),
+        responses=response_docs(204, None, "Signed in", 401, 403, 409, 502),
+        openapi_extra=request_docs(
+            CallbackIn, {"code": "SplxlOBeZQQYbYS6WxSbIA", "state": "0f" * 32}
+        ),
     )
     @public_route()
-    async def complete(request: Request) -> Response:
+    async def complete_single_sign_on(request: Request) -> Response:
         data = await read_json(request, MAX_BODY)
-        given = validate_input(_CALLBACK, data, {(): ("code", "state")})
-        sso, cookie = require_sso(request), _verifier_cookie(given["state"])
+        callback = validate_input(CallbackIn, data)
+        sso, cookie = require_sso(request), _verifier_cookie_name(callback["state"])
         verifier = read_cookie(request, cookie) or ""
         try:
-            token = await sso.complete(
-                **given, verifier=verifier, address=get_client_address(request)
+            token = await sso.complete_sign_in(
+                **callback, verifier=verifier, address=get_client_address(request)
             )
         except SsoError as error:
-            raise sso_rejection(request, error) from None
+            raise sso_error_to_http(request, error) from None
         response = Response(status_code=204)
         set_cookie(request, response, COOKIE, token, sso.session_lifetime)
         set_cookie(request, response, cookie, "", 0)
         return response
 
 
-def _verifier_cookie(state: str) -> str:
-    """Name the cookie after the sign-in, because several tabs may each have begun one."""
+def _verifier_cookie_name(state: str) -> str:
+    """Return a cookie name that is unique to one sign-in, as several tabs may each begin one."""
     return f"tocsin_oidc_{state[:8]}"

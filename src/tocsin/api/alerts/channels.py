@@ -1,4 +1,4 @@
-"""Routes under ``/api/v1/channels``."""
+"""Routes under ``/api/v1/channels`` that manage and test alert channels."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -15,15 +15,14 @@ from tocsin.api.alerts.schemas import (
     DeliveryPage,
     TestOut,
 )
-from tocsin.api.auth.authenticator import get_caller_scope
+from tocsin.api.auth.authenticator import scoped_to_caller
 from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.paging import id_cursor, read_id_cursor
+from tocsin.api.http.parameters import PageParameters
 from tocsin.api.http.responses import items_json, json_response
-from tocsin.api.monitors.routes import PageQuery
 from tocsin.domain.access import Action
-from tocsin.services.alerts.channels import ChannelService
 from tocsin.services.alerts.schemas import ChannelIn
 from tocsin.store.port.documents import Document, DocumentKind
 
@@ -33,24 +32,20 @@ _ONE = f"{PREFIX}/{{name}}"
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that manage and test channels."""
-
-    def scoped(request: Request) -> ChannelService:
-        return context.services.channels.with_scope(get_caller_scope(request))
+    scoped = scoped_to_caller(context.services.channels)
 
     @app.get(
         "/api/v1/channel-kinds",
-        tags=["alerts"],
         summary="List channel kinds and their settings",
-        operation_id="listChannelKinds",
         responses=response_docs(200, ChannelKindList, "All kinds"),
     )
     @requires(Action.READ)
-    async def list_kinds(request: Request) -> Response:
+    async def list_channel_kinds(request: Request) -> Response:
         return json_response(items_json(scoped(request).described, None))
 
     async def render(channels: Sequence[Document]) -> list[dict[str, Any]]:
         service = context.services.channels
-        states = await service.states(channels)
+        states = await service.delivery_states(channels)
         return [channel_json(service.redacted(one), states[one.name]) for one in channels]
 
     add_document_routes(
@@ -65,25 +60,23 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.post(
         f"{_ONE}/test",
-        tags=["alerts"],
         summary="Send a test through a channel",
-        operation_id="testChannel",
         responses=response_docs(200, TestOut, "The test result", 404),
     )
-    @requires(Action.DEFINE, whole=True)
+    @requires(Action.DEFINE, all_tags=True)
     async def test_channel(name: DocumentRef, request: Request) -> Response:
-        error = await scoped(request).test(name)
+        error = await scoped(request).send_test(name)
         return json_response({"arrived": error is None, "error": error})
 
     @app.get(
         f"{_ONE}/deliveries",
-        tags=["alerts"],
         summary="List a channel's deliveries",
-        operation_id="listDeliveries",
         responses=response_docs(200, DeliveryPage, "Newest first", 404),
     )
-    @requires(Action.READ, whole=True)
-    async def list_deliveries(name: DocumentRef, query: PageQuery, request: Request) -> Response:
+    @requires(Action.READ, all_tags=True)
+    async def list_deliveries(
+        name: DocumentRef, query: PageParameters, request: Request
+    ) -> Response:
         before = read_id_cursor(query.cursor, "deliveries")
         found = await scoped(request).deliveries(name, limit=query.limit + 1, before=before)
         page = found[: query.limit]

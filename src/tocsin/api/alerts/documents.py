@@ -1,4 +1,4 @@
-"""The routes that channels, rules, silences, boards, owners and credentials have in common."""
+"""The create, read, update and delete routes shared by channels, rules and similar resources."""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Annotated, Any, TypeAlias
@@ -28,7 +28,6 @@ DryRunQuery: TypeAlias = Annotated[
         "has its next version."
     ),
 ]
-_BODY = (400, 413, 415)
 
 
 Render: TypeAlias = Callable[[Sequence[Document]], Awaitable[list[dict[str, Any]]]]
@@ -48,11 +47,11 @@ def add_document_routes(
     example: Mapping[str, Any],
     render: Render = _render_fields,
     redact: Callable[[dict[str, Any]], dict[str, Any]] | None = None,
-    tag: str = "alerts",
 ) -> None:
-    """Add the routes of one kind. ``schemas`` are those of the request, the item and the list.
+    """Add the routes that list, get, create, replace and delete one kind of named resource.
 
-    ``redact`` masks an item for callers who may not edit it.
+    ``schemas`` holds the schemas of the request body, of one resource and of the list. ``redact``
+    hides a resource's sensitive fields from callers who may not edit it.
     """
     # An owner lists thousands of names, and only `tocsin apply` writes it.
     is_owner = kind is DocumentKind.OWNER
@@ -64,7 +63,9 @@ def add_document_routes(
     def scoped(request: Request) -> DocumentService:
         return service(context.services).with_scope(get_caller_scope(request))
 
-    async def read(request: Request, documents: Sequence[Document]) -> list[dict[str, Any]]:
+    async def render_redacted(
+        request: Request, documents: Sequence[Document]
+    ) -> list[dict[str, Any]]:
         items = await render(documents)
         if redact is None or get_caller_scope(request).grant.allows(Action.DEFINE):
             return items
@@ -72,47 +73,37 @@ def add_document_routes(
 
     @app.get(
         prefix,
-        tags=[tag],
         summary=f"List {kind}s",
         operation_id=f"list{title}s",
         responses=response_docs(200, many, "All, by name"),
     )
-    @requires(Action.READ, whole=True)
-    async def list_all(request: Request) -> Response:
-        items = await read(request, await scoped(request).list())
+    @requires(Action.READ, all_tags=True)
+    async def list_documents(request: Request) -> Response:
+        items = await render_redacted(request, await scoped(request).list())
         return json_response(items_json(items, None))
 
     @app.get(
         f"{prefix}/{{name}}",
-        tags=[tag],
         summary=f"Get a {kind}",
         operation_id=f"get{title}",
         responses=response_docs(200, one, f"The {kind}", 404),
     )
-    @requires(Action.READ, whole=True)
-    async def get_one(name: DocumentRef, request: Request) -> Response:
-        (item,) = await read(request, [await scoped(request).get(name)])
+    @requires(Action.READ, all_tags=True)
+    async def get_document(name: DocumentRef, request: Request) -> Response:
+        (item,) = await render_redacted(request, [await scoped(request).get(name)])
         return json_response(item)
 
     @app.put(
         f"{prefix}/{{name}}",
-        tags=[tag],
         summary=f"Create or replace a {kind}",
         operation_id=f"put{title}",
         responses=response_docs(
-            200,
-            one,
-            f"The updated {kind}",
-            *_BODY,
-            409,
-            412,
-            507,
-            also={201: f"The new {kind}"},
+            200, one, f"The updated {kind}", 409, 412, 507, also={201: f"The new {kind}"}
         ),
         openapi_extra=request_docs(body, example, headers=[IF_MATCH]),
     )
-    @requires(Action.DEFINE, whole=True)
-    async def put_one(
+    @requires(Action.DEFINE, all_tags=True)
+    async def put_document(
         name: DocumentRef, request: Request, *, dry_run: DryRunQuery = False
     ) -> Response:
         data = await read_json(request, limit)
@@ -125,13 +116,12 @@ def add_document_routes(
     @app.delete(
         f"{prefix}/{{name}}",
         status_code=204,
-        tags=[tag],
         summary=f"Delete a {kind}",
         operation_id=f"delete{title}",
         responses=response_docs(204, None, "Deleted", 404, 409),
     )
-    @requires(Action.DEFINE, whole=True)
-    async def delete_one(name: DocumentRef, request: Request) -> Response:
+    @requires(Action.DEFINE, all_tags=True)
+    async def delete_document(name: DocumentRef, request: Request) -> Response:
         await scoped(request).delete(name)
         return Response(status_code=204)
 
@@ -141,14 +131,13 @@ def add_document_routes(
     @app.post(
         prefix,
         status_code=201,
-        tags=[tag],
         summary=f"Create a {kind}",
         operation_id=f"create{title}",
-        responses=response_docs(201, one, f"The new {kind}", *_BODY, 409, 507),
+        responses=response_docs(201, one, f"The new {kind}", 409, 507),
         openapi_extra=request_docs(body, {"name": "ops", **example}),
     )
-    @requires(Action.DEFINE, whole=True)
-    async def create_one(request: Request, *, dry_run: DryRunQuery = False) -> Response:
+    @requires(Action.DEFINE, all_tags=True)
+    async def create_document(request: Request, *, dry_run: DryRunQuery = False) -> Response:
         document = await scoped(request).create(await read_json(request, limit), dry_run=dry_run)
         (item,) = await render([document])
         return json_response(item, 201, {"Location": f"{prefix}/{document.name}"})

@@ -1,4 +1,4 @@
-"""Routes under ``/api/v1/incidents``, and ``/api/v1/alerting``."""
+"""Routes that list and handle incidents, and that report whether alerts can be delivered."""
 
 from dataclasses import asdict
 from typing import Annotated, TypeAlias
@@ -8,7 +8,7 @@ from pydantic import BaseModel, Field
 
 from tocsin.api.alerts.render import alerting_json, delivery_json, incident_json
 from tocsin.api.alerts.schemas import AlertingOut, DeliveryPage, IncidentOut, IncidentPage
-from tocsin.api.auth.authenticator import get_caller_scope
+from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
 from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.executions.schemas import RetriesOut
@@ -19,9 +19,7 @@ from tocsin.api.http.parameters import CursorText, Limit
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.domain.access import Action
 from tocsin.domain.alerts.incident import Severity
-from tocsin.services.alerts.active_silences import ActiveSilenceService
 from tocsin.services.alerts.incident_retries import IncidentRetriesIn
-from tocsin.services.alerts.incidents import IncidentService
 from tocsin.store.port.alerts import IncidentView
 
 PREFIX = "/api/v1/incidents"
@@ -54,23 +52,17 @@ FilterQuery: TypeAlias = Annotated[IncidentFilter, Query()]
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that list, acknowledge, retry and close incidents."""
+    scoped = scoped_to_caller(context.services.incidents)
+    silences = scoped_to_caller(context.services.active_silences)
 
-    def scoped(request: Request) -> IncidentService:
-        return context.services.incidents.with_scope(get_caller_scope(request))
-
-    def silences(request: Request) -> ActiveSilenceService:
-        return context.services.active_silences.with_scope(get_caller_scope(request))
-
-    async def respond(request: Request, incident: IncidentView) -> Response:
-        active = await silences(request).of_incidents([incident])
-        histories = await scoped(request).histories(incident)
+    async def incident_response(request: Request, incident: IncidentView) -> Response:
+        active = await silences(request).list_for_incidents([incident])
+        histories = await scoped(request).subject_histories(incident)
         return json_response(incident_json(incident, active[incident.state.id], histories))
 
     @app.get(
         "/api/v1/alerting",
-        tags=["alerts"],
         summary="Check whether alerts can be delivered",
-        operation_id="getAlerting",
         responses=response_docs(200, AlertingOut, "The delivery status of the namespace"),
     )
     @requires(Action.READ)
@@ -80,9 +72,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         PREFIX,
-        tags=["alerts"],
         summary="List incidents",
-        operation_id="listIncidents",
         responses=response_docs(200, IncidentPage, "Incidents, newest first"),
     )
     @requires(Action.READ)
@@ -96,26 +86,22 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         )
         page = found[: query.limit]
         last = page[-1].state.id if len(found) > len(page) else None
-        active = await silences(request).of_incidents(page)
+        active = await silences(request).list_for_incidents(page)
         items = (incident_json(one, active[one.state.id]) for one in page)
         return json_response(items_json(items, id_cursor(last, "incidents")))
 
     @app.get(
         f"{PREFIX}/{{ref}}",
-        tags=["alerts"],
         summary="Get an incident",
-        operation_id="getIncident",
         responses=response_docs(200, IncidentOut, "The incident", 404),
     )
     @requires(Action.READ)
     async def get_incident(ref: IncidentRef, request: Request) -> Response:
-        return await respond(request, await scoped(request).get(ref))
+        return await incident_response(request, await scoped(request).get(ref))
 
     @app.get(
         f"{PREFIX}/{{ref}}/deliveries",
-        tags=["alerts"],
         summary="List an incident's deliveries",
-        operation_id="listIncidentDeliveries",
         responses=response_docs(200, DeliveryPage, "The last 100, newest first", 404),
     )
     @requires(Action.READ)
@@ -125,37 +111,31 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.post(
         f"{PREFIX}/{{ref}}/acknowledge",
-        tags=["alerts"],
         summary="Acknowledge an incident",
         description="Suspends reminders and escalations for 24 hours.",
-        operation_id="acknowledgeIncident",
         responses=response_docs(200, IncidentOut, "The updated incident", 404, 409),
     )
     @requires(Action.ACKNOWLEDGE)
     async def acknowledge_incident(ref: IncidentRef, request: Request) -> Response:
-        return await respond(request, await scoped(request).acknowledge(ref))
+        return await incident_response(request, await scoped(request).acknowledge(ref))
 
     @app.post(
         f"{PREFIX}/{{ref}}/close",
-        tags=["alerts"],
         summary="Close an incident",
         description="Another failure opens a new incident.",
-        operation_id="closeIncident",
         responses=response_docs(200, IncidentOut, "The updated incident", 404, 409),
     )
     @requires(Action.ACKNOWLEDGE)
     async def close_incident(ref: IncidentRef, request: Request) -> Response:
-        return await respond(request, await scoped(request).close(ref))
+        return await incident_response(request, await scoped(request).close(ref))
 
     @app.post(
         f"{PREFIX}/{{ref}}/retry",
-        tags=["alerts"],
         summary="Retry the executions that failed during an incident",
         description="Schedules at most 1,000 retries, oldest first, one per `interval`. Runs whose "
         "retry has succeeded or is unfinished are excluded, so the request is safe to repeat. It "
         "also works after the incident has closed.",
-        operation_id="retryIncident",
-        responses=response_docs(200, RetriesOut, "Counts of executions", 400, 404, 413, 415, 507),
+        responses=response_docs(200, RetriesOut, "Counts of executions", 404, 507),
         openapi_extra=request_docs(IncidentRetriesIn, {"latest_only": True}, required=False),
     )
     @requires(Action.RETRY)

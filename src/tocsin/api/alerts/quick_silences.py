@@ -30,26 +30,26 @@ FindSubjects: TypeAlias = Callable[[CallerScope, str], Awaitable[tuple[str, Sequ
 
 
 class SubjectIds(BaseModel):
-    """The jobs and monitors whose silences to find."""
+    """Query parameters that name the jobs and monitors whose active silences are listed."""
 
     job: Annotated[Ids, Field(max_length=100, description="Ids of jobs.")] = []
     monitor: Annotated[Ids, Field(max_length=100, description="Ids of monitors.")] = []
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
-    """Add the routes for quick and active silences."""
+    """Add the routes that silence one incident, job or monitor, and that list active silences."""
     services = context.services
 
-    async def of_incident(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
-        state, subjects = await services.incidents.with_scope(scope).with_all_subjects(ref)
+    async def incident_subjects(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
+        state, subjects = await services.incidents.with_scope(scope).get_with_all_subjects(ref)
         down = [one for one in subjects if state.open and one.recovered_at is None]
         return f"incident-{state.number}", down
 
-    async def of_job(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
+    async def job_subjects(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
         job = (await services.jobs.with_scope(scope).get(ref)).job
         return job.name, [as_subject(job)]
 
-    async def of_monitor(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
+    async def monitor_subjects(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
         monitor = (await services.monitors.with_scope(scope).get(ref)).monitor
         return monitor.name, [as_subject(monitor)]
 
@@ -57,13 +57,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         @app.post(
             f"/api/v1/{kind}s/{{ref}}/silence",
             status_code=201,
-            tags=["alerts"],
             summary=summary,
             description="Creates a quick silence; one for every 100 jobs or monitors.",
             operation_id=f"silence{kind.capitalize()}",
-            responses=response_docs(
-                201, SilenceList, "The new silences", 400, 404, 409, 413, 415, 507
-            ),
+            responses=response_docs(201, SilenceList, "The new silences", 404, 409, 507),
             openapi_extra=request_docs(QuickSilenceIn, {"duration": "1h"}),
         )
         @requires(Action.ACKNOWLEDGE)
@@ -71,19 +68,17 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             data = await read_json(request, context.body_limits.body)
             scope = get_caller_scope(request)
             label, subjects = await find(scope, ref)
-            created = await services.quick_silences.with_scope(scope).create(label, subjects, data)
+            created = await services.quick_silences.with_scope(scope).start(label, subjects, data)
             items = (silence_json(one, context.now()) for one in created)
             return json_response(items_json(items, None), 201)
 
-    add_silence_route("incident", "Silence what is down in an incident", of_incident)
-    add_silence_route("job", "Silence a job", of_job)
-    add_silence_route("monitor", "Silence a monitor", of_monitor)
+    add_silence_route("incident", "Silence what is down in an incident", incident_subjects)
+    add_silence_route("job", "Silence a job", job_subjects)
+    add_silence_route("monitor", "Silence a monitor", monitor_subjects)
 
     @app.post(
         "/api/v1/silences/{name}/end",
-        tags=["alerts"],
         summary="End a quick silence now",
-        operation_id="endSilence",
         responses=response_docs(200, SilenceOut, "The ended silence", 404, 409, 507),
     )
     @requires(Action.ACKNOWLEDGE)
@@ -93,17 +88,17 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/api/v1/silences:active",
-        tags=["alerts"],
         summary="List the active silences of jobs and monitors",
-        operation_id="listActiveSilences",
         responses=response_docs(200, ActiveSilenceList, "Silences, the longest first"),
     )
     @requires(Action.READ)
-    async def list_active(query: Annotated[SubjectIds, Query()], request: Request) -> Response:
+    async def list_active_silences(
+        query: Annotated[SubjectIds, Query()], request: Request
+    ) -> Response:
         jobs, monitors = (
             [one.lower() for one in ids if looks_like_uuid(one)]
             for ids in (query.job, query.monitor)
         )
         service = services.active_silences.with_scope(get_caller_scope(request))
-        found = await service.of_subjects(jobs, monitors)
+        found = await service.list_for_subjects(jobs, monitors)
         return json_response(items_json(map(active_silence_json, found), None))

@@ -1,9 +1,10 @@
 """JSON serialisation of incidents and alert configuration."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
-from tocsin.domain.alerts.codec import silence_from_json
+from tocsin.domain.alerts.codec import silence_definition, silence_from_json
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.instant import Millis, format_instant, format_optional
@@ -20,7 +21,7 @@ def incident_json(
     silences: Sequence[ActiveSilence],
     histories: Mapping[str, SubjectHistory] | None = None,
 ) -> dict[str, Any]:
-    """Render an incident as ``IncidentOut``; without ``histories``, as an item of a list."""
+    """Render an incident as JSON; ``histories`` adds details on its jobs and monitors."""
     state = view.state
     return {
         "id": state.id,
@@ -78,10 +79,10 @@ def active_silence_json(active: ActiveSilence) -> dict[str, Any]:
     silence = active.silence
     return {
         "name": silence.name,
-        "until": None if active.until == FOREVER else format_instant(active.until),
+        "until": None if active.active_until == FOREVER else format_instant(active.active_until),
         "reason": silence.reason,
         "passes": silence.passes,
-        "quick": silence.quick,
+        "quick": silence.is_quick_silence,
         "subject_ids": active.subject_ids,
     }
 
@@ -114,8 +115,8 @@ def document_json(document: Document) -> dict[str, Any]:
 def silence_json(document: Document, now: Millis) -> dict[str, Any]:
     """Render a silence as JSON, including whether it is active and when it next starts."""
     silence = silence_from_json(document.name, document.data)
-    until = silence.until(now) if document.enabled else None
-    rendered = document_json(document)
+    until = silence.active_until(now) if document.enabled else None
+    rendered = document_json(replace(document, data=silence_definition(silence)))
     if silence.recurring is not None:
         rendered["recurring"] = {
             **rendered["recurring"],

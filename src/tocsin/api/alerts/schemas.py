@@ -5,14 +5,14 @@ from typing import Annotated, Any, Literal, NotRequired
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.http.schemas import DurationText, Instant
+from tocsin.api.http.schemas import DurationText, Instant, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.domain.alerts.incident import Closing, Severity, SubjectKind, Trouble
 from tocsin.domain.alerts.notification import NotificationType
 
 
 class SubjectOut(TypedDict):
-    """A job or a monitor within an incident."""
+    """A job or monitor that is affected by an incident."""
 
     kind: SubjectKind
     id: str
@@ -60,11 +60,9 @@ class ActiveSilenceOut(TypedDict):
     subject_ids: Annotated[list[str], Field(description="Those asked about that it covers.")]
 
 
-class ActiveSilenceList(TypedDict):
-    """Active silences, the longest first."""
-
-    items: list[ActiveSilenceOut]
-    next_cursor: str | None
+ActiveSilenceList = page_schema(
+    "ActiveSilenceList", ActiveSilenceOut, "Active silences, the longest first."
+)
 
 
 class IncidentOut(TypedDict):
@@ -103,11 +101,7 @@ class IncidentOut(TypedDict):
     ]
 
 
-class IncidentPage(TypedDict):
-    """Incidents, newest first."""
-
-    items: list[IncidentOut]
-    next_cursor: str | None
+IncidentPage = page_schema("IncidentPage", IncidentOut, "Incidents, newest first.")
 
 
 class FailingChannelOut(TypedDict):
@@ -144,7 +138,7 @@ class DocumentOut(TypedDict):
 
 
 class ScopeOut(TypedDict):
-    """Selects the jobs and monitors that match every non-empty field."""
+    """A filter that selects the jobs and monitors that match every non-empty field."""
 
     kinds: list[SubjectKind]
     names: list[str]
@@ -217,15 +211,11 @@ class ChannelOut(DocumentOut):
     ]
 
 
-class ChannelList(TypedDict):
-    """All alert channels, sorted by name."""
-
-    items: list[ChannelOut]
-    next_cursor: str | None
+ChannelList = page_schema("ChannelList", ChannelOut, "All alert channels, sorted by name.")
 
 
 class OwnerOut(DocumentOut):
-    """A named set of files for `tocsin apply` (an owner), with the resources that they define."""
+    """A record of which resources a named set of `tocsin apply` files manages."""
 
     owns: Annotated[
         dict[str, dict[str, str]],
@@ -233,11 +223,9 @@ class OwnerOut(DocumentOut):
     ]
 
 
-class OwnerList(TypedDict):
-    """All owners (named sets of files for `tocsin apply`), sorted by name."""
-
-    items: list[OwnerOut]
-    next_cursor: str | None
+OwnerList = page_schema(
+    "OwnerList", OwnerOut, "All owners (named sets of files for `tocsin apply`), sorted by name."
+)
 
 
 class BoardOut(DocumentOut):
@@ -253,15 +241,11 @@ class BoardOut(DocumentOut):
     error: Annotated[str | None, Field(description="Why the last update could not be sent.")]
 
 
-class BoardList(TypedDict):
-    """All Slack status boards, sorted by name."""
-
-    items: list[BoardOut]
-    next_cursor: str | None
+BoardList = page_schema("BoardList", BoardOut, "All Slack status boards, sorted by name.")
 
 
 class SettingOut(TypedDict):
-    """One setting of a kind of channel."""
+    """The description of one setting that a kind of alert channel accepts."""
 
     name: str
     about: Annotated[str, Field(description="What the setting is and where to find its value.")]
@@ -281,18 +265,14 @@ class SettingOut(TypedDict):
     highest: NotRequired[int]
 
 
-class RuleList(TypedDict):
-    """All alert rules, sorted by name. Rules are evaluated in order of `position`."""
+RuleList = page_schema(
+    "RuleList",
+    RuleOut,
+    "All alert rules, sorted by name. Rules are evaluated in order of `position`.",
+)
 
-    items: list[RuleOut]
-    next_cursor: str | None
 
-
-class SilenceList(TypedDict):
-    """All alert silences, sorted by name."""
-
-    items: list[SilenceOut]
-    next_cursor: str | None
+SilenceList = page_schema("SilenceList", SilenceOut, "All alert silences, sorted by name.")
 
 
 class ChannelKindOut(TypedDict):
@@ -306,11 +286,9 @@ class ChannelKindOut(TypedDict):
     settings: list[SettingOut]
 
 
-class ChannelKindList(TypedDict):
-    """All supported kinds of alert channel."""
-
-    items: list[ChannelKindOut]
-    next_cursor: str | None
+ChannelKindList = page_schema(
+    "ChannelKindList", ChannelKindOut, "All supported kinds of alert channel."
+)
 
 
 class TestOut(TypedDict):
@@ -320,8 +298,4 @@ class TestOut(TypedDict):
     error: str | None
 
 
-class DeliveryPage(TypedDict):
-    """A channel's deliveries, newest first."""
-
-    items: list[DeliveryOut]
-    next_cursor: str | None
+DeliveryPage = page_schema("DeliveryPage", DeliveryOut, "A channel's deliveries, newest first.")

@@ -26,12 +26,12 @@ from tocsin.store.port.documents import Document, DocumentKind
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes for rules, silences, boards and owners."""
 
-    async def silences(documents: Sequence[Document]) -> list[dict[str, Any]]:
+    async def render_silences(documents: Sequence[Document]) -> list[dict[str, Any]]:
         return [silence_json(document, context.now()) for document in documents]
 
-    async def boards(documents: Sequence[Document]) -> list[dict[str, Any]]:
+    async def render_boards(documents: Sequence[Document]) -> list[dict[str, Any]]:
         return [
-            document_json(board) | {"error": await context.services.boards.error_of(board)}
+            document_json(board) | {"error": await context.services.boards.last_error(board)}
             for board in documents
         ]
 
@@ -50,7 +50,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         lambda services: services.silences,
         schemas=(SilenceIn, SilenceOut, SilenceList),
         example=SILENCE,
-        render=silences,
+        render=render_silences,
     )
     add_document_routes(
         app,
@@ -59,7 +59,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         lambda services: services.boards,
         schemas=(BoardIn, BoardOut, BoardList),
         example=BOARD,
-        render=boards,
+        render=render_boards,
     )
     add_document_routes(
         app,

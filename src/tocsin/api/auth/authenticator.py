@@ -2,7 +2,8 @@
 
 import asyncio
 import hmac
-from typing import TYPE_CHECKING, NamedTuple, Protocol
+from collections.abc import Callable
+from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 from urllib.parse import parse_qsl, urlsplit
 
 import structlog
@@ -22,12 +23,14 @@ from tocsin.domain.value import Value
 from tocsin.services.access.key_schemas import MAX_SECRET
 from tocsin.services.access.sign_in import NewSession, SignInService, csrf_token
 from tocsin.services.access.sso_errors import InvalidToken, NoRole, SsoError
-from tocsin.services.common.scope import CallerScope
+from tocsin.services.common.scope import CallerScope, ScopedService
 
 if TYPE_CHECKING:
     from tocsin.services.access.sso import SingleSignOn
 
 log = structlog.stdlib.get_logger("tocsin.api")
+
+S = TypeVar("S", bound=ScopedService)
 
 CSRF_HEADER = "tocsin-csrf"
 
@@ -52,11 +55,11 @@ class Caller(Value, frozen=True, kw_only=True):
     csrf: str | None = None
     """The CSRF token required for writes in this session."""
     named_namespace: bool = False
-    """Whether the request says which namespace it is about."""
+    """Whether the request explicitly names a namespace."""
 
     @property
     def key(self) -> ApiKey | None:
-        """The API key; ``None`` for a user, and if authentication is off."""
+        """The caller's API key; ``None`` for a single sign-on user or if authentication is off."""
         return self.scope.key
 
     @property
@@ -66,7 +69,7 @@ class Caller(Value, frozen=True, kw_only=True):
 
     @property
     def sees_all_namespaces(self) -> bool:
-        """Whether the caller has a role in all namespaces, even if a higher one applies here."""
+        """Whether the caller has access to all namespaces."""
         return self.grant.all_namespaces if self.user is None else ALL_NAMESPACES in self.user.roles
 
     @property
@@ -76,8 +79,8 @@ class Caller(Value, frozen=True, kw_only=True):
             return None
         return [self.grant.namespace] if self.user is None else list(self.user.roles)
 
-    def scope_in(self, namespace: str) -> CallerScope:
-        """Return the caller's scope in another of its namespaces."""
+    def scope_in_namespace(self, namespace: str) -> CallerScope:
+        """Return the permissions that the caller has in another namespace that it can access."""
         grant = self.grant if self.user is None else self.user.grant_for(namespace)
         return replace(self.scope, namespace=namespace, grant=grant)
 
@@ -86,10 +89,10 @@ class Authenticator(Protocol):
     """Authenticates and authorizes requests."""
 
     auth: str
-    """``on`` or ``off``."""
+    """Whether authentication is ``on`` or ``off``."""
 
-    async def authorize(self, request: Request, need: RoutePermission) -> Caller:
-        """Authenticate a request, check the permission ``need`` and return the caller.
+    async def authorize(self, request: Request, permission: RoutePermission) -> Caller:
+        """Authenticate a request, check that it has ``permission``, and return the caller.
 
         Raises ``RequestRejected`` for bad credentials (401) or too many failures (429),
         ``Forbidden`` for a missing permission, ``NotFound`` for an inaccessible namespace and
@@ -121,13 +124,18 @@ def get_caller_scope(request: Request) -> CallerScope:
     return get_caller(request).scope
 
 
+def scoped_to_caller(service: S) -> Callable[[Request], S]:
+    """Return a function that limits a service to the namespace and permissions of a request."""
+    return lambda request: service.with_scope(get_caller_scope(request))
+
+
 def set_caller(request: Request, caller: Caller) -> None:
     """Attach the caller to the request."""
     request.scope[_CALLER] = caller
 
 
 class _AuthHeaders(NamedTuple):
-    """The first value of each authentication header."""
+    """The values of the request headers that identify the caller and its namespace."""
 
     authorization: str | None
     api_key: str | None
@@ -135,7 +143,7 @@ class _AuthHeaders(NamedTuple):
 
 
 def _read_auth_headers(request: Request) -> _AuthHeaders:
-    """Read the authentication headers in a single pass, for speed."""
+    """Read the authentication headers in a single pass over the request's headers, for speed."""
     authorization = api_key = namespace = None
     for name, value in request.scope["headers"]:
         if name == b"authorization" and authorization is None:
@@ -155,61 +163,67 @@ class KeyAuthenticator:
     def __init__(
         self,
         sign_in: SignInService,
-        guesses: AuthFailureLimiter | None = None,
+        failures: AuthFailureLimiter | None = None,
         sso: "SingleSignOn | None" = None,
     ) -> None:
         self._sso = sso
         self._sign_in = sign_in
-        self._guesses = guesses or AuthFailureLimiter()
+        self._failures = failures or AuthFailureLimiter()
 
-    async def authorize(self, request: Request, need: RoutePermission) -> Caller:
-        """Authenticate a request by key or cookie, and check the route permission ``need``."""
-        sent = _read_auth_headers(request)
+    async def authorize(self, request: Request, permission: RoutePermission) -> Caller:
+        """Authenticate a request by key or cookie, and check the route's permission."""
+        headers = _read_auth_headers(request)
         owner, session, csrf = await self._authenticate(
-            request, sent, during_outage=need.during_outage
+            request, headers, during_outage=permission.during_outage
         )
-        caller = _build_caller(request, sent, owner, session, csrf, everywhere=need.everywhere)
+        caller = _build_caller(
+            request, headers, owner, session, csrf, all_namespaces=permission.all_namespaces
+        )
         if caller.user is not None and request.method not in SAFE_METHODS:
             # Otherwise a new role at the provider would redirect a program's writes.
             several = len(caller.user.roles) > 1 or caller.sees_all_namespaces
-            if several and session is None and not (caller.named_namespace or need.everywhere):
+            if (
+                several
+                and session is None
+                and not (caller.named_namespace or permission.all_namespaces)
+            ):
                 message = "is required, as this token has several; use --namespace or ?namespace="
                 raise InvalidInput.of("namespace", message, "required")
-        check_permission(caller, need)
+        check_permission(caller, permission)
         return caller
 
     async def try_authenticate(self, request: Request) -> Caller | None:
         """Return the caller, or ``None`` if authentication fails or times out."""
-        sent = _read_auth_headers(request)
+        headers = _read_auth_headers(request)
         try:
             async with asyncio.timeout(OPTIONAL_AUTH_TIMEOUT):
-                owner, session, csrf = await self._authenticate(request, sent)
+                owner, session, csrf = await self._authenticate(request, headers)
         except (RequestRejected, StoreError, TimeoutError):
             return None
-        return _build_caller(request, sent, owner, session, csrf)
+        return _build_caller(request, headers, owner, session, csrf)
 
     async def open_session(self, request: Request, secret: str) -> tuple[Caller, NewSession | None]:
         """Verify an API key and start a browser session for it."""
         check_same_origin(request)
         await self._check_failure_limit(request, secret)
-        opened = await self._sign_in.open(secret, get_client_address(request))
+        opened = await self._sign_in.create_key_session(secret, get_client_address(request))
         if opened is None:
             raise await self._record_failure(request)
-        sent, csrf = _read_auth_headers(request), csrf_token(opened.token)
-        return _build_caller(request, sent, opened.key, opened.session, csrf), opened
+        headers, csrf = _read_auth_headers(request), csrf_token(opened.token)
+        return _build_caller(request, headers, opened.key, opened.session, csrf), opened
 
     async def close_session(self, request: Request, caller: Caller) -> None:
         """End the session that a request was made with."""
         owner = caller.key or caller.user
         if owner is not None and caller.session is not None:
-            await self._sign_in.close(owner, caller.session, get_client_address(request))
+            await self._sign_in.end_session(owner, caller.session, get_client_address(request))
 
     async def _check_failure_limit(self, request: Request, secret: str) -> None:
         """Raise ``RequestRejected`` (429) if the address sent too many invalid keys."""
         address = get_client_address(request)
-        if not self._guesses.may_be_limited(address) or self._sign_in.is_cached(secret):
+        if not self._failures.may_be_limited(address) or self._sign_in.is_cached(secret):
             return
-        wait = await self._guesses.wait(address)
+        wait = await self._failures.retry_after(address)
         if wait:
             raise RequestRejected(
                 429,
@@ -221,26 +235,28 @@ class KeyAuthenticator:
     async def _record_failure(self, request: Request) -> RequestRejected:
         """Count an invalid key and return the 401 error."""
         address = get_client_address(request)
-        await self._guesses.failed(address)
+        await self._failures.record_failure(address)
         log.warning("auth.refused", address=address, path=request.url.path[:200])
-        return unauthorized_error(
-            "this key does not work: it is wrong, has expired, or was revoked"
-        )
+        return unauthorized_error("this key is invalid, expired or revoked")
 
     async def _authenticate(
-        self, request: Request, sent: _AuthHeaders, *, during_outage: bool = False
+        self, request: Request, headers: _AuthHeaders, *, during_outage: bool = False
     ) -> tuple[ApiKey | User, Session | None, str | None]:
-        secret = _read_secret(sent)
+        secret = _api_key_from(headers)
         if secret is not None:
             if self._sso is not None and secret.startswith("ey") and secret.count(".") == 2:
                 try:
-                    return await self._sso.bearer_user(secret), None, None
+                    return await self._sso.user_from_jwt(secret), None, None
                 except SsoError as error:
-                    raise sso_rejection(request, error) from None
+                    raise sso_error_to_http(request, error) from None
             if len(secret) > MAX_SECRET:
                 raise await self._record_failure(request)
             await self._check_failure_limit(request, secret)
-            find = self._sign_in.by_secret_or_recent if during_outage else self._sign_in.by_secret
+            find = (
+                self._sign_in.authenticate_with_fallback
+                if during_outage
+                else self._sign_in.authenticate_key
+            )
             key = await find(secret)
             if key is None:
                 raise await self._record_failure(request)
@@ -248,25 +264,25 @@ class KeyAuthenticator:
         token = read_cookie(request, COOKIE)
         if token is None:
             raise unauthorized_error(
-                "this needs a key: send it as `Authorization: Bearer KEY` or `X-API-Key: KEY`, "
-                "or sign in"
+                "authentication is required: send a key as `Authorization: Bearer KEY` or "
+                "`X-API-Key: KEY`, or sign in"
             )
         owner: ApiKey | User | None
-        owner, session = await self._sign_in.by_token(token) or (None, None)
+        owner, session = await self._sign_in.authenticate_session(token) or (None, None)
         if session is not None and session.identity is not None and self._sso is not None:
-            owner = self._sso.session_user(session.identity)
+            owner = self._sso.user_from_session(session.identity)
         if owner is None:
             raise unauthorized_error("the session has ended; sign in again")
         csrf = csrf_token(token)
         if request.method not in SAFE_METHODS:
             check_same_origin(request)
-            given = request.headers.get(CSRF_HEADER, "")
-            if not hmac.compare_digest(given.encode(), csrf.encode()):
+            provided = request.headers.get(CSRF_HEADER, "")
+            if not hmac.compare_digest(provided.encode(), csrf.encode()):
                 raise RequestRejected(
                     403,
                     "csrf",
-                    "a change that is made with a session needs the header Tocsin-CSRF with the "
-                    "csrf_token of GET /api/v1/session",
+                    "changes in a session require the header Tocsin-CSRF with the csrf_token of "
+                    "GET /api/v1/session",
                 )
         return owner, session, csrf
 
@@ -276,29 +292,29 @@ def anonymous_caller(request: Request) -> Caller:
     return _build_caller(request, _read_auth_headers(request), None)
 
 
-def check_permission(caller: Caller, need: RoutePermission) -> None:
+def check_permission(caller: Caller, permission: RoutePermission) -> None:
     """Raise ``Forbidden`` if the caller lacks the route's permission."""
     grant = caller.grant
-    if need.action is not None and not grant.allows(need.action):
+    if permission.action is not None and not grant.allows(permission.action):
         if caller.user is not None:
             raise Forbidden(
-                f"requires the {need.action.value} permission; {caller.user.name} has the role "
-                f"{grant.role.value} in the namespace {grant.namespace}"
+                f"requires the {permission.action.value} permission; {caller.user.name} has the "
+                f"role {grant.role.value} in the namespace {grant.namespace}"
             )
         limited = "" if grant.actions is None else ", limited to some actions"
         raise Forbidden(
-            f"requires the {need.action.value} permission; this key has the role "
+            f"requires the {permission.action.value} permission; this key has the role "
             f"{grant.role.value}{limited}"
         )
-    if need.whole and grant.tags is not None:
+    if permission.all_tags and grant.tags is not None:
         raise Forbidden("requires a key that is not limited by tags")
-    if need.everywhere and not grant.all_namespaces:
+    if permission.all_namespaces and not grant.all_namespaces:
         if caller.user is not None:
             raise Forbidden(f"requires a role in all namespaces; {caller.user.name} has none")
         raise Forbidden("requires a key for all namespaces")
 
 
-def sso_rejection(request: Request, error: SsoError) -> RequestRejected:
+def sso_error_to_http(request: Request, error: SsoError) -> RequestRejected:
     """Log a failure of single sign-on and return its HTTP error."""
     log.warning("oidc.rejected", address=get_client_address(request), error=str(error))
     if isinstance(error, InvalidToken):
@@ -307,12 +323,12 @@ def sso_rejection(request: Request, error: SsoError) -> RequestRejected:
     return RequestRejected(403 if isinstance(error, NoRole) else 502, error.code, str(error))
 
 
-def read_secret(request: Request) -> str | None:
+def read_api_key(request: Request) -> str | None:
     """Return the API key from the request headers, if any.
 
     Raises ``RequestRejected`` if ``Authorization`` is malformed or contradicts ``X-API-Key``.
     """
-    return _read_secret(_read_auth_headers(request))
+    return _api_key_from(_read_auth_headers(request))
 
 
 def read_credential(request: Request) -> str | None:
@@ -320,16 +336,16 @@ def read_credential(request: Request) -> str | None:
 
     Raises ``RequestRejected`` if the key headers are malformed or contradict each other.
     """
-    sent = _read_auth_headers(request)
-    secret = _read_secret(sent)
+    headers = _read_auth_headers(request)
+    secret = _api_key_from(headers)
     return read_cookie(request, COOKIE) if secret is None else secret
 
 
-def _read_secret(sent: _AuthHeaders) -> str | None:
-    given, other = sent.authorization, sent.api_key
-    if given is None:
+def _api_key_from(headers: _AuthHeaders) -> str | None:
+    provided, other = headers.authorization, headers.api_key
+    if provided is None:
         return other
-    scheme, _, secret = given.partition(" ")
+    scheme, _, secret = provided.partition(" ")
     if scheme.lower() != "bearer" or not secret.strip():
         raise unauthorized_error("the only kind of Authorization here is `Bearer KEY`")
     secret = secret.strip()
@@ -359,11 +375,10 @@ def check_same_origin(request: Request) -> None:
     if (site is not None and site not in {"same-origin", "none"}) or (
         origin is not None and _origin_host(origin) != host
     ):
-        raise RequestRejected(403, "cross_site", "changes are not taken from pages of other sites")
+        raise RequestRejected(403, "cross_site", "cross-site requests cannot make changes")
 
 
 def _origin_host(origin: str) -> str | None:
-    """Return an origin's host and port; ``None`` if malformed."""
     try:
         return urlsplit(origin).netloc.lower() or None
     except ValueError:  # a bracket that does not close
@@ -372,19 +387,19 @@ def _origin_host(origin: str) -> str | None:
 
 def _build_caller(
     request: Request,
-    sent: _AuthHeaders,
+    headers: _AuthHeaders,
     owner: ApiKey | User | None,
     session: Session | None = None,
     csrf: str | None = None,
     *,
-    everywhere: bool = False,
+    all_namespaces: bool = False,
 ) -> Caller:
-    named = _read_namespace(request, sent.namespace)
+    named = _read_namespace(request, headers.namespace)
     key, user = (None, owner) if isinstance(owner, User) else (owner, None)
     actor = ANONYMOUS if owner is None else owner.actor
     if user is None:
         grant = UNLIMITED if key is None else key.grant
-    elif everywhere and ALL_NAMESPACES in user.roles:
+    elif all_namespaces and ALL_NAMESPACES in user.roles:
         grant = user.grant_for(ALL_NAMESPACES)
     else:
         grant = user.grant_for(named)
@@ -393,7 +408,7 @@ def _build_caller(
     elif not is_namespace(named):
         raise InvalidInput.of(
             "namespace",
-            "is not a name: start with a-z or 0-9, then up to 62 of a-z, 0-9, '.', '_' and '-'",
+            "must start with a-z or 0-9, then up to 62 of a-z, 0-9, '.', '_' and '-'",
             "pattern",
         )
     elif not grant.allows_namespace(named):
@@ -420,10 +435,10 @@ def _read_namespace(request: Request, header: str | None) -> str | None:
     # The parameter name may be percent-encoded, and may have no value.
     if b"namespace" not in query and b"%" not in query:
         return header
-    given = [value for name, value in _parse_query(query) if name == "namespace"]
-    names = {*given, *([] if header is None else [header])}
+    provided = [value for name, value in _parse_query(query) if name == "namespace"]
+    names = {*provided, *([] if header is None else [header])}
     if len(names) > 1:
-        raise InvalidInput.of("namespace", "is named twice, and not the same", "conflict")
+        raise InvalidInput.of("namespace", "is given twice with different values", "conflict")
     return names.pop() if names else None
 
 

@@ -1,4 +1,4 @@
-"""Cookies that scripts cannot read and other sites cannot send."""
+"""Helpers for session cookies, which scripts cannot read and other sites cannot send."""
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -12,7 +12,7 @@ COOKIE = "tocsin_session"
 def set_cookie(request: Request, response: Response, name: str, value: str, ttl: Millis) -> None:
     """Set a cookie, or delete it if ``ttl`` is zero."""
     response.set_cookie(
-        _full_name(request, name),
+        _prefixed_name(request, name),
         value,
         max_age=ttl // 1_000,
         httponly=True,
@@ -22,17 +22,17 @@ def set_cookie(request: Request, response: Response, name: str, value: str, ttl:
 
 
 def read_cookie(request: Request, name: str) -> str | None:
-    """Return the value of a cookie from ``set_cookie``."""
-    wanted = _full_name(request, name)
+    """Return the value of a cookie that ``set_cookie`` has set, or ``None``."""
+    full_name = _prefixed_name(request, name)
     # Parsed manually: the standard parser stops at the first malformed cookie, and browsers send
     # the cookies of every port on this host. Ours are never quoted.
     for pair in request.headers.get("cookie", "").split(";"):
         found, _, value = pair.strip().partition("=")
-        if found == wanted:
+        if found == full_name:
             return value if 0 < len(value) <= MAX_SECRET else None
     return None
 
 
-def _full_name(request: Request, name: str) -> str:
-    """Over TLS, add the prefix that stops sibling domains from planting the cookie."""
+def _prefixed_name(request: Request, name: str) -> str:
+    """Add the ``__Host-`` prefix over HTTPS, so that sibling domains cannot set the cookie."""
     return f"__Host-{name}" if request.scope["scheme"] == "https" else name

@@ -27,23 +27,23 @@ class DefaultKeyMiddleware:
         self,
         app: ASGIApp,
         *,
-        below: str,
+        prefix: str,
         secret: str,
         find: Callable[[str], Awaitable[ApiKey | None]],
         origins: Collection[str] = (),
     ) -> None:
-        """``find`` looks up a key by secret; browsers may write only from ``origins``."""
+        """``find`` looks up an API key; ``origins`` lists the web sites that may send writes."""
         self._app = app
-        self._below = below
+        self._prefix = prefix
         self._secret = secret
         self._find = find
         self._origins = origins
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Add the default key to a keyless request, or reject an untrusted browser write."""
+        """Add the default key to a request without one; reject writes from untrusted web pages."""
         if (
             scope["type"] == "http"
-            and scope["path"].startswith(self._below)
+            and scope["path"].startswith(self._prefix)
             and _KEYS.isdisjoint(name for name, _ in scope["headers"])
         ):
             if self._is_untrusted_browser_write(Request(scope)):

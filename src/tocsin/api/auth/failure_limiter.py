@@ -4,9 +4,9 @@ import math
 import time
 from collections import OrderedDict
 from collections.abc import Callable
-from typing import Protocol
 
 from tocsin.api.auth.addresses import client_network
+from tocsin.api.auth.rates import RateCounters
 
 FREE_FAILURES = 10
 """Consecutive failures allowed before throttling."""
@@ -17,37 +17,27 @@ REFILL_INTERVAL = 6.0
 MAX_ADDRESSES = 10_000
 
 
-class SharedFailureCounter(Protocol):
-    """A counter of authentication failures per client address, shared by all nodes."""
-
-    async def wait(self, address: str) -> int:
-        """Return the seconds until an address may retry; 0 if allowed or unknown."""
-
-    async def failed(self, address: str) -> None:
-        """Count a failed authentication from a client address."""
-
-
 class AuthFailureLimiter:
     """A leaky-bucket limiter of authentication failures per IPv4 address or IPv6 /64.
 
-    Failures are counted per process, and also cluster-wide if given the shared counter ``others``.
+    Failures are counted per process, and also cluster-wide if given a ``shared`` counter.
     """
 
     def __init__(
         self,
         *,
         monotonic: Callable[[], float] = time.monotonic,
-        others: SharedFailureCounter | None = None,
+        shared: RateCounters | None = None,
     ) -> None:
         self._monotonic = monotonic
-        self._others = others
+        self._shared = shared
         self._full_until: OrderedDict[str, float] = OrderedDict()
 
     def may_be_limited(self, address: str) -> bool:
         """Return whether an address might be throttled, without querying the shared counter."""
-        return self._others is not None or _normalize_address(address) in self._full_until
+        return self._shared is not None or _normalize_address(address) in self._full_until
 
-    async def wait(self, address: str) -> int:
+    async def retry_after(self, address: str) -> int:
         """Return the whole seconds until an address may try another key, or 0 if it may now."""
         network = _normalize_address(address)
         full = self._full_until.get(network)
@@ -55,17 +45,17 @@ class AuthFailureLimiter:
             here = math.ceil(full - self._monotonic() - (FREE_FAILURES - 1) * REFILL_INTERVAL)
             if here > 0:
                 return here
-        return 0 if self._others is None else await self._others.wait(network)
+        return 0 if self._shared is None else await self._shared.retry_after(network)
 
-    async def failed(self, address: str) -> None:
+    async def record_failure(self, address: str) -> None:
         """Count a failed authentication."""
         network, now = _normalize_address(address), self._monotonic()
         self._full_until[network] = max(now, self._full_until.pop(network, now)) + REFILL_INTERVAL
         # Evict the oldest first, so forcing an eviction takes that many addresses.
         while len(self._full_until) > MAX_ADDRESSES:
             self._full_until.popitem(last=False)
-        if self._others is not None:
-            await self._others.failed(network)
+        if self._shared is not None:
+            await self._shared.record_failure(network)
 
 
 def _normalize_address(address: str) -> str:

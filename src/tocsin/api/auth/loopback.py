@@ -25,8 +25,8 @@ class LoopbackAuthenticator:
 
     auth = "off"
 
-    async def authorize(self, request: Request, need: RoutePermission) -> Caller:
-        """Allow any loopback request except cross-site writes."""
+    async def authorize(self, request: Request, permission: RoutePermission) -> Caller:
+        """Allow a request from the local machine, unless it is a write from another web site."""
         if not _is_local(request):
             raise RequestRejected(
                 403,
@@ -37,7 +37,7 @@ class LoopbackAuthenticator:
         if request.method not in SAFE_METHODS:
             check_same_origin(request)
         caller = anonymous_caller(request)
-        check_permission(caller, need)
+        check_permission(caller, permission)
         return caller
 
     async def try_authenticate(self, request: Request) -> Caller | None:
@@ -55,9 +55,9 @@ class LoopbackAuthenticator:
 
 
 def _is_local(request: Request) -> bool:
-    """Return whether a request names a loopback host and was not proxied.
+    """Return whether a request is addressed to a loopback host and did not come through a proxy.
 
-    A proxy may be public and can rewrite the host.
+    A proxy could be reachable from the internet and rewrite the ``Host`` header to localhost.
     """
     if not _FORWARDED.isdisjoint(name for name, _ in request.scope["headers"]):
         return False

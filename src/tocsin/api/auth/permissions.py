@@ -6,7 +6,7 @@ from typing import Any, TypeVar
 
 from tocsin.domain.access import Action
 
-_NEED = "tocsin_need"
+_PERMISSION_ATTRIBUTE = "tocsin_need"
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -16,54 +16,53 @@ class RoutePermission:
     """The permission that a route requires."""
 
     public: bool = False
-    """No key is required."""
+    """Whether the route can be called without a key."""
     action: Action | None = None
-    """``None``: any valid key."""
-    whole: bool = False
-    """Requires a key without a tag restriction."""
-    everywhere: bool = False
-    """Requires a key for all namespaces."""
+    """The action that the key must allow; ``None`` accepts any valid key."""
+    all_tags: bool = False
+    """Whether the key must be free of tag restrictions."""
+    all_namespaces: bool = False
+    """Whether the key must be valid in all namespaces."""
     namespaced: bool = True
-    """Whether the request is about one namespace, and may name it."""
+    """Whether the route acts on one namespace, which the request may name."""
     during_outage: bool = False
     """Whether a key that called the route recently is accepted while the database is down."""
 
+    def __call__(self, endpoint: F) -> F:
+        """Declare that an endpoint requires this permission."""
+        setattr(endpoint, _PERMISSION_ATTRIBUTE, self)
+        return endpoint
+
 
 def requires(
-    action: Action, *, whole: bool = False, everywhere: bool = False, during_outage: bool = False
-) -> Callable[[F], F]:
-    """Require a key that allows ``action`` in the request's namespace."""
-    return _make_permission_decorator(
-        RoutePermission(
-            action=action, whole=whole, everywhere=everywhere, during_outage=during_outage
-        )
+    action: Action,
+    *,
+    all_tags: bool = False,
+    all_namespaces: bool = False,
+    during_outage: bool = False,
+) -> RoutePermission:
+    """Mark a route as requiring permission for ``action`` in the request's namespace."""
+    return RoutePermission(
+        action=action, all_tags=all_tags, all_namespaces=all_namespaces, during_outage=during_outage
     )
 
 
-def requires_key() -> Callable[[F], F]:
+def requires_key() -> RoutePermission:
     """Require any valid key or session."""
-    return _make_permission_decorator(RoutePermission())
+    return RoutePermission()
 
 
-def public_route() -> Callable[[F], F]:
+def public_route() -> RoutePermission:
     """Mark a route as public."""
-    return _make_permission_decorator(RoutePermission(public=True, namespaced=False))
+    return RoutePermission(public=True, namespaced=False)
 
 
 def get_route_permission(endpoint: Callable[..., Any]) -> RoutePermission:
     """Return an endpoint's declared permission; raises ``TypeError`` if it has none."""
-    need = getattr(endpoint, _NEED, None)
-    if not isinstance(need, RoutePermission):
+    permission = getattr(endpoint, _PERMISSION_ATTRIBUTE, None)
+    if not isinstance(permission, RoutePermission):
         name = getattr(endpoint, "__qualname__", repr(endpoint))
         raise TypeError(
             f"the route {name} does not declare what it needs: see tocsin.api.auth.permissions"
         )
-    return need
-
-
-def _make_permission_decorator(need: RoutePermission) -> Callable[[F], F]:
-    def mark(endpoint: F) -> F:
-        setattr(endpoint, _NEED, need)
-        return endpoint
-
-    return mark
+    return permission

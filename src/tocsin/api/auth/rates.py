@@ -46,7 +46,7 @@ class RateLimitResult:
 
     allowed: bool
     limit: int
-    """Requests in a window."""
+    """The number of requests allowed per window."""
     window: int
     """The window's length in seconds."""
     remaining: int
@@ -54,16 +54,16 @@ class RateLimitResult:
     """Seconds until more requests are allowed."""
 
 
-def read_rate(text: str) -> RateLimitItem | None:
+def parse_rate(text: str) -> RateLimitItem | None:
     """Parse a rate such as ``100/minute`` or ``5 per second``; return ``None`` for ``off``.
 
     Raises ``ValueError`` for any other text.
     """
-    word = text.strip().lower()
-    if word == OFF:
+    normalized = text.strip().lower()
+    if normalized == OFF:
         return None
     try:
-        item = parse(word)
+        item = parse(normalized)
     except ValueError:
         item = None
     if item is None or item.amount < 1 or item.get_expiry() < 1:
@@ -102,40 +102,42 @@ class RateCounters:
         """Whether Redis is configured."""
         return self._shared is not None
 
-    async def hit(self, rate: RateLimitItem, who: str, *, shared: bool = True) -> RateLimitResult:
+    async def hit(
+        self, rate: RateLimitItem, client: str, *, shared: bool = True
+    ) -> RateLimitResult:
         """Count a request against a client's rate limit, across all nodes if ``shared``."""
         if shared:
-            verdict = await self._query_redis(
-                lambda limiter: _count_against_limit(limiter, rate, who)
+            result = await self._query_redis(
+                lambda limiter: _count_against_limit(limiter, rate, client)
             )
-            if verdict is not None:
-                return verdict
-        return await _count_against_limit(self._local[hash(who) % SHARDS], rate, who)
+            if result is not None:
+                return result
+        return await _count_against_limit(self._local[hash(client) % SHARDS], rate, client)
 
-    async def failed(self, address: str) -> None:
+    async def record_failure(self, address: str) -> None:
         """Count a failed authentication in Redis, if configured."""
         await self._query_redis(lambda limiter: limiter.hit(FAILURES, f"f:{address}"))
 
-    async def wait(self, address: str) -> int:
-        """Return the seconds until the cluster-wide failure limit allows a retry."""
+    async def retry_after(self, address: str) -> int:
+        """Return the seconds that an address must wait after too many invalid keys on all nodes."""
 
-        async def look(limiter: SlidingWindowCounterRateLimiter) -> int:
+        async def seconds_to_wait(limiter: SlidingWindowCounterRateLimiter) -> int:
             if await limiter.test(FAILURES, f"f:{address}"):
                 return 0
             stats = await limiter.get_window_stats(FAILURES, f"f:{address}")
             return max(1, math.ceil(stats.reset_time - time.time()))
 
-        return await self._query_redis(look) or 0
+        return await self._query_redis(seconds_to_wait) or 0
 
     async def _query_redis(
-        self, what: Callable[[SlidingWindowCounterRateLimiter], Awaitable[T]]
+        self, operation: Callable[[SlidingWindowCounterRateLimiter], Awaitable[T]]
     ) -> T | None:
         """Run a Redis operation; return ``None`` if Redis is unavailable."""
         if self._shared is None or time.monotonic() < self._local_until:
             return None
         try:
             async with asyncio.timeout(REDIS_TIMEOUT):
-                found = await what(self._shared)
+                found = await operation(self._shared)
         except Exception as error:  # noqa: BLE001  # whatever it is, Redis is of no use now
             self._local_until = time.monotonic() + REDIS_PAUSE
             if not self._lost:
@@ -159,10 +161,10 @@ class RateCounters:
 
 
 async def _count_against_limit(
-    limiter: SlidingWindowCounterRateLimiter, rate: RateLimitItem, who: str
+    limiter: SlidingWindowCounterRateLimiter, rate: RateLimitItem, client: str
 ) -> RateLimitResult:
-    allowed = await limiter.hit(rate, who)
-    stats = await limiter.get_window_stats(rate, who)
+    allowed = await limiter.hit(rate, client)
+    stats = await limiter.get_window_stats(rate, client)
     return RateLimitResult(
         allowed=allowed,
         limit=rate.amount,

@@ -4,7 +4,7 @@ import hashlib
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import TypeAlias
 
 from limits import RateLimitItem
@@ -12,20 +12,19 @@ from starlette.requests import Request
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from tocsin.api.auth.addresses import client_network
-from tocsin.api.auth.authenticator import read_credential, read_secret
+from tocsin.api.auth.authenticator import SAFE_METHODS, read_api_key, read_credential
 from tocsin.api.auth.rates import (
     ADDRESS_FACTOR,
     READ_FACTOR,
     RateCounters,
     RateLimitResult,
-    read_rate,
+    parse_rate,
     scale_rate,
 )
 from tocsin.api.http.problems import RequestRejected, problem_response
 from tocsin.domain.errors import StoreError
 from tocsin.services.access.sign_in import SignInService
 
-_READS = frozenset({"GET", "HEAD", "OPTIONS"})
 _READING_POSTS = frozenset(
     {"/api/v1/schedules:preview", "/api/v1/jobs:compare", "/api/v1/jobs:rehearse"}
 )
@@ -35,19 +34,19 @@ _REPORTS = re.compile(
     r"/api/v1/monitors/[^/]+/reports|(/api/v1)?/schedulers/(register|.+/(status|heartbeat))"
     r"|/api/v1/runs/[^/]+/(heartbeat|output|result)"
 )
-"""The report paths of monitors, which have their own limits, and of deferred attempts.
+"""Paths on which monitored programs and deferred work report; they are not limited here.
 
-Many programs share a key or address and start at the same time.
+Many programs share a key or address and start at the same time. Monitors have their own limits.
 """
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class KeyRateLimit:
-    """An API key's id and its own rate limit."""
+    """The id of an API key, and the rate limit configured for that key."""
 
     id: str
     rate: RateLimitItem | None
-    """``None``: unlimited."""
+    """The key's limit for writes; ``None`` if it is unlimited."""
 
 
 KeyLimitLookup: TypeAlias = Callable[[Scope], Awaitable[KeyRateLimit | None]]
@@ -55,28 +54,28 @@ KeyLimitLookup: TypeAlias = Callable[[Scope], Awaitable[KeyRateLimit | None]]
 
 
 def key_limit_lookup(sign_in: SignInService) -> KeyLimitLookup:
-    """Build a lookup of the rate limits of previously authenticated keys."""
+    """Return a function that finds the rate limit of a request's key, if that key is cached."""
 
-    async def identify(scope: Scope) -> KeyRateLimit | None:
+    async def lookup_limit(scope: Scope) -> KeyRateLimit | None:
         try:
-            secret = read_secret(Request(scope))
+            secret = read_api_key(Request(scope))
         except RequestRejected:
             return None
         # Unknown keys are looked up only after rate limiting.
         if secret is None or not sign_in.is_cached(secret):
             return None
         try:
-            key = await sign_in.by_secret(secret)
+            key = await sign_in.authenticate_key(secret)
         except StoreError:
             return None  # authentication reports it, after the default limit
         if key is None or key.rate_limit is None:
             return None
-        return KeyRateLimit(id=key.id, rate=_read_rate_cached(key.rate_limit))
+        return KeyRateLimit(id=key.id, rate=_parse_rate_cached(key.rate_limit))
 
-    return identify
+    return lookup_limit
 
 
-_read_rate_cached = lru_cache(maxsize=1_024)(read_rate)
+_parse_rate_cached = lru_cache(maxsize=1_024)(parse_rate)
 
 
 class RateLimitMiddleware:
@@ -100,29 +99,26 @@ class RateLimitMiddleware:
         self._identify = identify
         self._rates = rates
         self._writes = writes
-        self._reads = None if writes is None else scale_rate(writes, READ_FACTOR)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Reject a request with 429 if it exceeds its limit, and add the rate limit headers."""
         if scope["type"] != "http" or scope["path"].startswith(_EXEMPT_PATHS):
             await self._app(scope, receive, send)
             return
-        reads = scope["method"] in _READS or scope["path"] in _READING_POSTS
-        if not reads and _REPORTS.fullmatch(scope["path"]):
+        reads = scope["method"] in SAFE_METHODS or scope["path"] in _READING_POSTS
+        is_report = not reads and _REPORTS.fullmatch(scope["path"])
+        result = None if is_report else await self._count_request(scope, reads=reads)
+        if result is None:
             await self._app(scope, receive, send)
             return
-        verdict = await self._count_request(scope, reads=reads)
-        if verdict is None:
-            await self._app(scope, receive, send)
-            return
-        fields = _rate_limit_headers("reads" if reads else "writes", verdict)
-        if not verdict.allowed:
+        fields = _rate_limit_headers("reads" if reads else "writes", result)
+        if not result.allowed:
             response = problem_response(
                 429,
                 "rate_limited",
-                f"more than {verdict.limit:,} {'reads' if reads else 'writes'} in "
-                f"{verdict.window} s; try again in {verdict.reset} s",
-                headers={**fields, "Retry-After": str(verdict.reset)},
+                f"more than {result.limit:,} {'reads' if reads else 'writes'} in "
+                f"{result.window} s; try again in {result.reset} s",
+                headers={**fields, "Retry-After": str(result.reset)},
             )
             await response(scope, receive, send)
             return
@@ -139,34 +135,27 @@ class RateLimitMiddleware:
 
     async def _count_request(self, scope: Scope, *, reads: bool) -> RateLimitResult | None:
         """Count a request against its rate limit and return the result; ``None`` if unlimited."""
-        known = None if self._identify is None else await self._identify(scope)
-        if known is not None:
-            if known.rate is None:
-                return None
-            own = scale_rate(known.rate, READ_FACTOR) if reads else known.rate
-            return await self._rates.hit(
-                own, f"{'r' if reads else 'w'}:i:{known.id}", shared=not reads
-            )
-        rate = self._reads if reads else self._writes
+        kind, hit = "r" if reads else "w", partial(self._rates.hit, shared=not reads)
+        own = None if self._identify is None else await self._identify(scope)
+        rate = self._writes if own is None else own.rate
         if rate is None:
             return None
-        kind = "r" if reads else "w"
+        if reads:
+            rate = scale_rate(rate, READ_FACTOR)
+        if own is not None:
+            return await hit(rate, f"{kind}:i:{own.id}")
         key, address = _hash_credential(scope), _get_client_network(scope)
         if key is None:
-            return await self._rates.hit(rate, f"{kind}:a:{address}", shared=not reads)
-        crowd = await self._rates.hit(
-            scale_rate(rate, ADDRESS_FACTOR), f"{kind}:c:{address}", shared=not reads
-        )
-        if not crowd.allowed:
-            return crowd
-        return await self._rates.hit(rate, f"{kind}:k:{key}", shared=not reads)
+            return await hit(rate, f"{kind}:a:{address}")
+        by_address = await hit(scale_rate(rate, ADDRESS_FACTOR), f"{kind}:c:{address}")
+        return await hit(rate, f"{kind}:k:{key}") if by_address.allowed else by_address
 
 
-def _rate_limit_headers(name: str, verdict: RateLimitResult) -> Mapping[str, str]:
+def _rate_limit_headers(name: str, result: RateLimitResult) -> Mapping[str, str]:
     """Build the ``RateLimit`` response headers (draft-ietf-httpapi-ratelimit-headers-10)."""
     return {
-        "RateLimit-Policy": f'"{name}";q={verdict.limit};w={verdict.window}',
-        "RateLimit": f'"{name}";r={verdict.remaining};t={verdict.reset}',
+        "RateLimit-Policy": f'"{name}";q={result.limit};w={result.window}',
+        "RateLimit": f'"{name}";r={result.remaining};t={result.reset}',
     }
 
 

@@ -11,7 +11,6 @@ from tocsin.api.compat.jobs import (
     DialectJobs,
     ExecutionStage,
     Limit,
-    get_cron_expression,
     get_execution_stage,
     get_http_target,
     get_last_error,
@@ -21,11 +20,10 @@ from tocsin.api.compat.jobs import (
 from tocsin.api.compat.request_fields import RequestFields
 from tocsin.api.context import ApiContext
 from tocsin.api.http.responses import json_response
-from tocsin.api.http.routing import allow_unknown_parameters
 from tocsin.domain.access import Action
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis, format_instant, format_optional
-from tocsin.domain.job import Job, JobStatus, Json
+from tocsin.domain.job import JobStatus, Json
 from tocsin.domain.placeholder import escape_placeholders
 from tocsin.store.port import JobView
 
@@ -71,7 +69,7 @@ _STATUSES = {
 }
 
 
-def refusal(text: str, errors: Sequence[Mapping[str, Any]]) -> object:
+def error_body(text: str, errors: Sequence[Mapping[str, Any]]) -> object:
     """Build an error body with per-field details."""
     details = [
         {"path": one["field"].split("."), "message": one["message"], "code": one["code"]}
@@ -84,16 +82,15 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
     """Add the schedule, execution and health routes."""
     limits = context.body_limits
 
-    def jobs_of(request: Request) -> DialectJobs:
+    def scoped(request: Request) -> DialectJobs:
         return DialectJobs(context, request, NAME, _FIELD_NAMES)
 
     @router.post("/schedules")
     @requires(Action.DEFINE)
-    @allow_unknown_parameters
     async def create_schedule(request: Request) -> Response:
-        given = await RequestFields.from_request(request, limits.body)
-        given.require("name", "cronExpression", "agentId", "agentUrl")
-        edit, enabled = _parse_schedule(given)
+        body = await RequestFields.from_request(request, limits.body)
+        body.require("name", "cronExpression", "agentId", "agentUrl")
+        edit, enabled = _parse_schedule(body)
         definition: dict[str, Any] = {
             "schedule": {},
             "target": {"timeout": "30s"},
@@ -101,49 +98,44 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
             "metadata": {},
         }
         edit(definition)
-        jobs = jobs_of(request)
-        view = await jobs.create(definition, title=given["name"])
+        jobs = scoped(request)
+        view = await jobs.create(definition, title=body["name"])
         if enabled is False:
-            view = await jobs.pause(view)
+            view = await jobs.service.pause(view.job.id)
         return _success_response(schedule_json(view), 201)
 
     @router.get("/schedules")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def list_schedules(request: Request) -> Response:
-        return _success_response(await jobs_of(request).all(schedule_json))
+        return _success_response(await scoped(request).render_all(schedule_json))
 
     @router.get("/schedules/{schedule_id}")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def get_schedule(schedule_id: str, request: Request) -> Response:
-        return _success_response(schedule_json(await jobs_of(request).find(schedule_id)))
+        return _success_response(schedule_json(await scoped(request).find(schedule_id)))
 
     @router.put("/schedules/{schedule_id}")
     @requires(Action.DEFINE)
-    @allow_unknown_parameters
     async def update_schedule(schedule_id: str, request: Request) -> Response:
         edit, enabled = _parse_schedule(await RequestFields.from_request(request, limits.body))
-        jobs = jobs_of(request)
-        view = await jobs.change(schedule_id, lambda definition, _: edit(definition))
+        jobs = scoped(request)
+        view = await jobs.update(schedule_id, lambda definition, _: edit(definition))
         if enabled is False and view.job.status is JobStatus.ACTIVE:
-            view = await jobs.pause(view)
+            view = await jobs.service.pause(view.job.id)
         elif enabled and view.job.status is JobStatus.PAUSED:
-            view = await jobs.resume(view)
+            view = await jobs.service.resume(view.job.id)
         return _success_response(schedule_json(view))
 
     @router.delete("/schedules/{schedule_id}")
     @requires(Action.DEFINE)
-    @allow_unknown_parameters
     async def delete_schedule(schedule_id: str, request: Request) -> Response:
-        await jobs_of(request).delete(schedule_id)
+        await scoped(request).delete(schedule_id)
         return json_response({"success": True, "message": "Schedule deleted successfully"})
 
     @router.get("/schedules/{schedule_id}/executions")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def list_executions(schedule_id: str, request: Request, limit: Limit = 50) -> Response:
-        jobs = jobs_of(request)
+        jobs = scoped(request)
         job = (await jobs.find(schedule_id)).job
         now = context.now()
         return _success_response(
@@ -152,9 +144,8 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
 
     @router.get("/health")
     @public_route()
-    @allow_unknown_parameters
     async def get_health() -> Response:
-        healthy = all(check.ok for check in await context.readiness())
+        healthy = await context.is_ready()
         return json_response(
             {
                 "success": healthy,
@@ -175,8 +166,8 @@ def schedule_json(view: JobView) -> dict[str, Json]:
     return {
         "id": job.id,
         "name": job.spec.description or job.name,
-        "cronExpression": get_cron_expression(job),
-        "agentId": _get_agent_id(job),
+        "cronExpression": job.spec.schedule.expression,
+        "agentId": job.spec.metadata.get("agentId"),
         "agentUrl": None if call is None else unescape_literal(call.url),
         "httpMethod": None if call is None else call.method,
         "headers": {name: value for name, value in headers.items() if name != _AGENT},
@@ -213,24 +204,24 @@ def _success_response(data: object, status: int = 200) -> Response:
     return json_response({"success": True, "data": data}, status)
 
 
-def _parse_schedule(given: RequestFields) -> tuple[Callable[[dict[str, Any]], None], bool | None]:
+def _parse_schedule(body: RequestFields) -> tuple[Callable[[dict[str, Any]], None], bool | None]:
     """Validate a schedule request body.
 
     Returns a function that copies the fields into a job definition, and the ``enabled`` field.
     """
-    name, agent = given.text("name", 255), given.text("agentId", 255)
-    cron, url = given.cron("cronExpression", 5, 6), given.text("agentUrl")
-    method, headers = given.choice("httpMethod", _METHODS), given.fields("headers")
+    name, agent = body.text("name", 255), body.text("agentId", 255)
+    cron, url = body.cron("cronExpression", 5, 6), body.text("agentUrl")
+    method, headers = body.choice("httpMethod", _METHODS), body.nested_object("headers")
     for header, value in (headers or {}).items():
         if not isinstance(value, str):
-            given.add_error(f"headers.{header[:100]}", "is not text", "type")
-    policy = given.fields("retryPolicy") and {
-        ours: given.number(theirs, within="retryPolicy") for theirs, ours in _RETRIES.items()
+            body.add_error(f"headers.{header[:100]}", "must be a string", "type")
+    policy = body.nested_object("retryPolicy") and {
+        ours: body.number(theirs, within="retryPolicy") for theirs, ours in _RETRIES.items()
     }
     if policy and policy["max_attempts"] == 0:
         policy["max_attempts"] = 1  # The original's form allows 0 for "no retries".
-    enabled = given.flag("enabled")
-    given.raise_if_invalid()
+    enabled = body.boolean("enabled")
+    body.raise_if_invalid()
 
     def edit(definition: dict[str, Any]) -> None:
         target, metadata = definition["target"], definition["metadata"]
@@ -243,10 +234,10 @@ def _parse_schedule(given: RequestFields) -> tuple[Callable[[dict[str, Any]], No
             target.pop("log", None)
         if method is not None:
             target["method"] = method
-        if "payload" in given:
+        if "payload" in body:
             for kind in ("body_text", "body_base64"):
                 target.pop(kind, None)
-            target["body"] = escape_placeholders(given["payload"])
+            target["body"] = escape_placeholders(body["payload"])
         if agent is not None:
             metadata["agentId"] = agent
         if agent is not None or headers is not None:
@@ -263,12 +254,7 @@ def _parse_schedule(given: RequestFields) -> tuple[Callable[[dict[str, Any]], No
     return edit, enabled
 
 
-def _get_agent_id(job: Job) -> Json:
-    return job.spec.metadata.get("agentId")
-
-
 def _parse_last_response(execution: Execution) -> Json:
-    """Return the last response body, parsed if it is JSON."""
     last = last_attempt(execution)
     if last is None or last.response is None:
         return None

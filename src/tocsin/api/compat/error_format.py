@@ -9,7 +9,7 @@ import orjson
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from tocsin.api.http.problems import MEDIA_TYPE
-from tocsin.api.http.responses import JSON, dumps
+from tocsin.api.http.responses import JSON
 from tocsin.domain.compat import ROOT
 from tocsin.domain.errors import InvalidInput
 
@@ -26,15 +26,15 @@ def simple_error_body(text: str, _: Sequence[Mapping[str, Any]]) -> object:
 
 
 @contextmanager
-def translate_field_errors(words: Mapping[str, str]) -> Iterator[None]:
-    """Re-raise ``InvalidInput`` with field names mapped by ``words`` to the emulated API's."""
+def translate_field_errors(field_names: Mapping[str, str]) -> Iterator[None]:
+    """Re-raise ``InvalidInput`` with its fields renamed to those of the emulated API."""
     try:
         yield
     except InvalidInput as error:
         problems = [
             replace(
                 one,
-                field=_dialect_field_name(one.field, words),
+                field=_dialect_field_name(one.field, field_names),
                 # Tocsin's message mentions fields that these clients lack.
                 message="has no time to come" if one.field == "schedule" else one.message,
             )
@@ -43,13 +43,13 @@ def translate_field_errors(words: Mapping[str, str]) -> Iterator[None]:
         raise InvalidInput(list(dict.fromkeys(problems))) from None
 
 
-def _dialect_field_name(field: str, words: Mapping[str, str]) -> str:
+def _dialect_field_name(field: str, field_names: Mapping[str, str]) -> str:
     """Translate a Tocsin field path to the emulated API's name, by longest matching prefix."""
-    place, below = field, ""
-    while place:
-        if place in words:
-            return words[place] + below
-        place, dot, last = place.rpartition(".")
+    prefix, below = field, ""
+    while prefix:
+        if prefix in field_names:
+            return field_names[prefix] + below
+        prefix, dot, last = prefix.rpartition(".")
         below = f".{last}{below}" if dot else below
     return field
 
@@ -60,24 +60,26 @@ class DialectErrorMiddleware:
     It wraps the other middleware, so it also converts rate limit and unknown-route errors.
     """
 
-    def __init__(self, app: ASGIApp, *, refusals: Mapping[str, ErrorFormatter]) -> None:
+    def __init__(self, app: ASGIApp, *, formatters: Mapping[str, ErrorFormatter]) -> None:
         self._app = app
-        self._refusals = refusals
+        self._formatters = formatters
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Forward a request, rewriting its error response if the path is an emulated API's."""
         path = scope["path"] if scope["type"] == "http" else ""
         name = path.removeprefix(ROOT).partition("/")[0] if path.startswith(ROOT) else ""
-        refusal = self._refusals.get(name)
-        await self._app(scope, receive, send if refusal is None else _ErrorRewriter(send, refusal))
+        formatter = self._formatters.get(name)
+        await self._app(
+            scope, receive, send if formatter is None else _ErrorRewriter(send, formatter)
+        )
 
 
 class _ErrorRewriter:
     """An ASGI ``send`` wrapper that converts RFC 9457 errors to an emulated API's format."""
 
-    def __init__(self, send: Send, refusal: ErrorFormatter) -> None:
+    def __init__(self, send: Send, formatter: ErrorFormatter) -> None:
         self._send = send
-        self._refusal = refusal
+        self._formatter = formatter
         self._start: Message | None = None
         self._body = b""
 
@@ -109,7 +111,7 @@ class _ErrorRewriter:
         problem = orjson.loads(self._body)
         errors = [one for one in problem["errors"] if one["field"]]
         text = "; ".join(f"{one['field']}: {one['message']}" for one in errors)
-        return dumps(self._refusal(text or problem["detail"], errors))
+        return orjson.dumps(self._formatter(text or problem["detail"], errors))
 
 
 def _is_problem_response(message: Message) -> bool:

@@ -14,7 +14,6 @@ from tocsin.api.compat.jobs import (
     DialectJobs,
     ExecutionStage,
     Limit,
-    get_cron_expression,
     get_execution_stage,
     get_http_target,
     get_last_error,
@@ -25,7 +24,6 @@ from tocsin.api.compat.request_fields import RequestFields
 from tocsin.api.context import ApiContext
 from tocsin.api.executions.render import execution_duration_ms
 from tocsin.api.http.responses import json_response
-from tocsin.api.http.routing import allow_unknown_parameters
 from tocsin.domain.access import Action
 from tocsin.domain.counters import lateness
 from tocsin.domain.execution import Execution, State
@@ -33,12 +31,12 @@ from tocsin.domain.instant import DAY, Millis, format_instant
 from tocsin.domain.job import Job, JobStatus, Json
 from tocsin.domain.placeholder import escape_placeholders
 from tocsin.domain.schedule.cron_description import DAY_NAMES
-from tocsin.domain.schedule.cron_syntax import read_cron
+from tocsin.domain.schedule.cron_syntax import parse_cron
 from tocsin.store.port import JobView
 
 NAME = "job-scheduler"
 PREFIXES = ("/api", "")
-refusal = simple_error_body
+error_body = simple_error_body
 
 _TYPE = "ATLEAST_ONCE"
 _FIELD_NAMES = {
@@ -72,20 +70,16 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
     limits, stats = context.body_limits, context.services.stats
     strict = context.compat is not None and context.compat.strict
 
-    def jobs_of(request: Request) -> DialectJobs:
+    def scoped(request: Request) -> DialectJobs:
         return DialectJobs(context, request, NAME, _FIELD_NAMES)
-
-    async def healthy() -> bool:
-        return all(check.ok for check in await context.readiness())
 
     @router.post("/jobs")
     @requires(Action.DEFINE)
-    @allow_unknown_parameters
     async def create_job(request: Request) -> Response:
         schedule, api = _parse_job(await RequestFields.from_request(request, limits.body))
-        view = await jobs_of(request).create(
+        view = await scoped(request).create(
             {
-                "schedule": _require_day_and_weekday(schedule) if strict else {"cron": schedule},
+                "schedule": _day_and_weekday_schedule(schedule) if strict else {"cron": schedule},
                 "metadata": {"cron": schedule} if strict else {},
                 "target": {"url": escape_placeholders(api), "body": {}, "timeout": "30s"},
                 "retry": {**_RETRY, "factor": 2} if strict else _RETRY,
@@ -95,47 +89,46 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
 
     @router.put("/jobs/{job_id}")
     @requires(Action.DEFINE)
-    @allow_unknown_parameters
     async def update_job(job_id: str, request: Request) -> Response:
         schedule, api = _parse_job(await RequestFields.from_request(request, limits.body))
 
         def edit(definition: dict[str, Any], _: Job) -> None:
             definition["schedule"] = {"cron": schedule}
             if strict:
-                definition["schedule"] = _require_day_and_weekday(schedule)
+                definition["schedule"] = _day_and_weekday_schedule(schedule)
                 definition["metadata"]["cron"] = schedule
             definition["target"].pop("log", None)
             definition["target"]["url"] = escape_placeholders(api)
 
-        await jobs_of(request).change(job_id, edit)
+        await scoped(request).update(job_id, edit)
         return json_response({"message": "Job updated successfully"})
 
     @router.get("/jobs")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def list_jobs(request: Request) -> Response:
-        return json_response({"jobs": await jobs_of(request).all(lambda view: job_json(view.job))})
+        return json_response(
+            {"jobs": await scoped(request).render_all(lambda view: job_json(view.job))}
+        )
 
     @router.get("/jobs/{job_id}")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def get_job(job_id: str, request: Request) -> Response:
-        job = (await jobs_of(request).find(job_id)).job
-        figures = await stats.with_scope(get_caller_scope(request)).of_job(job.id, _STATS_WINDOW)
-        succeeded, failed = figures.counts[State.SUCCEEDED], figures.counts[State.FAILED]
-        newest = await jobs_of(request).executions(
+        job = (await scoped(request).find(job_id)).job
+        summary = await stats.with_scope(get_caller_scope(request)).job_stats(job.id, _STATS_WINDOW)
+        succeeded, failed = summary.counts[State.SUCCEEDED], summary.counts[State.FAILED]
+        newest = await scoped(request).executions(
             _MAX_CANCELLED, job=job, states=(State.CANCELLED,)
         )
-        cancelled = sum(one.fire_time >= figures.since for one in newest)
-        not_run = figures.counts[State.SKIPPED] + figures.counts[State.CANCELLED] - cancelled
-        mean = figures.duration.mean
+        cancelled = sum(one.fire_time >= summary.since for one in newest)
+        not_run = summary.counts[State.SKIPPED] + summary.counts[State.CANCELLED] - cancelled
+        mean = summary.duration.mean
         return json_response(
             {
                 **job_json(job),
                 "updatedAt": format_instant(job.updated_at),
                 "active": job.status is JobStatus.ACTIVE,
                 "stats": {
-                    "total": sum(figures.counts.values()) - not_run,
+                    "total": sum(summary.counts.values()) - not_run,
                     "success": succeeded,
                     "failed": failed + cancelled,
                     "avgDuration": None if mean is None else round(mean),
@@ -145,9 +138,8 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
 
     @router.get("/jobs/{job_id}/executions")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def list_executions_of_job(job_id: str, request: Request, limit: Limit = 5) -> Response:
-        jobs, now = jobs_of(request), context.now()
+        jobs, now = scoped(request), context.now()
         job = (await jobs.find(job_id)).job
         found = await jobs.executions(limit, job=job)
         return json_response(
@@ -156,32 +148,30 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
 
     @router.get("/executions")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def list_executions(request: Request, limit: Limit = 100) -> Response:
         now = context.now()
-        found = await jobs_of(request).executions(limit)
+        found = await scoped(request).executions(limit)
         return json_response(
             {"executions": [{**execution_json(one, now), "jobId": one.job_id} for one in found]}
         )
 
     @router.get("/metrics")
-    @requires(Action.READ, whole=True)
-    @allow_unknown_parameters
+    @requires(Action.READ, all_tags=True)
     async def get_metrics(request: Request) -> Response:
-        jobs = jobs_of(request)
-        scheduled = await jobs.all(next_execution_json)
+        jobs = scoped(request)
+        scheduled = await jobs.render_all(next_execution_json)
         active = [one for one in scheduled if one is not None]
         overview = await stats.with_scope(get_caller_scope(request)).overview(DAY, next_fires=0)
-        tally = overview.stats.tally
+        counters = overview.stats.totals
         newest = await jobs.executions(_DRIFT_SAMPLES)
         drifts = [late for one in newest if (late := lateness(one)) is not None]
         return json_response(
             {
                 "scheduler": {
-                    "isRunning": await healthy(),
+                    "isRunning": await context.is_ready(),
                     "activeJobs": len(active),
                     "activeExecutions": overview.stats.claimed,
-                    "totalExecutions": tally.succeeded + tally.failed + tally.cancelled,
+                    "totalExecutions": counters.succeeded + counters.failed + counters.cancelled,
                     "averageDrift": round(sum(drifts) / len(drifts)) if drifts else 0,
                 },
                 "jobs": active,
@@ -190,24 +180,23 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
 
     @router.get("/health")
     @public_route()
-    @allow_unknown_parameters
     async def get_health() -> Response:
-        well = await healthy()
+        healthy = await context.is_ready()
         return json_response(
             {
-                "status": "healthy" if well else "unhealthy",
+                "status": "healthy" if healthy else "unhealthy",
                 "timestamp": format_instant(context.now()),
             },
-            200 if well else 503,
+            200 if healthy else 503,
         )
 
 
 def job_json(job: Job) -> dict[str, Json]:
-    """Render a job as a list item."""
+    """Render a job in the JSON format of the ``job-scheduler`` API."""
     call = get_http_target(job)
     return {
         "jobId": job.id,
-        "schedule": _get_client_expression(job),
+        "schedule": _submitted_cron(job),
         "api": None if call is None else unescape_literal(call.url),
         "type": _TYPE,
         "createdAt": format_instant(job.created_at),
@@ -220,7 +209,7 @@ def next_execution_json(view: JobView) -> dict[str, Json] | None:
         return None
     return {
         "jobId": view.job.id,
-        "schedule": _get_client_expression(view.job),
+        "schedule": _submitted_cron(view.job),
         "nextExecution": format_instant(view.next_fire_at),
     }
 
@@ -241,10 +230,10 @@ def execution_json(execution: Execution, now: Millis) -> dict[str, Json]:
     }
 
 
-def _require_day_and_weekday(cron: str) -> dict[str, str]:
+def _day_and_weekday_schedule(cron: str) -> dict[str, str]:
     """Convert a cron expression to a schedule on which day of month and weekday must both match."""
     try:
-        fields = read_cron(cron)
+        fields = parse_cron(cron)
     except ValueError:
         return {"cron": cron}  # Saving the job reports the error.
     if fields.day_rule.both:
@@ -265,20 +254,19 @@ def _format_ranges(values: Sequence[int]) -> Iterator[str]:
         yield f"{first}..{rest[-1]}" if rest else str(first)
 
 
-def _get_client_expression(job: Job) -> str | None:
+def _submitted_cron(job: Job) -> str | None:
     """Return the cron expression that the client sent, or the job's current one if edited since."""
-    stored, sent = get_cron_expression(job), job.spec.metadata.get("cron")
+    stored, sent = job.spec.schedule.expression, job.spec.metadata.get("cron")
     return (
         sent
-        if isinstance(sent, str) and stored in _require_day_and_weekday(sent).values()
+        if isinstance(sent, str) and stored in _day_and_weekday_schedule(sent).values()
         else stored
     )
 
 
-def _parse_job(given: RequestFields) -> tuple[str, str]:
-    """Validate the body and return its schedule and URL."""
-    given.require("schedule", "api", "type")
-    schedule, api = given.cron("schedule", 6), given.text("api")
-    given.choice("type", [_TYPE])
-    given.raise_if_invalid()
+def _parse_job(body: RequestFields) -> tuple[str, str]:
+    body.require("schedule", "api", "type")
+    schedule, api = body.cron("schedule", 6), body.text("api")
+    body.choice("type", [_TYPE])
+    body.raise_if_invalid()
     return schedule or "", api or ""

@@ -25,19 +25,19 @@ from tocsin.store.port import ExecutionQuery, JobQuery, JobSort, JobView
 T = TypeVar("T")
 
 MAX_JOBS = 10_000
-"""Maximum jobs in a list; the dialects have no pagination."""
+"""Maximum jobs in a list; the emulated APIs have no pagination."""
 _PAGE = 1_000
-_TRIES = 5
+_MAX_ATTEMPTS = 5
 
 LISTED_STATES = tuple(state for state in State if state is not State.SKIPPED)
-"""Execution states that dialects list; the original schedulers record no skips."""
+"""The execution states that the emulated APIs list; the original schedulers record no skips."""
 
 Limit: TypeAlias = Annotated[int, Query(ge=1)]
 """A result limit, capped at ``_PAGE``."""
 
 
 class ExecutionStage(Enum):
-    """An execution's status as other schedulers model it."""
+    """The status of an execution, in the terms of the emulated scheduler APIs."""
 
     WAITING = auto()
     RUNNING = auto()
@@ -50,18 +50,18 @@ class ExecutionStage(Enum):
 class DialectJobs:
     """Access to the jobs of one emulated scheduler API (dialect), with a caller's permissions.
 
-    ``words`` maps Tocsin's field names to the dialect's. New jobs are tagged with the dialect's
-    name, and also with the API key's tags if the key needs those to see the job.
+    ``field_names`` maps Tocsin's field names to the dialect's. New jobs are tagged with the
+    dialect's name, and also with the API key's tags if the key needs those to see the job.
     """
 
     def __init__(
-        self, context: ApiContext, request: Request, dialect: str, words: Mapping[str, str]
+        self, context: ApiContext, request: Request, dialect: str, field_names: Mapping[str, str]
     ) -> None:
         scope = get_caller_scope(request)
-        self._jobs = context.services.jobs.with_scope(scope)
+        self.service = context.services.jobs.with_scope(scope)
         self._executions = context.services.executions.with_scope(scope)
         self._dialect = dialect
-        self._field_names = words
+        self._field_names = field_names
         self._now = context.now
         seen = scope.grant.allows_tags([dialect])
         self._tags = [dialect, *(() if seen else scope.any_tags or ())]
@@ -69,7 +69,7 @@ class DialectJobs:
     async def find(self, ref: str) -> JobView:
         """Return a job by id or name; raise ``NotFound`` unless it belongs to this API."""
         try:
-            view = await self._jobs.get(ref)
+            view = await self.service.get(ref)
         except NotFound:
             view = None
         if view is None or not self._has_dialect_tag(view.job):
@@ -79,16 +79,16 @@ class DialectJobs:
     def _has_dialect_tag(self, job: Job) -> bool:
         return self._dialect in job.spec.tags
 
-    async def all(self, show: Callable[[JobView], T]) -> list[T]:
-        """Return up to ``MAX_JOBS`` jobs, oldest first, each rendered by the function ``show``.
+    async def render_all(self, render: Callable[[JobView], T]) -> list[T]:
+        """Return up to ``MAX_JOBS`` jobs, oldest first, each rendered by the function ``render``.
 
         Jobs are processed a page at a time, so that the event loop is not blocked for long.
         """
         found: list[T] = []
         query = JobQuery(tags=(self._dialect,), sort=JobSort.CREATED, limit=_PAGE, now=self._now())
         while len(found) < MAX_JOBS:
-            page = await self._jobs.page(query)
-            found += map(show, page.items)
+            page = await self.service.page(query)
+            found += map(render, page.items)
             if page.next is None:
                 break
             query = replace(query, cursor=page.next)
@@ -101,40 +101,46 @@ class DialectJobs:
             if title is not None:
                 try:
                     named = {**definition, "name": derive_name(title, self._dialect)}
-                    return (await self._jobs.create(named)).view
+                    return (await self.service.create(named)).view
                 except InvalidInput as error:
                     if not error.is_name_taken:
                         raise
-            return (await self._jobs.create(definition)).view
+            return (await self.service.create(definition)).view
 
     async def put(
         self, name: str, definition: dict[str, Any], *, same: Callable[[Job], bool]
     ) -> JobView:
-        """Create the named job, or replace the existing one if ``same(job)`` is true."""
+        """Create or replace a job by name; replacing fails unless ``same(old_job)`` is true."""
         definition = {**definition, "tags": self._tags}
-        for _ in range(_TRIES):
+        for _ in range(_MAX_ATTEMPTS):
             try:
-                known: Job | None = (await self._jobs.get(name)).job
+                existing: Job | None = (await self.service.get(name)).job
             except NotFound:
-                known = None
-            match = None if known is None else VersionCondition(versions=frozenset({known.version}))
+                existing = None
+            match = (
+                None
+                if existing is None
+                else VersionCondition(versions=frozenset({existing.version}))
+            )
             with translate_field_errors(self._field_names):
-                if known is not None and not (self._has_dialect_tag(known) and same(known)):
-                    raise InvalidInput.of("name", "is taken by another job", "name_taken")
+                if existing is not None and not (
+                    self._has_dialect_tag(existing) and same(existing)
+                ):
+                    raise InvalidInput.of("name", "is already used by another job", "name_taken")
                 try:
-                    put = self._jobs.put(name, definition, match=match, only_new=known is None)
+                    put = self.service.put(name, definition, match=match, only_new=existing is None)
                     return (await put).view
                 except Conflict as error:
                     if error.code not in {"version_mismatch", "already_exists"}:
                         raise
         raise _contention_error(name)
 
-    async def change(self, ref: str, edit: Callable[[dict[str, Any], Job], None]) -> JobView:
+    async def update(self, ref: str, edit: Callable[[dict[str, Any], Job], None]) -> JobView:
         """Modify a job's definition with the function ``edit`` and save it.
 
         A job that has ended becomes active again only if ``edit`` replaces its schedule.
         """
-        for _ in range(_TRIES):
+        for _ in range(_MAX_ATTEMPTS):
             job = (await self.find(ref)).job
             definition = {"name": job.name, **spec_to_json(job.spec)}
             schedule = definition["schedule"]
@@ -143,32 +149,16 @@ class DialectJobs:
             wake = definition["schedule"] is not schedule
             try:
                 with translate_field_errors(self._field_names):
-                    put = self._jobs.put(job.id, definition, match=match, wake=wake)
+                    put = self.service.put(job.id, definition, match=match, wake=wake)
                     return (await put).view
             except Conflict as error:
                 if error.code != "version_mismatch":
                     raise
         raise _contention_error(ref)
 
-    async def add_metadata(self, view: JobView, facts: dict[str, Json]) -> None:
-        """Merge ``facts`` into a job's metadata."""
-        await self._jobs.patch(view.job.id, {"metadata": facts})
-
     async def delete(self, ref: str) -> None:
         """Delete a job."""
-        await self._jobs.delete((await self.find(ref)).job.id)
-
-    async def pause(self, view: JobView) -> JobView:
-        """Pause a job."""
-        return await self._jobs.pause(view.job.id)
-
-    async def resume(self, view: JobView) -> JobView:
-        """Resume a job."""
-        return await self._jobs.resume(view.job.id)
-
-    async def cancel(self, view: JobView) -> JobView:
-        """Cancel a job."""
-        return await self._jobs.cancel(view.job.id)
+        await self.service.delete((await self.find(ref)).job.id)
 
     async def executions(
         self, limit: int, *, job: Job | None = None, states: tuple[State, ...] = LISTED_STATES
@@ -234,11 +224,6 @@ def last_attempt(execution: Execution) -> Attempt | None:
     return execution.attempts[-1] if execution.attempts else None
 
 
-def get_cron_expression(job: Job) -> str | None:
-    """Return a job's cron or OnCalendar expression; ``None`` for other kinds of schedule."""
-    return job.spec.schedule.expression
-
-
 def get_http_target(job: Job) -> HttpTarget | None:
     """Return a job's HTTP target, if any."""
     target = job.spec.target
@@ -246,9 +231,9 @@ def get_http_target(job: Job) -> HttpTarget | None:
 
 
 def unescape_literal(value: Json) -> Json:
-    """Undo ``escape_placeholders``; a value with real placeholders is returned unchanged."""
+    """Remove template escaping from a JSON value, unless the value contains placeholders."""
     try:
         template = JsonTemplate.parse(value)
     except ValueError:
         return value
-    return template.render({}) if template.constant else value
+    return template.render({}) if template.is_constant else value

@@ -22,9 +22,9 @@ class RequestFields:
 
     def __init__(self, data: object) -> None:
         if not isinstance(data, dict):
-            raise InvalidInput.of("", "is not an object", "type")
+            raise InvalidInput.of("", "must be an object", "type")
         if nesting_depth(data, MAX_DEPTH) > MAX_DEPTH:
-            raise InvalidInput.of("", f"is nested deeper than {MAX_DEPTH} levels", "too_deep")
+            raise InvalidInput.of("", f"must be nested at most {MAX_DEPTH} levels deep", "too_deep")
         self._data: Mapping[str, Any] = {
             name: value for name, value in data.items() if value is not None
         }
@@ -58,62 +58,62 @@ class RequestFields:
             if self._data.get(name, "") == "":
                 self.add_error(name, "is required", "required")
 
-    def text(self, name: str, longest: int = 8_192) -> str | None:
+    def text(self, name: str, max_length: int = 8_192) -> str | None:
         """Return a string field; ``None`` if missing or empty."""
         value = self._data.get(name)
         if value is None:
             return None
         if not isinstance(value, str):
-            self.add_error(name, "is not text", "type")
+            self.add_error(name, "must be a string", "type")
             return None
-        if len(value) > longest:
-            self.add_error(name, f"is longer than {longest:,} characters", "too_long")
+        if len(value) > max_length:
+            self.add_error(name, f"must be at most {max_length:,} characters", "too_long")
         return value or None
 
-    def choice(self, name: str, words: Sequence[str]) -> str | None:
-        """Return a field's value if it is among the choices ``words``; record an error if not."""
+    def choice(self, name: str, choices: Sequence[str]) -> str | None:
+        """Return a field's value if it is among ``choices``; record an error if not."""
         value = self._data.get(name)
         if value is None or value == "":
             return None
-        if value not in words:
-            self.add_error(name, f"is not one of {', '.join(words)}", "not_one_of")
+        if value not in choices:
+            self.add_error(name, f"must be one of {', '.join(choices)}", "not_one_of")
             return None
         return str(value)
 
-    def flag(self, name: str) -> bool | None:
+    def boolean(self, name: str) -> bool | None:
         """Return a boolean field."""
         value = self._data.get(name)
         if value is None or isinstance(value, bool):
             return value
-        self.add_error(name, "is not true or false", "type")
+        self.add_error(name, "must be true or false", "type")
         return None
 
-    def fields(self, name: str) -> dict[str, Any] | None:
+    def nested_object(self, name: str) -> dict[str, Any] | None:
         """Return a field whose value is a JSON object; record an error for any other type."""
         value = self._data.get(name)
         if value is None or isinstance(value, dict):
             return value
-        self.add_error(name, "is not an object", "type")
+        self.add_error(name, "must be an object", "type")
         return None
 
     def number(self, name: str, *, within: str) -> int | float | None:
         """Return a non-negative number from the nested object ``within``, or record an error.
 
-        Call ``fields`` first to check that ``within`` is an object.
+        Call ``nested_object`` first to check that ``within`` is an object.
         """
         value = (self._data.get(within) or {}).get(name)
         if value is None:
             return None
         if isinstance(value, bool) or not isinstance(value, int | float) or not isfinite(value):
-            self.add_error(f"{within}.{name}", "is not a number", "type")
+            self.add_error(f"{within}.{name}", "must be a number", "type")
         elif value < 0:
-            self.add_error(f"{within}.{name}", "is less than 0", "out_of_range")
+            self.add_error(f"{within}.{name}", "must be at least 0", "out_of_range")
         else:
             return value
         return None
 
     def cron(self, name: str, *counts: int) -> str | None:
-        """Return a cron expression whose field count must be in ``counts``."""
+        """Return a cron expression; record an error unless its field count is in ``counts``."""
         value = self.text(name)
         if value is not None and len(value.split()) not in counts:
             count = counts[0]

@@ -6,14 +6,12 @@ from typing import Any
 
 from fastapi import APIRouter, Request, Response
 
-from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.permissions import requires
 from tocsin.api.compat.error_format import simple_error_body
 from tocsin.api.compat.jobs import DialectJobs, unescape_literal
 from tocsin.api.compat.request_fields import RequestFields
 from tocsin.api.context import ApiContext
 from tocsin.api.http.responses import json_response
-from tocsin.api.http.routing import allow_unknown_parameters
 from tocsin.domain.access import Action
 from tocsin.domain.duration import format_duration
 from tocsin.domain.execution import State
@@ -25,7 +23,7 @@ from tocsin.domain.targets.log import LogTarget
 
 NAME = "task-scheduler"
 PREFIXES = ("",)
-refusal = simple_error_body
+error_body = simple_error_body
 
 _FIELD_NAMES = {
     "schedule": "time",
@@ -45,40 +43,39 @@ _MAX_OLD_TEXT_LENGTH = 250
 def add_routes(router: APIRouter, context: ApiContext) -> None:
     """Add the task and log routes."""
     assert context.compat is not None  # noqa: S101  # or there were no dialects
-    limits, usual = context.body_limits, format_duration(context.compat.every)
+    limits, default_every = context.body_limits, format_duration(context.compat.every)
     zone = context.compat.timezone
 
-    def jobs_of(request: Request) -> DialectJobs:
+    def scoped(request: Request) -> DialectJobs:
         return DialectJobs(context, request, NAME, _FIELD_NAMES)
 
     @router.post("/tasks")
     @requires(Action.DEFINE)
-    @allow_unknown_parameters
     async def create_task(request: Request, every: str | None = None) -> Response:
-        given = await RequestFields.from_request(request, limits.body)
-        given.require("description", "time")
-        text, at, recurring = _parse_task(given, context.now(), zone)
+        body = await RequestFields.from_request(request, limits.body)
+        body.require("description", "time")
+        text, at, recurring = _parse_task(body, context.now(), zone)
         definition = {
-            "schedule": _build_schedule(at or 0, (every or usual) if recurring else None),
+            "schedule": _build_schedule(at or 0, (every or default_every) if recurring else None),
             "target": {"log": escape_placeholders(text)},
-            "metadata": {"time": given["time"]},
+            "metadata": {"time": body["time"]},
         }
         return json_response(
-            task_json((await jobs_of(request).create(definition, title=text)).job, zone)
+            task_json((await scoped(request).create(definition, title=text)).job, zone)
         )
 
     @router.get("/tasks")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def list_tasks(request: Request) -> Response:
-        return json_response(await jobs_of(request).all(lambda view: task_json(view.job, zone)))
+        return json_response(
+            await scoped(request).render_all(lambda view: task_json(view.job, zone))
+        )
 
     @router.put("/tasks/{task_id}")
     @requires(Action.DEFINE)
-    @allow_unknown_parameters
     async def update_task(task_id: str, request: Request, every: str | None = None) -> Response:
-        given = await RequestFields.from_request(request, limits.body)
-        text, at, recurring = _parse_task(given, context.now(), zone)
+        body = await RequestFields.from_request(request, limits.body)
+        text, at, recurring = _parse_task(body, context.now(), zone)
 
         def edit(definition: dict[str, Any], job: Job) -> None:
             old = get_task_description(job)
@@ -92,33 +89,32 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
             before, interval = _get_start_and_interval(job)
             repeats = interval is not None if recurring is None else recurring
             definition["schedule"] = _build_schedule(
-                before if at is None else at, (every or interval or usual) if repeats else None
+                before if at is None else at,
+                (every or interval or default_every) if repeats else None,
             )
             if at is not None:
-                definition["metadata"]["time"] = given["time"]
+                definition["metadata"]["time"] = body["time"]
 
-        return json_response(task_json((await jobs_of(request).change(task_id, edit)).job, zone))
+        return json_response(task_json((await scoped(request).update(task_id, edit)).job, zone))
 
     @router.delete("/tasks/{task_id}")
     @requires(Action.DEFINE)
-    @allow_unknown_parameters
     async def delete_task(task_id: str, request: Request) -> Response:
-        await jobs_of(request).delete(task_id)
+        await scoped(request).delete(task_id)
         return Response(status_code=204)
 
     @router.get("/tasks/logs")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def get_log(request: Request) -> Response:
-        ran = await jobs_of(request).executions(_MAX_LOG_LINES, states=(State.SUCCEEDED,))
-        jobs = context.services.jobs.with_scope(get_caller_scope(request))
-        known = await jobs.find_by_ids(list({one.job_id for one in ran}))
+        jobs = scoped(request)
+        ran = await jobs.executions(_MAX_LOG_LINES, states=(State.SUCCEEDED,))
+        by_id = await jobs.service.find_by_ids(list({one.job_id for one in ran}))
         return json_response(
             [
                 f"{format_instant(one.fire_time)} "
-                f"{get_task_description(known[one.job_id], one.job_version)}"
+                f"{get_task_description(by_id[one.job_id], one.job_version)}"
                 for one in reversed(ran)
-                if one.job_id in known
+                if one.job_id in by_id
             ]
         )
 
@@ -138,7 +134,7 @@ def task_json(job: Job, zone: str) -> dict[str, Json]:
 
 
 def get_task_description(job: Job, version: int | None = None) -> str:
-    """Return a task's description, optionally as of a job version."""
+    """Return a task's current description, or the one that it had at the given job version."""
     if version is not None:
         for last, text in sorted(_previous_descriptions(job).items()):
             if version <= last:
@@ -150,7 +146,7 @@ def get_task_description(job: Job, version: int | None = None) -> str:
 def read_time(text: str, zone: str, *, after: Millis) -> Millis | None:
     """Parse an ISO 8601 time, in ``zone`` if it has no offset; ``None`` if it is invalid.
 
-    A time of day means its next occurrence.
+    A time without a date, such as ``09:00``, means its first occurrence later than ``after``.
     """
     try:
         return _to_epoch_millis(datetime.fromisoformat(text), zone)
@@ -171,23 +167,19 @@ def _to_epoch_millis(moment: datetime, zone: str) -> Millis:
 
     Raises ``ValueError`` if the time is out of range.
     """
-    aware = moment.replace(tzinfo=moment.tzinfo or active_rules().zone(zone))
+    aware = moment.replace(tzinfo=moment.tzinfo or active_rules().load_zone(zone))
     return parse_instant(aware.isoformat(timespec="milliseconds"))
 
 
 def _parse_task(
-    given: RequestFields, now: Millis, zone: str
+    body: RequestFields, now: Millis, zone: str
 ) -> tuple[Any, Millis | None, bool | None]:
-    """Return the description, time and recurring flag; each is ``None`` if omitted."""
-    text, original, recurring = (
-        given.text("description"),
-        given.text("time"),
-        given.flag("recurring"),
-    )
+    text, original = body.text("description"), body.text("time")
+    recurring = body.boolean("recurring")
     at = None if original is None else read_time(original, zone, after=now)
     if original is not None and at is None:
-        given.add_error("time", "is not an ISO 8601 time such as 2026-12-24T18:00:00Z, or 18:00")
-    given.raise_if_invalid()
+        body.add_error("time", "is not an ISO 8601 time such as 2026-12-24T18:00:00Z, or 18:00")
+    body.raise_if_invalid()
     return text, at, recurring
 
 
@@ -216,7 +208,7 @@ def _previous_descriptions(job: Job) -> dict[int, str]:
 
 
 def _trim_descriptions(earlier: Mapping[int, str]) -> dict[str, str]:
-    """Truncate previous descriptions to fit in metadata."""
+    """Shorten a task's earlier descriptions and drop the oldest, to fit in the job's metadata."""
     return {
         str(last): earlier[last][:_MAX_OLD_TEXT_LENGTH] for last in sorted(earlier)[-_OLD_TEXTS:]
     }

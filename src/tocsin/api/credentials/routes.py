@@ -5,12 +5,11 @@ from typing import Annotated, Any
 
 from fastapi import FastAPI
 from pydantic import Field
-from typing_extensions import TypedDict
 
 from tocsin.api.alerts.documents import add_document_routes
 from tocsin.api.alerts.render import document_json
 from tocsin.api.context import ApiContext
-from tocsin.api.http.schemas import Instant
+from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.domain.credentials import Credential
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import format_instant
@@ -38,11 +37,7 @@ class CredentialOut(CredentialFields):
     error: Annotated[str | None, Field(description="Why the definition is no longer usable.")]
 
 
-class CredentialList(TypedDict):
-    """All credentials, by name."""
-
-    items: list[CredentialOut]
-    next_cursor: str | None
+CredentialList = page_schema("CredentialList", CredentialOut, "All credentials, by name.")
 
 
 def _redact(item: dict[str, Any]) -> dict[str, Any]:
@@ -62,7 +57,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         del item["enabled"]
         credential = Credential.from_json(document.data)
         try:
-            if expiry := await context.services.credentials.check(document.namespace, credential):
+            if expiry := await context.services.credentials.check_usable(
+                document.namespace, credential
+            ):
                 item["expires_at"] = format_instant(expiry)
         except InvalidInput as error:
             item["error"] = str(error)
@@ -80,5 +77,4 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         example=EXAMPLE,
         render=render,
         redact=_redact,
-        tag="secrets",
     )

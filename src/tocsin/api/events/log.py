@@ -18,6 +18,7 @@ from collections.abc import (
 )
 from contextlib import contextmanager
 from dataclasses import dataclass
+from operator import attrgetter
 from typing import TypeAlias, assert_never
 
 import orjson
@@ -51,7 +52,7 @@ BATCH_DELAY = 0.02
 """Seconds to wait for more events, so that a burst is sent in one write."""
 
 MAX_EVENTS_PER_WRITE = 500
-"""Events in one write at most."""
+"""The maximum number of events that are sent in one write."""
 
 MAX_READERS = 256
 MAX_READERS_PER_KEY = 64
@@ -80,11 +81,11 @@ class EventSubscription:
     """The filter that selects which events a client of the event stream receives."""
 
     types: frozenset[str] | None = None
-    """``None``: all."""
+    """The event types to send; ``None`` for all."""
     job: str | None = None
-    """The id or name of the one job."""
+    """The id or name of the only job whose events are sent, if any."""
     namespace: str | None = None
-    """``None``: all."""
+    """The namespace whose events are sent; ``None`` for all."""
     visible: VisibilityCheck | None = None
     """Filters job ids to those the reader may see; ``None`` allows all."""
     reader: str | None = None
@@ -108,7 +109,8 @@ class _EventBatch:
     def try_extend(self, kind: str, rows: list[Row]) -> bool:
         """Append events to this batch and return whether that was possible.
 
-        The batch must be of the same kind, not yet rendered, and have space for all of them.
+        It is possible if the batch has the same event type, enough space, and has not been read
+        yet.
         """
         capacity = _MAX_MERGED_ROWS - len(self._rows)
         if self._kind != kind or self._events is not None or len(rows) > capacity:
@@ -140,7 +142,7 @@ class EventLog:
         self._batches: deque[_EventBatch] = deque()
         self._next = 1
         self._wakers: set[asyncio.Event] = set()
-        self._slots = SlotLimiter(whole=MAX_READERS, each=MAX_READERS_PER_KEY)
+        self._slots = SlotLimiter(total=MAX_READERS, per_key=MAX_READERS_PER_KEY)
         self._closed = False
         self._stop = bus.listen(self._on_change)
         self.on_reader: Callable[[], None] = lambda: None
@@ -153,18 +155,23 @@ class EventLog:
         self._wake_readers()
 
     @property
-    def readers(self) -> int:
+    def reader_count(self) -> int:
         """The number of active readers."""
         return len(self._wakers)
 
     def rejection_reason(self, reader: str | None) -> str | None:
-        """Return a message naming the limit that one more reader would exceed, or ``None``."""
+        """Return why a new event stream must be refused (too many are open), or ``None``."""
         return self._slots.limit_reached(reader)
 
     @property
     def last_id(self) -> str:
         """The id of the newest event."""
         return f"{self._incarnation}-{self._next - 1}"
+
+    @property
+    def _oldest_position(self) -> int:
+        """The sequence number of the oldest event that is still in the buffer."""
+        return self._batches[0].first if self._batches else self._next
 
     def _on_change(self, event: ChangeEvent) -> None:
         if isinstance(event, CallsStarted):  # for each call, and ``match`` is slow
@@ -201,7 +208,7 @@ class EventLog:
             self._wake_readers()
 
     def _add_start_events(self, rows: list[Row]) -> None:
-        """Buffer ``execution.started`` events, in the last batch if no client has read that yet."""
+        """Buffer ``execution.started`` events, appending them to the newest batch if possible."""
         last = self._batches[-1] if self._batches else None
         if last is None or not last.try_extend(_STARTED, rows):
             self._append_batch(_STARTED, rows)
@@ -214,46 +221,46 @@ class EventLog:
         for waker in self._wakers:
             waker.set()
 
-    def _position(self, last_event_id: str | None) -> int | None:
-        """Return the position after an event id, or ``None`` if the id is unknown."""
+    def _position_after(self, last_event_id: str | None) -> int | None:
+        """Return the number of the event after the given id, or ``None`` if the id is unknown."""
         if last_event_id is None:
             return self._next
         incarnation, _, number = last_event_id.rpartition("-")
         if incarnation != self._incarnation or not number.isdecimal() or len(number) > 18:
             return None
         position = int(number) + 1
-        oldest = self._batches[0].first if self._batches else self._next
-        return position if oldest <= position <= self._next else None
+        return position if self._oldest_position <= position <= self._next else None
 
     async def read(
         self, last_event_id: str | None, subscription: EventSubscription
     ) -> AsyncGenerator[bytes, None]:
-        """Yield server-sent events after ``last_event_id``, or from now, until ``close``.
+        """Yield the server-sent events that follow ``last_event_id``, or only new ones without it.
 
-        Sends ``reset`` if the id is unknown, other nodes' events were lost, or the reader fell
-        behind the buffer. The last case also ends the stream.
+        A ``reset`` event tells the client that it missed events: the id is unknown, events from
+        other nodes were lost, or the client read too slowly. In the last case the stream also ends.
         """
-        known: dict[str, bool] = {}
+        visibility: dict[str, bool] = {}
         with self._register_reader(subscription.reader) as waker:
-            position = self._position(last_event_id)
+            position = self._position_after(last_event_id)
             yield b"retry: 2000\n\n"
             if position is None:
                 position = self._next
                 yield self._encode_reset_event("unknown_id")
             while not self._closed:
                 waker.clear()
-                oldest = self._batches[0].first if self._batches else self._next
-                if position < oldest:
+                if position < self._oldest_position:
                     yield self._encode_reset_event("too_slow")
                     return
                 end = min(self._next, position + MAX_EVENTS_PER_WRITE)
                 if subscription.visible is not None:
                     await self._load_visibility(
-                        position, end, subscription, subscription.visible, known
+                        position, end, subscription, subscription.visible, visibility
                     )
-                    if position < (self._batches[0].first if self._batches else self._next):
+                    if position < self._oldest_position:
                         continue  # evicted during the lookup
-                text, position = self._encode_matching_events(position, end, subscription, known)
+                text, position = self._encode_matching_events(
+                    position, end, subscription, visibility
+                )
                 if text:
                     yield text
                 elif position == self._next and not await _wait_for_event(waker, HEARTBEAT):
@@ -278,25 +285,25 @@ class EventLog:
         end: int,
         subscription: EventSubscription,
         visible: VisibilityCheck,
-        known: dict[str, bool],
+        visibility: dict[str, bool],
     ) -> None:
-        """Look up which jobs in a range of events the client may see; cache that in ``known``."""
+        """Record in ``visibility`` which jobs in a range of events the client may see."""
         ids: set[str] = set()
         for _, event in self._events(position, end):
             if event.job_id and event.namespace == subscription.namespace:
                 if event.kind.startswith("job."):
-                    known.pop(event.job_id, None)  # it may have other tags now
+                    visibility.pop(event.job_id, None)  # it may have other tags now
                 ids.add(event.job_id)
-        if len(known) > MAX_CACHED_JOBS:
-            known.clear()
-        unknown = sorted(ids - known.keys())
+        if len(visibility) > MAX_CACHED_JOBS:
+            visibility.clear()
+        unknown = sorted(ids - visibility.keys())
         if unknown:
             seen = await visible(unknown)
-            known.update((one, one in seen) for one in unknown)
+            visibility.update((one, one in seen) for one in unknown)
 
     def _events(self, position: int, end: int) -> Iterator[tuple[int, Event]]:
         """Yield the number and content of each buffered event from ``position`` up to ``end``."""
-        index = bisect_right(self._batches, position, key=_get_first_position) - 1
+        index = bisect_right(self._batches, position, key=attrgetter("first")) - 1
         while position < end:
             batch = self._batches[index]
             events = batch.events()
@@ -306,24 +313,24 @@ class EventLog:
             index += 1
 
     def _encode_matching_events(
-        self, position: int, end: int, subscription: EventSubscription, known: Mapping[str, bool]
+        self,
+        position: int,
+        end: int,
+        subscription: EventSubscription,
+        visibility: Mapping[str, bool],
     ) -> tuple[bytes, int]:
         """Return the subscribed events in a range as SSE bytes, and the next read position."""
         parts = [
             b"id: %b-%d\nevent: %b\ndata: %b\n\n"
             % (self._incarnation.encode(), number, event.kind.encode(), event.data)
             for number, event in self._events(position, end)
-            if _matches_subscription(event, subscription, known)
+            if _matches_subscription(event, subscription, visibility)
         ]
         return b"".join(parts), max(position, end)
 
     def _encode_reset_event(self, reason: str) -> bytes:
         data = orjson.dumps({"reason": reason, "last_event_id": self.last_id})
         return b"id: %b\nevent: reset\ndata: %b\n\n" % (self.last_id.encode(), data)
-
-
-def _get_first_position(batch: _EventBatch) -> int:
-    return batch.first
 
 
 async def _wait_for_event(waker: asyncio.Event, seconds: float) -> bool:
@@ -336,32 +343,32 @@ async def _wait_for_event(waker: asyncio.Event, seconds: float) -> bool:
 
 
 def _matches_subscription(
-    event: Event, subscription: EventSubscription, known: Mapping[str, bool]
+    event: Event, subscription: EventSubscription, visibility: Mapping[str, bool]
 ) -> bool:
     if event.kind == _RESET:
         return True
     if subscription.namespace is not None and subscription.namespace != event.namespace:
         return False
-    if subscription.visible is not None and not known.get(event.job_id, False):
+    if subscription.visible is not None and not visibility.get(event.job_id, False):
         return False
     if subscription.job is not None and subscription.job not in {event.job_id, event.job_name}:
         return False
     return subscription.types is None or event.kind in subscription.types
 
 
-def parse_event_types(words: Sequence[str]) -> frozenset[str]:
+def parse_event_types(names: Sequence[str]) -> frozenset[str]:
     """Expand event type names; ``job`` and ``execution`` select a whole group.
 
     Raises ``ValueError`` with the unknown name.
     """
     types: set[str] = set()
-    for word in words:
-        if word == "job":
+    for name in names:
+        if name == "job":
             types.update(JOB_TYPES)
-        elif word == "execution":
+        elif name == "execution":
             types.update(EXECUTION_TYPES)
-        elif word in TYPES:
-            types.add(word)
+        elif name in TYPES:
+            types.add(name)
         else:
-            raise ValueError(word)
+            raise ValueError(name)
     return frozenset(types)

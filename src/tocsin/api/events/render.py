@@ -14,7 +14,7 @@ from tocsin.domain.execution import EVENT_FIELDS, Execution
 from tocsin.domain.instant import format_instant, format_optional
 
 MAX_ERROR = 500
-"""Characters of an error that an event shows."""
+"""The maximum length of the error message in an event."""
 
 Row: TypeAlias = tuple[Any, ...] | Execution
 """The source data of a lazily rendered event."""
@@ -32,7 +32,7 @@ class Event:
 
 
 MAX_EXCERPT = 200
-"""The longest response excerpt with which an execution is buffered whole."""
+"""Executions with a longer response excerpt are reduced to a few fields before buffering."""
 
 JOB_ROW: Callable[[Any], tuple[Any, ...]] = attrgetter(
     "id", "namespace", "name", "status", "version", "updated_at"
@@ -43,7 +43,7 @@ _EXECUTION_ROW: Callable[[Any], tuple[Any, ...]] = attrgetter(*EVENT_FIELDS)
 def compact_execution(execution: Execution) -> Row:
     """Reduce an execution to the fields that its event needs, to save buffer memory.
 
-    An execution without a trigger body or long response is returned as is, to avoid the copy.
+    An execution that is already small is returned unchanged, which avoids a copy.
     """
     attempts = execution.attempts
     if execution.input is None and (

@@ -1,7 +1,7 @@
-"""``/api/v1/events``: changes as they happen, as server-sent events."""
+"""The route ``/api/v1/events``, which streams job and execution changes as server-sent events."""
 
 import asyncio
-from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Sequence
+from collections.abc import AsyncGenerator, Collection, Sequence
 from contextlib import suppress
 
 from fastapi import FastAPI, Request, Response
@@ -9,14 +9,15 @@ from starlette.types import Receive, Send
 from starlette.types import Scope as AsgiScope
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import RoutePermission, requires
+from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.events.log import TYPES, EventSubscription, VisibilityCheck, parse_event_types
 from tocsin.api.http.openapi import LAST_EVENT_ID, request_docs, response_docs
 from tocsin.api.http.parameters import EventParameters
 from tocsin.api.http.problems import RequestRejected
+from tocsin.api.http.routing import reauthorize
 from tocsin.domain.access import Action
-from tocsin.domain.errors import InvalidInput, StoreError, TocsinError
+from tocsin.domain.errors import InvalidInput
 from tocsin.services.common.scope import CallerScope
 
 REAUTH_INTERVAL = 2.0
@@ -31,16 +32,11 @@ class EventStream(Response):
 
     media_type = "text/event-stream"
 
-    def __init__(
-        self,
-        events: AsyncGenerator[bytes, None] | None = None,
-        *,
-        may_go_on: Callable[[], Awaitable[bool]] | None = None,
-    ) -> None:
+    def __init__(self, events: AsyncGenerator[bytes, None], request: Request) -> None:
         super().__init__(headers={"Cache-Control": "no-store", "X-Accel-Buffering": "no"})
         del self.headers["content-length"]
         self._events = events
-        self._may_go_on = may_go_on
+        self._request = request
 
     async def __call__(self, scope: AsgiScope, receive: Receive, send: Send) -> None:  # noqa: ARG002
         """Send events until the stream ends, or the client disconnects or loses access."""
@@ -52,11 +48,8 @@ class EventStream(Response):
             }
         )
         pump = asyncio.create_task(self._send_events(send))
-        tasks = [pump, asyncio.create_task(_wait_for_disconnect(receive))]
-        forbidden = None
-        if self._may_go_on is not None:
-            forbidden = asyncio.create_task(_wait_until_forbidden(self._may_go_on))
-            tasks.append(forbidden)
+        forbidden = asyncio.create_task(_wait_until_forbidden(self._request))
+        tasks = [pump, forbidden, asyncio.create_task(_wait_for_disconnect(receive))]
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
         finally:
@@ -68,8 +61,6 @@ class EventStream(Response):
                 await _end_stream(send)
 
     async def _send_events(self, send: Send) -> None:
-        if self._events is None:
-            return
         try:
             async for chunk in self._events:
                 async with asyncio.timeout(SEND_TIMEOUT):
@@ -86,8 +77,8 @@ async def _end_stream(send: Send) -> None:
         await send({"type": "http.response.body", "body": b"", "more_body": False})
 
 
-async def _wait_until_forbidden(may_go_on: Callable[[], Awaitable[bool]]) -> None:
-    while await may_go_on():  # noqa: ASYNC110  # others change it, on other nodes
+async def _wait_until_forbidden(request: Request) -> None:
+    while await reauthorize(request, Action.READ) is None:  # noqa: ASYNC110  # any node may revoke
         await asyncio.sleep(REAUTH_INTERVAL)
 
 
@@ -98,35 +89,23 @@ async def _wait_for_disconnect(receive: Receive) -> None:
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the route that streams job and execution changes as server-sent events."""
-    need = RoutePermission(action=Action.READ)
 
-    async def may_go_on(request: Request) -> bool:
-        try:
-            await context.gate.authorize(request, need)
-        except StoreError:
-            return True  # cannot check; events need the store too
-        except (RequestRejected, TocsinError):
-            return False
-        return True
-
-    def visible_to(scope: CallerScope) -> VisibilityCheck | None:
+    def visibility_check(scope: CallerScope) -> VisibilityCheck | None:
         if scope.sees_all_jobs:
             return None
 
-        async def visible(ids: Sequence[str]) -> Collection[str]:
+        async def visible_job_ids(ids: Sequence[str]) -> Collection[str]:
             return await context.services.jobs.with_scope(scope).find_by_ids(ids)
 
-        return visible
+        return visible_job_ids
 
     @app.get(
         "/api/v1/events",
         status_code=200,
-        tags=["system"],
         summary="Stream job and execution events (server-sent events)",
         description="Resumes after `Last-Event-ID`. If that event is unknown, the "
         "first event is `reset`: reload your data and continue.\n\n"
         f"Types: {', '.join(f'`{one}`' for one in TYPES)}, `reset`.",
-        operation_id="streamEvents",
         response_class=EventStream,
         responses=response_docs(200, None, "An endless event stream"),
         openapi_extra=request_docs(headers=[LAST_EVENT_ID]),
@@ -135,12 +114,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def stream_events(request: Request, parameters: EventParameters) -> Response:
         scope = get_caller_scope(request)
         reader = scope.actor.id
-        refusal = context.events.rejection_reason(reader)
-        if refusal is not None:
+        limit = context.events.rejection_reason(reader)
+        if limit is not None:
             raise RequestRejected(
                 503,
                 "too_many_readers",
-                f"events have as many readers as may be, {refusal}; try again later",
+                f"too many event streams are open, {limit}; try again later",
                 headers={"Retry-After": "10"},
             )
         last_id = request.headers.get("last-event-id") or parameters.last_event_id
@@ -148,12 +127,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             types=_parse_types(parameters.types),
             job=parameters.job,
             namespace=scope.namespace,
-            visible=visible_to(scope),
+            visible=visibility_check(scope),
             reader=reader,
         )
-        return EventStream(
-            context.events.read(last_id, subscription), may_go_on=lambda: may_go_on(request)
-        )
+        return EventStream(context.events.read(last_id, subscription), request)
 
 
 def _parse_types(text: str | None) -> frozenset[str] | None:

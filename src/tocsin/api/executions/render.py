@@ -56,7 +56,7 @@ def execution_json(execution: Execution) -> ExecutionOut:
 
 
 def open_attempt_json(attempt: DeferredAttempt) -> OpenAttemptOut:
-    """Render a deferred attempt that is in progress."""
+    """Render an attempt whose work is still running outside Tocsin."""
     return {
         "number": attempt.number,
         "phase": attempt.phase,
@@ -65,12 +65,12 @@ def open_attempt_json(attempt: DeferredAttempt) -> OpenAttemptOut:
         "heartbeat_at": format_optional(attempt.heartbeat_at),
         "deadline_at": format_optional(attempt.deadline_at),
         "silent": attempt.silent,
-        "details": attempt.details,
+        "details": attempt.details | ({"worker": attempt.worker} if attempt.worker else {}),
     }
 
 
 def output_json(page: OutputPage, offset: int) -> OutputOut:
-    """Render the output that was read from ``offset``."""
+    """Render the chunks of an execution's output that were read from byte ``offset`` on."""
     items: list[OutputChunkOut] = []
     for chunk in page.chunks:
         items.append(

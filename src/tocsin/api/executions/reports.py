@@ -1,9 +1,9 @@
-"""The report URL, at which a deferred target sends its heartbeats, output and result."""
+"""Routes on which a job's target reports the progress and result of long-running work."""
 
 from typing import Annotated, Final, Literal, Required
 
 from fastapi import FastAPI, Path, Query, Request, Response
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.permissions import public_route
@@ -11,7 +11,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes, read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import json_response
-from tocsin.domain.deferred import DeferredRun, Result
+from tocsin.domain.deferred import DeferredRun, WorkerResult
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.execution import ErrorKind, State
 from tocsin.domain.job import Json
@@ -22,7 +22,7 @@ from tocsin.services.jobs.targets.http import nesting_depth
 from tocsin.services.jobs.targets.http_schema import MAX_DEPTH
 
 MAX_RESULT: Final = 64 * 1_024
-"""Bytes of a result's JSON."""
+"""The maximum size of a reported result, in bytes."""
 
 Token = Annotated[str, Path(description="The end of the call's `Tocsin-Report-Url` header.")]
 Offset = Annotated[
@@ -38,7 +38,7 @@ Offset = Annotated[
 
 @with_config(STRICT)
 class RunResultIn(TypedDict, total=False):
-    """The result of a deferred attempt."""
+    """The result that a target reports for work that it had accepted with status 202."""
 
     status: Required[Literal["succeeded", "failed", "cancelled"]]
     error: Annotated[str | None, Field(max_length=2_000, description="Why it failed.")]
@@ -49,78 +49,75 @@ class RunResultIn(TypedDict, total=False):
 
 
 class RunStatusOut(TypedDict):
-    """The response to a report."""
+    """The response to a heartbeat, output or result, which tells the target whether to stop."""
 
     cancel: Annotated[bool, Field(description="Stop: the attempt was cancelled, or is over.")]
     state: Annotated[State, Field(description="Of the execution.")]
     offset: Annotated[int, Field(description="Bytes of output received from this attempt.")]
 
 
-_RESULT = TypeAdapter(RunResultIn)
 _ERROR_KINDS = {"succeeded": None, "failed": ErrorKind.EXCEPTION, "cancelled": ErrorKind.CANCELLED}
 _PATH = f"{REPORT_PATH}/{{token}}"
 _STATUS = "Whether to go on"
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
-    """Add the report routes, which the token in their path authorizes."""
+    """Add the routes on which targets report. The token in the path authorizes each request."""
 
     @app.post(
         f"{_PATH}/heartbeat",
-        tags=["executions"],
         summary="Report that deferred work is still running",
-        operation_id="reportHeartbeat",
         responses=response_docs(200, RunStatusOut, _STATUS, 404, 507),
     )
     @public_route()
     async def report_heartbeat(token: Token) -> Response:
-        return _respond(await context.services.deferred.heartbeat(token))
+        return _run_status_response(await context.services.deferred.heartbeat(token))
 
     @app.post(
         f"{_PATH}/output",
-        tags=["executions"],
         summary="Append to the output of deferred work",
         description="The body is UTF-8 text of at most 256 KiB. It also counts as a heartbeat.",
-        operation_id="reportOutput",
         responses=response_docs(200, RunStatusOut, _STATUS, 404, 413, 507),
         openapi_extra={"requestBody": {"content": {"text/plain": {"schema": {"type": "string"}}}}},
     )
     @public_route()
     async def report_output(token: Token, request: Request, offset: Offset = None) -> Response:
         data = await read_bytes(request, MAX_APPEND, remedy="send it in several requests")
-        return _respond(await context.services.deferred.append_output(token, data, offset))
+        return _run_status_response(
+            await context.services.deferred.append_output(token, data, offset)
+        )
 
     @app.post(
         f"{_PATH}/result",
-        tags=["executions"],
         summary="Report the result of deferred work",
         description="Only the first result counts, so the request is safe to repeat.",
-        operation_id="reportResult",
-        responses=response_docs(200, RunStatusOut, _STATUS, 400, 404, 413, 415, 507),
+        responses=response_docs(200, RunStatusOut, _STATUS, 404, 507),
         openapi_extra=request_docs(RunResultIn, {"status": "succeeded"}),
     )
     @public_route()
     async def report_result(token: Token, request: Request) -> Response:
         result = _read_result(await read_json(request, MAX_RESULT, remedy="shorten `details`"))
-        return _respond(await context.services.deferred.finish(token, result))
+        return _run_status_response(await context.services.deferred.finish(token, result))
 
 
-def _read_result(data: Json) -> Result:
-    given = validate_input(_RESULT, data, {(): tuple(RunResultIn.__annotations__)})
+def _read_result(data: Json) -> WorkerResult:
+    report = validate_input(RunResultIn, data)
     if nesting_depth(data, MAX_DEPTH) > MAX_DEPTH:
-        raise InvalidInput.of("details", f"is nested deeper than {MAX_DEPTH} levels", "too_deep")
-    status, error = given["status"], given.get("error")
+        raise InvalidInput.of(
+            "details", f"must be nested at most {MAX_DEPTH} levels deep", "too_deep"
+        )
+    status, error = report["status"], report.get("error")
     if status == "succeeded" and error:
         raise InvalidInput.of("error", "conflicts with the status succeeded", "conflict")
-    return Result(
+    return WorkerResult(
         error_kind=_ERROR_KINDS[status],
         error=None if status == "succeeded" else error or f"the target reported: {status}",
-        details=given.get("details"),
-        retry=given.get("retry", True),
+        details=report.get("details"),
+        retry=report.get("retry", True),
     )
 
 
-def _respond(run: DeferredRun) -> Response:
+def _run_status_response(run: DeferredRun) -> Response:
     status: RunStatusOut = {
         "cancel": run.should_stop,
         "state": run.execution.state,

@@ -5,7 +5,7 @@ from typing import Annotated, Any, NotRequired
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.http.schemas import Instant
+from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.pools.schemas import PoolWaitOut
 from tocsin.domain.deferred import Phase
 from tocsin.domain.execution import ErrorKind, Reason, State, TriggerKind
@@ -104,7 +104,7 @@ class ExecutionSummary(TypedDict):
 
 
 class OpenAttemptOut(TypedDict):
-    """A deferred attempt in progress. It joins `attempts` when it ends."""
+    """An attempt that is still running outside Tocsin. It is added to `attempts` when it ends."""
 
     number: int
     phase: Annotated[
@@ -131,7 +131,7 @@ class ExecutionOut(ExecutionSummary):
 
 
 class OutputChunkOut(TypedDict):
-    """A piece of an execution's output."""
+    """One chunk of an execution's output, with its position."""
 
     offset: Annotated[int, Field(description="Its position in bytes.")]
     omitted: Annotated[int, Field(description="Bytes before it that were not kept.")]
@@ -140,7 +140,7 @@ class OutputChunkOut(TypedDict):
 
 
 class OutputOut(TypedDict):
-    """A part of an execution's output."""
+    """A page of an execution's output."""
 
     items: list[OutputChunkOut]
     next_offset: Annotated[int, Field(description="The `offset` of the next request.")]
@@ -148,13 +148,7 @@ class OutputOut(TypedDict):
     state: Annotated[State, Field(description="Of the execution.")]
 
 
-class ExecutionPage(TypedDict):
-    """A page of executions."""
-
-    items: list[ExecutionOut]
-    next_cursor: Annotated[
-        str | None, Field(description="Cursor of the next page; null on the last.")
-    ]
+ExecutionPage = page_schema("ExecutionPage", ExecutionOut, "A page of executions.")
 
 
 class RetriesOut(TypedDict):

@@ -98,8 +98,8 @@ def _as_utf8(raw: bytes) -> bytes | None:
 
 def is_ndjson(request: Request) -> bool:
     """Return whether the body is NDJSON; rejects compressed NDJSON (415)."""
-    given = request.headers.get("content-type")
-    if given is None or given.partition(";")[0].strip().lower() not in NDJSON_TYPES:
+    content_type = request.headers.get("content-type")
+    if content_type is None or content_type.partition(";")[0].strip().lower() not in NDJSON_TYPES:
         return False
     _reject_compressed(request)
     return True
@@ -137,10 +137,10 @@ def _reject_compressed(request: Request) -> None:
 
 def _check_media_type(request: Request) -> None:
     _reject_compressed(request)
-    given = request.headers.get("content-type")
-    if given is None or given == "application/json":
+    content_type = request.headers.get("content-type")
+    if content_type is None or content_type == "application/json":
         return
-    kind = given.partition(";")[0].strip().lower()
+    kind = content_type.partition(";")[0].strip().lower()
     if kind != "application/json" and not (
         kind.startswith("application/") and kind.endswith("+json")
     ):
@@ -169,7 +169,7 @@ def _find_fields_with_nul(value: object, path: str, depth: int) -> Iterator[str]
             )
 
 
-def _body_too_large_error(limit: int, remedy: str = _RAISE_LIMIT) -> RequestRejected:
+def _body_too_large_error(limit: int, remedy: str) -> RequestRejected:
     # What is left of the body is not read, so the connection cannot be used again.
     return RequestRejected(
         413,

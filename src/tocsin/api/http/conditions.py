@@ -1,4 +1,4 @@
-"""The ``ETag``, ``If-Match`` and ``If-None-Match`` headers for versions, and ``Prefer``."""
+"""Conditional request headers (``ETag``, ``If-Match``, ``If-None-Match``) and ``Prefer``."""
 
 import re
 
@@ -44,10 +44,10 @@ def parse_if_match(request: Request) -> VersionCondition | None:
 
 def prefers_minimal(request: Request) -> bool:
     """Return whether the request has ``Prefer: return=minimal`` (RFC 7240)."""
-    given = ",".join(request.headers.getlist("prefer"))
+    header = ",".join(request.headers.getlist("prefer"))
     return any(
         one.partition(";")[0].replace(" ", "").lower() in {"return=minimal", 'return="minimal"'}
-        for one in given.split(",")
+        for one in header.split(",")
     )
 
 

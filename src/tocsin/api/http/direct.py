@@ -35,11 +35,8 @@ class DirectRouteMiddleware:
         request = Request(scope, receive, send)
         try:
             response = await handler(request)
-        except Exception as error:
-            handled = await problems.handle_exception(scope["app"], request, error)
-            if handled is None:
-                raise
-            response = handled
+        except Exception as error:  # noqa: BLE001  # raised again if it has no handler
+            response = await problems.handle_exception(request, error)
         await response(scope, receive, send)
 
 

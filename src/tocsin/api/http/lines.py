@@ -7,12 +7,12 @@ class LineSplitter:
     Buffers at most one line, and discards oversized lines.
     """
 
-    def __init__(self, longest: int) -> None:
-        self._max_length = longest
+    def __init__(self, max_length: int) -> None:
+        self._max_length = max_length
         self._rest = b""
         self._skipping = False
         self.count = 0
-        """Lines that have ended, empty ones too."""
+        """The number of complete lines so far, including empty ones."""
 
     def feed(self, data: bytes) -> list[tuple[int, bytes | None]]:
         """Return the numbered lines that a chunk completes; ``None`` marks an oversized line."""
@@ -40,7 +40,7 @@ class LineSplitter:
         self._buffer_partial(last)
         return found
 
-    def end(self) -> list[tuple[int, bytes | None]]:
+    def finish(self) -> list[tuple[int, bytes | None]]:
         """Return the final unterminated line, if any."""
         return self.feed(b"\n") if self._rest or self._skipping else []
 

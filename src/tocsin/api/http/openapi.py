@@ -16,7 +16,7 @@ from tocsin.api.http.schemas import Problem
 from tocsin.services.jobs import schemas as job_schemas
 
 NDJSON = "application/x-ndjson"
-"""JSON, a value on each line."""
+"""The media type of newline-delimited JSON."""
 
 _REF = "#/components/schemas/{model}"
 
@@ -59,7 +59,7 @@ def schema_ref(name: str) -> dict[str, str]:
 
 def response_docs(
     status: int,
-    shape: Any,
+    model: Any,
     description: str,
     *problems: int,
     headers: Mapping[str, Any] | None = None,
@@ -69,15 +69,15 @@ def response_docs(
 ) -> dict[int | str, dict[str, Any]]:
     """Build the OpenAPI ``responses`` object for a route's success and error statuses.
 
-    ``schema`` is the type of the success body, if any; ``listed`` makes the body an array. ``also``
+    ``model`` is the type of the success body, if any; ``listed`` makes the body an array. ``also``
     adds statuses with the same body. 422, 429 and 503 are always included.
     """
     found: dict[int | str, dict[str, Any]] = {}
     for code, text in {status: description, **(also or {})}.items():
         found[code] = {"description": text}
-        if shape is not None:
-            _response_schemas[shape.__name__] = shape
-            schema: dict[str, Any] = schema_ref(shape.__name__)
+        if model is not None:
+            _response_schemas[model.__name__] = model
+            schema: dict[str, Any] = schema_ref(model.__name__)
             if listed:
                 schema = {"type": "array", "items": schema}
             content: dict[str, Any] = {"schema": schema}
@@ -87,11 +87,13 @@ def response_docs(
         if headers:
             found[code]["headers"] = dict(headers)
     for code in sorted({*problems, 422, 429, 503} - {status}):
-        found[code] = {
-            "description": _PROBLEMS[code],
-            "content": {MEDIA_TYPE: {"schema": schema_ref("Problem")}},
-        }
+        found[code] = _problem_docs(code)
     return found
+
+
+def _problem_docs(code: int) -> dict[str, Any]:
+    content = {MEDIA_TYPE: {"schema": schema_ref("Problem")}}
+    return {"description": _PROBLEMS[code], "content": content}
 
 
 def request_docs(
@@ -139,14 +141,14 @@ def with_ndjson_body(extra: Mapping[str, Any], example: Any, description: str) -
 
 
 def ndjson_response_docs(
-    shape: Any, examples: Sequence[Any], description: str
+    model: Any, examples: Sequence[Any], description: str
 ) -> dict[int | str, dict[str, Any]]:
     """Build the OpenAPI description of an NDJSON response.
 
     The body is typed as a string, because OpenAPI 3.1 has no per-line schemas.
     """
-    _response_schemas[shape.__name__] = shape
-    schema = {"type": "string", "description": f"Lines, each a `{shape.__name__}`"}
+    _response_schemas[model.__name__] = model
+    schema = {"type": "string", "description": f"Lines, each a `{model.__name__}`"}
     lines = b"\n".join(map(orjson.dumps, examples)).decode() + "\n"
     return {
         200: {
@@ -204,7 +206,7 @@ SECURITY: Mapping[str, Any] = {
 def openapi_document(app: FastAPI) -> dict[str, Any]:
     """Build and cache the OpenAPI document."""
     if app.openapi_schema is None:
-        made = get_openapi(
+        document = get_openapi(
             title=app.title,
             version=app.version,
             openapi_version=app.openapi_version,
@@ -212,36 +214,32 @@ def openapi_document(app: FastAPI) -> dict[str, Any]:
             routes=app.routes,
             tags=app.openapi_tags,
         )
-        components = made.setdefault("components", {})
+        components = document.setdefault("components", {})
         components["schemas"] = components.get("schemas", {}) | _component_schemas()
         components["securitySchemes"] = dict(SECURITY)
         for route in app.routes:
             if isinstance(route, APIRoute) and route.include_in_schema:
-                described = made["paths"][route.path_format]
+                described = document["paths"][route.path_format]
                 for method in route.methods or ():
-                    _add_security(described[method.lower()], get_route_permission(route.endpoint))
-        app.openapi_schema = made
+                    _complete_operation(
+                        described[method.lower()], get_route_permission(route.endpoint)
+                    )
+        app.openapi_schema = document
     return app.openapi_schema
 
 
-def _add_security(operation: dict[str, Any], need: RoutePermission) -> None:
-    """Add security requirements and their error responses to an operation."""
-    if need.public:
-        operation["security"] = []
-        return
-    operation["security"] = [{name: []} for name in SECURITY]
-    problems = [401, 403, 429]
-    if need.namespaced:
+def _complete_operation(operation: dict[str, Any], permission: RoutePermission) -> None:
+    """Add security requirements and the standard error responses to an OpenAPI operation."""
+    del operation["tags"][:-1]  # A route's own tag replaces that of its module.
+    operation["security"] = [] if permission.public else [{name: []} for name in SECURITY]
+    problems = [] if permission.public else [401, 403, 429]
+    if permission.namespaced:
         operation.setdefault("parameters", []).append(dict(NAMESPACE))
         problems.append(404)
-    for code in problems:
-        operation["responses"].setdefault(
-            str(code),
-            {
-                "description": _PROBLEMS[code],
-                "content": {MEDIA_TYPE: {"schema": schema_ref("Problem")}},
-            },
-        )
+    if "application/json" in operation.get("requestBody", {}).get("content", ()):
+        problems += [400, 413, 415]
+    responses = {str(code): _problem_docs(code) for code in problems} | operation["responses"]
+    operation["responses"] = dict(sorted(responses.items()))
 
 
 def _component_schemas() -> dict[str, Any]:

@@ -7,37 +7,23 @@ import orjson
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.domain.key import ApiKey
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.store.port import Cursor, JobSort
-from tocsin.store.port.monitors import MonitorSort
 
 DEFAULT_LIMIT = 100
 MAX_LIMIT = 1_000
 MAX_CURSOR = 1_000
 """Maximum length of a cursor in characters."""
 
-_EXECUTIONS = "executions"
-_KEYS = "keys"
 _MAX_INT = 2**53
 _NULLABLE_SORTS = frozenset({JobSort.NEXT_FIRE, JobSort.LAST_RESULT})
 """Sort orders whose key may be null; such jobs come last."""
 
 
-def job_cursor(cursor: Cursor | None, sort: JobSort, *, descending: bool) -> str | None:
-    """Encode a job list cursor, valid only for the same sort order."""
-    return (
-        None
-        if cursor is None
-        else _encode_cursor(_format_job_order(sort, descending=descending), cursor)
-    )
-
-
-def read_job_cursor(text: str | None, sort: JobSort, *, descending: bool) -> Cursor | None:
+def read_job_cursor(text: str | None, sort: JobSort, order: str) -> Cursor | None:
     """Decode a job list cursor; raise ``InvalidInput`` if malformed or for another sort order."""
-    if text is None:
+    if (cursor := decode_cursor(text, order)) is None:
         return None
-    cursor = _decode_cursor(text, _format_job_order(sort, descending=descending))
     if len(cursor) != 2 or not isinstance(cursor[1], str) or not looks_like_uuid(cursor[1]):
         raise _bad_cursor_error()
     key = cursor[0]
@@ -50,35 +36,10 @@ def read_job_cursor(text: str | None, sort: JobSort, *, descending: bool) -> Cur
     return cursor
 
 
-def execution_cursor(cursor: Cursor | None, *, ascending: bool) -> str | None:
-    """Encode a position in the execution list as an opaque cursor."""
-    return (
-        None
-        if cursor is None
-        else _encode_cursor(_format_execution_order(ascending=ascending), cursor)
-    )
-
-
-def read_execution_cursor(text: str | None, *, ascending: bool) -> Cursor | None:
-    """Decode an execution cursor; raise ``InvalidInput`` if malformed or for another sort order."""
-    if text is None:
-        return None
-    cursor = _decode_cursor(text, _format_execution_order(ascending=ascending))
-    if len(cursor) != 1 or not isinstance(cursor[0], str) or not looks_like_uuid(cursor[0]):
-        raise _bad_cursor_error()
-    return cursor
-
-
-def key_cursor(key: ApiKey) -> str:
-    """Encode the pagination cursor for the page that follows an API key."""
-    return _encode_cursor(_KEYS, (key.created_at, key.id))
-
-
 def read_key_cursor(text: str | None) -> tuple[Millis, str] | None:
     """Decode an API key cursor into creation time and id; raise ``InvalidInput`` if malformed."""
-    if text is None:
+    if (cursor := decode_cursor(text, "keys")) is None:
         return None
-    cursor = _decode_cursor(text, _KEYS)
     if len(cursor) != 2 or not _is_instant(cursor[0]) or not isinstance(cursor[1], str):
         raise _bad_cursor_error()
     return int(cursor[0] or 0), cursor[1]
@@ -86,42 +47,29 @@ def read_key_cursor(text: str | None) -> tuple[Millis, str] | None:
 
 def id_cursor(last: str | None, kind: str) -> str | None:
     """Encode the pagination cursor for the page that follows the item with id ``last``."""
-    return None if last is None else _encode_cursor(kind, (last,))
+    return None if last is None else encode_cursor((last,), kind)
 
 
 def read_id_cursor(text: str | None, kind: str) -> str | None:
     """Decode a cursor into the previous page's last id; raise ``InvalidInput`` if malformed."""
-    if text is None:
+    if (cursor := decode_cursor(text, kind)) is None:
         return None
-    cursor = _decode_cursor(text, kind)
     if len(cursor) != 1 or not isinstance(cursor[0], str) or not looks_like_uuid(cursor[0]):
         raise _bad_cursor_error()
     return cursor[0]
 
 
-def monitor_cursor(cursor: Cursor | None, sort: MonitorSort) -> str | None:
-    """Encode a monitor list cursor, valid only for the same sort order."""
-    return None if cursor is None else _encode_cursor(f"monitors-{sort}", cursor)
-
-
-def read_monitor_cursor(text: str | None, sort: MonitorSort) -> Cursor | None:
-    """Decode a monitor cursor; raise ``InvalidInput`` if malformed or for another sort order."""
-    return None if text is None else _decode_cursor(text, f"monitors-{sort}")
-
-
-def _format_job_order(sort: JobSort, *, descending: bool) -> str:
-    return f"-{sort.value}" if descending else sort.value
-
-
-def _format_execution_order(*, ascending: bool) -> str:
-    return f"{_EXECUTIONS}+" if ascending else f"{_EXECUTIONS}-"
-
-
-def _encode_cursor(order: str, cursor: Cursor) -> str:
+def encode_cursor(cursor: Cursor | None, order: str) -> str | None:
+    """Encode a position in a list. ``order`` names the list and its sort order."""
+    if cursor is None:
+        return None
     return base64.urlsafe_b64encode(orjson.dumps([order, *cursor])).decode().rstrip("=")
 
 
-def _decode_cursor(text: str, order: str) -> Cursor:
+def decode_cursor(text: str | None, order: str) -> Cursor | None:
+    """Decode a list position; raise ``InvalidInput`` if it is malformed or for another order."""
+    if text is None:
+        return None
     try:
         # The decoder skips invalid characters, so verify the round trip.
         raw = base64.urlsafe_b64decode(text + "=" * (-len(text) % 4))
@@ -142,6 +90,6 @@ def _is_instant(key: object) -> bool:
 def _bad_cursor_error() -> InvalidInput:
     return InvalidInput.of(
         "cursor",
-        "is not a next_cursor of this list in this order; start again without it",
+        "must be a next_cursor of this list in this order; start again without it",
         "bad_cursor",
     )

@@ -1,4 +1,4 @@
-"""Query parameters: their types, bounds and meaning."""
+"""Schemas and parsers for the path and query parameters of the API."""
 
 from typing import Annotated, Literal, TypeAlias
 
@@ -151,7 +151,7 @@ class StatsQuery(WindowQuery):
     ] = "1m"
 
 
-class RecentQuery(BaseModel):
+class RecentExecutionsQuery(BaseModel):
     """Query parameters of the recent executions list."""
 
     job: Annotated[
@@ -191,14 +191,14 @@ class TimelineQuery(BaseModel):
     ] = "1m"
 
 
-class LanesQuery(TimelineQuery):
+class JobTimelinesQuery(TimelineQuery):
     """Query parameters of per-job timelines."""
 
     text: SearchText = None
     limit: Annotated[int, Field(ge=1, le=500, description="Maximum number of jobs.")] = 100
 
 
-class BandQuery(BaseModel):
+class TimelinePeriodQuery(BaseModel):
     """Query parameters of the list of outages, pauses and silences."""
 
     since: Annotated[
@@ -278,11 +278,11 @@ ExecutionFilterQuery: TypeAlias = Annotated[ExecutionFilter, Query()]
 PreviewParameters: TypeAlias = Annotated[PreviewQuery, Query()]
 WindowParameters: TypeAlias = Annotated[WindowQuery, Query()]
 StatsParameters: TypeAlias = Annotated[StatsQuery, Query()]
-RecentParameters: TypeAlias = Annotated[RecentQuery, Query()]
+RecentParameters: TypeAlias = Annotated[RecentExecutionsQuery, Query()]
 CalendarParameters: TypeAlias = Annotated[CalendarQuery, Query()]
 TimelineParameters: TypeAlias = Annotated[TimelineQuery, Query()]
-LanesParameters: TypeAlias = Annotated[LanesQuery, Query()]
-BandParameters: TypeAlias = Annotated[BandQuery, Query()]
+JobTimelinesParameters: TypeAlias = Annotated[JobTimelinesQuery, Query()]
+TimelinePeriodParameters: TypeAlias = Annotated[TimelinePeriodQuery, Query()]
 EventParameters: TypeAlias = Annotated[EventFilter, Query()]
 PageParameters: TypeAlias = Annotated[PageQuery, Query()]
 AuditParameters: TypeAlias = Annotated[AuditFilter, Query()]
@@ -319,5 +319,5 @@ def parse_bounded_duration(text: str, field: str, low: Millis, high: Millis, bou
     except ValueError as error:
         raise InvalidInput.of(field, str(error)) from None
     if not low <= duration <= high:
-        raise InvalidInput.of(field, f"{text!r} is not in {bounds}", "out_of_range")
+        raise InvalidInput.of(field, f"{text!r} is out of range; use {bounds}", "out_of_range")
     return duration

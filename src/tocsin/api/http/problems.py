@@ -1,9 +1,9 @@
 """RFC 9457 error responses, which have stable error codes and reveal no internal details."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from http import HTTPStatus
-from typing import cast
 
+import orjson
 import structlog
 from fastapi import FastAPI
 from fastapi.exceptions import RequestValidationError
@@ -11,7 +11,6 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from tocsin.api.http.responses import dumps
 from tocsin.domain.errors import (
     CapacityExceeded,
     Conflict,
@@ -36,8 +35,8 @@ RETRY_AFTER = "2"
 
 TITLES = {
     "already_ended": "The execution has ended",
-    "already_shown": "The signing key was shown already",
-    "already_exists": "The job exists already",
+    "already_shown": "The signing key was already revealed",
+    "already_exists": "The job already exists",
     "capacity_exceeded": "A limit is reached",
     "cross_site": "The request comes from another site",
     "csrf": "Missing or invalid CSRF token",
@@ -49,28 +48,28 @@ TITLES = {
     "invalid_input": "The request is not valid",
     "invalid_json": "The body is not JSON",
     "last_admin": "The last admin key cannot be removed",
-    "length_required": "The body has a wrong length",
+    "length_required": "The body has the wrong length",
     "method_not_allowed": "Method not allowed",
     "name_taken": "The name is taken",
     "no_master_key": "No master key is configured",
     "not_final": "The execution has not ended",
     "not_found": "Not found",
-    "not_ready": "This node makes no calls now",
+    "not_ready": "This node is not making calls",
     "rate_limited": "Too many requests",
     "secret_in_use": "Jobs use the secret",
     "secret_unreadable": "The secret cannot be decrypted",
     "store_corrupt": "The database is damaged",
     "payload_too_large": "The body is too large",
     "store_full": "The store is full",
-    "store_unavailable": "The store does not respond",
+    "store_unavailable": "The store is not responding",
     "too_many_failures": "Too many invalid keys",
     "stream_idle": "The stream timed out",
-    "too_many_readers": "Too many readers of events",
+    "too_many_readers": "Too many event streams",
     "too_many_streams": "Too many streams of jobs at once",
     "too_many_trials": "Too many test calls at once",
-    "unauthorized": "A key is needed",
+    "unauthorized": "Authentication required",
     "unsupported_media_type": "Unsupported media type",
-    "version_mismatch": "The job has changed meanwhile",
+    "version_mismatch": "The job has changed",
     "wrong_status": "Not allowed in this status",
 }
 """The title of each error code."""
@@ -121,11 +120,11 @@ def problem_response(
             {"field": one.field, "message": one.message, "code": one.code} for one in errors
         ],
     }
-    return Response(dumps(body), status, dict(headers or {}), MEDIA_TYPE)
+    return Response(orjson.dumps(body), status, dict(headers or {}), MEDIA_TYPE)
 
 
 def error_response(error: TocsinError, *, reading: bool = False) -> Response:
-    """Convert a ``TocsinError`` to a response; ``reading`` marks a read-only request."""
+    """Convert a ``TocsinError`` to an HTTP response; set ``reading`` for a read-only request."""
     match error:
         case InvalidInput():
             return _validation_response(error.problems)
@@ -153,7 +152,7 @@ def error_response(error: TocsinError, *, reading: bool = False) -> Response:
             return problem_response(503, error.code, detail, headers={"Retry-After": RETRY_AFTER})
     log.error("api.store_failed", code=error.code, error=str(error))
     if isinstance(error, StoreCorrupt):
-        detail = "a part of the database cannot be read; the log of the server says what helps"
+        detail = "a part of the database cannot be read; see the server log"
         return problem_response(500, error.code, detail)
     return internal_error_response()
 
@@ -186,29 +185,28 @@ def install_error_handlers(app: FastAPI, rejected: Callable[[str], None]) -> Non
     When a request exceeds a storage limit, ``rejected`` is called with the limit's name.
     """
 
-    async def on_tocsin_error(request: Request, error: Exception) -> Response:
+    @app.exception_handler(TocsinError)
+    async def on_tocsin_error(request: Request, error: TocsinError) -> Response:
         if isinstance(error, CapacityExceeded):
             rejected(error.limit)
         if isinstance(error, StoreFull):
             rejected("disk")
-        if not isinstance(error, TocsinError):
-            return internal_error_response()
         return error_response(error, reading=request.method == "GET")
 
-    async def on_refused(_: Request, error: Exception) -> Response:
-        if not isinstance(error, RequestRejected):
-            return internal_error_response()
+    @app.exception_handler(RequestRejected)
+    async def on_rejected(_: Request, error: RequestRejected) -> Response:
         return problem_response(
             error.status, error.code, error.detail, errors=error.errors, headers=error.headers
         )
 
-    async def on_invalid_parameters(_: Request, error: Exception) -> Response:
-        found = error.errors() if isinstance(error, RequestValidationError) else []
-        return _validation_response([_parameter_problem(one) for one in found[:MAX_PROBLEMS]])
+    @app.exception_handler(RequestValidationError)
+    async def on_invalid_parameters(_: Request, error: RequestValidationError) -> Response:
+        errors = error.errors()[:MAX_PROBLEMS]
+        return _validation_response([_parameter_problem(one) for one in errors])
 
-    async def on_http_error(request: Request, error: Exception) -> Response:
-        status = error.status_code if isinstance(error, HTTPException) else 500
-        headers = error.headers if isinstance(error, HTTPException) else None
+    @app.exception_handler(HTTPException)
+    async def on_http_error(request: Request, error: HTTPException) -> Response:
+        status = error.status_code
         if status == 404:
             return problem_response(
                 404, "not_found", f"there is nothing at {request.url.path[:200]}"
@@ -218,30 +216,20 @@ def install_error_handlers(app: FastAPI, rejected: Callable[[str], None]) -> Non
             return problem_response(
                 405,
                 "method_not_allowed",
-                f"{request.method[:20]} is not possible here; what is: {', '.join(allowed)}",
+                f"{request.method[:20]} is not allowed here; use {', '.join(allowed)}",
                 headers={"Allow": ", ".join(allowed)},
             )
         code = "internal_error" if status >= 500 else "invalid_input"
-        return problem_response(status, code, HTTPStatus(status).phrase, headers=headers)
-
-    handlers: dict[type[Exception], Callable[[Request, Exception], Awaitable[Response]]] = {
-        TocsinError: on_tocsin_error,
-        RequestRejected: on_refused,
-        RequestValidationError: on_invalid_parameters,
-        HTTPException: on_http_error,
-    }
-    for kind, handler in handlers.items():
-        app.add_exception_handler(kind, handler)
+        return problem_response(status, code, HTTPStatus(status).phrase, headers=error.headers)
 
 
-async def handle_exception(app: FastAPI, request: Request, error: Exception) -> Response | None:
-    """Run the application's handler for an error; return ``None`` if it has none."""
+async def handle_exception(request: Request, error: Exception) -> Response:
+    """Return the application's response to an error; raise the error if it has no handler."""
     for kind in type(error).__mro__:
-        handler = app.exception_handlers.get(kind)
-        if handler is not None:
-            # All registered handlers are coroutine functions.
-            return await cast("Awaitable[Response]", handler(request, error))
-    return None
+        if handler := request.app.exception_handlers.get(kind):
+            response: Response = await handler(request, error)
+            return response
+    raise error
 
 
 def allowed_methods(app: FastAPI, request: Request) -> list[str]:
@@ -260,6 +248,4 @@ def allowed_methods(app: FastAPI, request: Request) -> list[str]:
 
 def _parameter_problem(error: Mapping[str, object]) -> FieldProblem:
     location = error.get("loc")
-    return to_field_problem(
-        {**error, "loc": location[1:] if isinstance(location, tuple) else ()}, {}
-    )
+    return to_field_problem({**error, "loc": location[1:] if isinstance(location, tuple) else ()})

@@ -12,19 +12,14 @@ def json_response(
     value: object, status: int = 200, headers: Mapping[str, str] | None = None
 ) -> Response:
     """Build a JSON response."""
-    return Response(dumps(value), status, headers, JSON)
+    return Response(orjson.dumps(value), status, headers, JSON)
 
 
-def replay_headers(again: bool) -> dict[str, str]:  # a single flag needs no keyword
+def replay_headers(replayed: bool) -> dict[str, str]:  # a single flag needs no keyword
     """Return the ``Idempotency-Replayed`` header for a repeated request, or else no headers."""
-    return {"Idempotency-Replayed": "true"} if again else {}
+    return {"Idempotency-Replayed": "true"} if replayed else {}
 
 
-def dumps(value: object) -> bytes:
-    """Serialize a value to JSON bytes."""
-    return orjson.dumps(value)
-
-
-def items_json(shown: Iterable[object], next_cursor: str | None) -> dict[str, object]:
+def items_json(items: Iterable[object], next_cursor: str | None) -> dict[str, object]:
     """Build the body of a paginated list."""
-    return {"items": list(shown), "next_cursor": next_cursor}
+    return {"items": list(items), "next_cursor": next_cursor}

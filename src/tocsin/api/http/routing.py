@@ -12,10 +12,13 @@ from pydantic import BaseModel
 from starlette.requests import Request
 
 from tocsin.api.auth.authenticator import Authenticator, set_caller
-from tocsin.api.auth.permissions import get_route_permission
-from tocsin.domain.errors import FieldProblem, InvalidInput
+from tocsin.api.auth.permissions import RoutePermission, get_route_permission
+from tocsin.api.http.problems import RequestRejected, handle_exception
+from tocsin.domain.access import Action
+from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError, TocsinError
 
-_LENIENT = "tocsin_lenient"
+_LENIENT_ATTRIBUTE = "tocsin_lenient"
+_WARNING_ATTRIBUTE = "tocsin_undeclared_parameters"
 
 F = TypeVar("F", bound=Callable[..., Any])
 Handler = Callable[[Request], Coroutine[Any, Any, Response]]
@@ -28,65 +31,107 @@ class Route(APIRoute):
     costly parameter resolution.
     """
 
+    lenient = False
+    """Whether unknown query parameters are ignored."""
     plain: bool
     """Whether the endpoint takes only the request."""
     handler: Handler
-    """The endpoint with the checks around it."""
+    """The endpoint, wrapped with authorization and parameter checks."""
 
     def get_route_handler(self) -> Handler:
         """Wrap the handler with authorization and parameter checks."""
         endpoint: Handler = self.endpoint
-        need = get_route_permission(endpoint)
+        permission = get_route_permission(endpoint)
         self.plain = list(inspect.signature(endpoint).parameters) == ["request"]
         handler = endpoint if self.plain else super().get_route_handler()
-        known = None if allows_unknown_parameters(endpoint) else _list_query_parameters(self)
-        if known is not None and need.namespaced:
-            known = (*known, "namespace")
+        lenient = getattr(endpoint, _LENIENT_ATTRIBUTE, self.lenient)
+        undeclared: tuple[str, ...] | None = getattr(endpoint, _WARNING_ATTRIBUTE, None)
+        allowed = None if lenient else (*_list_query_parameters(self), *(undeclared or ()))
+        if allowed is not None and permission.namespaced:
+            allowed = (*allowed, "namespace")
 
-        async def checked(request: Request) -> Response:
-            if not need.public:
-                gate: Authenticator = request.app.state.gate
-                set_caller(request, await gate.authorize(request, need))
+        async def authorize_and_handle(request: Request) -> Response:
+            if not permission.public:
+                authenticator: Authenticator = request.app.state.authenticator
+                set_caller(request, await authenticator.authorize(request, permission))
             query = request.scope["query_string"]
-            if query and known is not None:
-                reject_unknown_parameters(query.decode("latin-1"), known)
+            if query and allowed is not None:
+                if undeclared is not None:
+                    return _add_parameter_warning(request, await handler(request), allowed)
+                reject_unknown_parameters(query.decode("latin-1"), allowed)
             return await handler(request)
 
-        self.handler = checked
-        return checked
+        self.handler = authorize_and_handle
+        return authorize_and_handle
+
+
+class LenientRoute(Route):
+    """A route that ignores unknown query parameters, as the emulated schedulers do."""
+
+    lenient = True
 
 
 def allow_unknown_parameters(endpoint: F) -> F:
     """Mark a route as ignoring unknown query parameters."""
-    setattr(endpoint, _LENIENT, True)
+    setattr(endpoint, _LENIENT_ATTRIBUTE, True)
     return endpoint
 
 
-def allows_unknown_parameters(endpoint: Callable[..., Any]) -> bool:
-    """Return whether a route ignores unknown query parameters."""
-    return bool(getattr(endpoint, _LENIENT, False))
+def warn_of_unknown_parameters(*undeclared: str) -> Callable[[F], F]:
+    """Mark a route as accepting unknown query parameters, with a ``Tocsin-Warning`` header.
+
+    ``undeclared`` names the parameters that the endpoint reads from the request itself.
+    """
+
+    def mark(endpoint: F) -> F:
+        setattr(endpoint, _WARNING_ATTRIBUTE, undeclared)
+        return endpoint
+
+    return mark
 
 
-def reject_unknown_parameters(query: str, known: tuple[str, ...]) -> None:
-    """Raise ``InvalidInput`` for parameters that are not among ``known``."""
+def _add_parameter_warning(
+    request: Request, response: Response, allowed: tuple[str, ...]
+) -> Response:
+    if any(name not in allowed for name in request.query_params):
+        warning = f"a query parameter was ignored; valid parameters are {', '.join(allowed)}"
+        response.headers["Tocsin-Warning"] = warning
+    return response
+
+
+async def reauthorize(request: Request, action: Action) -> Response | None:
+    """Check the credentials of an open stream again; return an error response if they fail."""
     try:
-        given = parse_qsl(query, keep_blank_values=True, max_num_fields=200)
+        await request.app.state.authenticator.authorize(request, RoutePermission(action=action))
+    except StoreError:
+        return None  # They cannot be checked, but the stream needs the same store.
+    except (RequestRejected, TocsinError) as error:
+        return await handle_exception(request, error)
+    return None
+
+
+def reject_unknown_parameters(query: str, allowed: tuple[str, ...]) -> None:
+    """Raise ``InvalidInput`` for parameters that are not among ``allowed``."""
+    try:
+        pairs = parse_qsl(query, keep_blank_values=True, max_num_fields=200)
     except ValueError:
         raise InvalidInput.of("", "the query has too many parameters", "too_long") from None
-    unknown = [name for name in dict.fromkeys(name for name, _ in given) if name not in known]
+    unknown = [name for name in dict.fromkeys(name for name, _ in pairs) if name not in allowed]
     if not unknown:
         return
     problems = []
     for name in unknown[:20]:
-        near = get_close_matches(name.lower()[:100], known, n=1)
+        near = get_close_matches(name.lower()[:100], allowed, n=1)
         if near:
             hint = f"did you mean {near[0]}?"
         else:
-            hint = f"known are {', '.join(known)}" if known else "none is known here"
+            hint = (
+                f"valid parameters are {', '.join(allowed)}" if allowed else "this route has none"
+            )
         problems.append(
             FieldProblem(
                 field=name[:100],
-                message=f"is not a query parameter; {hint}",
+                message=f"is an unknown query parameter; {hint}",
                 code="unknown_parameter",
             )
         )

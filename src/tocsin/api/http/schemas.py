@@ -1,6 +1,6 @@
 """Common response schemas for timestamps, durations and errors."""
 
-from typing import Annotated, TypeAlias
+from typing import Annotated, Any, TypeAlias, cast
 
 from pydantic import Field, WithJsonSchema
 from typing_extensions import TypedDict
@@ -18,7 +18,7 @@ class FieldProblemOut(TypedDict):
 
 
 class Problem(TypedDict):
-    """Problem details (RFC 9457)."""
+    """An error response in the problem details format (RFC 9457)."""
 
     type: str
     title: str
@@ -32,6 +32,15 @@ Instant: TypeAlias = Annotated[
     str,
     WithJsonSchema({"type": "string", "format": "date-time", "examples": ["2026-12-24T18:00:00Z"]}),
 ]
-"""RFC 3339 in UTC, with ``Z``."""
+"""A timestamp in RFC 3339 format, in UTC with ``Z``."""
 
 DurationText: TypeAlias = Annotated[str, Field(examples=["1h30m"])]
+
+
+def page_schema(name: str, item: Any, description: str) -> Any:
+    """Create the OpenAPI schema of a list response whose items have the schema ``item``."""
+    cursor = Field(description="Cursor of the next page; null on the last.")
+    fields = {"items": list[item], "next_cursor": Annotated[str | None, cursor]}
+    schema = cast("Any", TypedDict)(name, fields)
+    schema.__doc__ = description
+    return schema

@@ -14,21 +14,21 @@ SWITCH_INTERVAL = 0.000_5
 TRIM_DELAY = 1.0
 """Seconds after the last batch until free memory is returned to the OS."""
 
-_holders = 0
-_guests = 0
-_rest: asyncio.TimerHandle | None = None
-_usual_turn = sys.getswitchinterval()
+_active_batches = 0
+_embedded_nodes = 0
+_trim_timer: asyncio.TimerHandle | None = None
+_saved_interval = sys.getswitchinterval()
 
 
 @contextmanager
 def disable_batch_tuning() -> Iterator[None]:
     """Stop job batches from changing interpreter settings while Tocsin is embedded in a program."""
-    global _guests  # noqa: PLW0603  # there is one per process
-    _guests += 1
+    global _embedded_nodes  # noqa: PLW0603  # there is one per process
+    _embedded_nodes += 1
     try:
         yield
     finally:
-        _guests -= 1
+        _embedded_nodes -= 1
 
 
 @contextmanager
@@ -39,26 +39,26 @@ def tune_for_batch() -> Iterator[None]:
     shorter interval lets the store's thread get the GIL and write while the next batch is
     validated. Freed memory is returned to the OS shortly after the last batch.
     """
-    global _holders, _usual_turn, _rest  # noqa: PLW0603  # there is one of each per process
+    global _active_batches, _saved_interval, _trim_timer  # noqa: PLW0603  # there is one of each per process
     collects = gc.isenabled()
-    if _holders == 0:
-        _usual_turn = sys.getswitchinterval()
-        if _guests or not collects:
+    if _active_batches == 0:
+        _saved_interval = sys.getswitchinterval()
+        if _embedded_nodes or not collects:
             yield  # embedded, or collection was already disabled
             return
-    if _rest is not None:
-        _rest.cancel()
-    _holders += 1
+    if _trim_timer is not None:
+        _trim_timer.cancel()
+    _active_batches += 1
     gc.disable()
     sys.setswitchinterval(SWITCH_INTERVAL)
     try:
         yield
     finally:
-        _holders -= 1
-        if _holders == 0:
+        _active_batches -= 1
+        if _active_batches == 0:
             gc.enable()
-            sys.setswitchinterval(_usual_turn)
-            _rest = asyncio.get_running_loop().call_later(TRIM_DELAY, _trim_in_background)
+            sys.setswitchinterval(_saved_interval)
+            _trim_timer = asyncio.get_running_loop().call_later(TRIM_DELAY, _trim_in_background)
 
 
 def _trim_in_background() -> None:

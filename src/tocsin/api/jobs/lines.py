@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 from typing import Annotated
 
+import orjson
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.http.responses import dumps
 from tocsin.api.http.schemas import Instant, Problem
 from tocsin.domain.instant import format_optional
 from tocsin.store.port import JobView
@@ -52,12 +52,12 @@ JOB_LINES: tuple[Mapping[str, object], ...] = (
             "type": "urn:tocsin:problem:name_taken",
             "title": "The name is taken",
             "status": 409,
-            "detail": "name: the name 'tick' is taken by another job; choose another name",
+            "detail": "name: the name 'tick' is already used by another job",
             "code": "name_taken",
             "errors": [
                 {
                     "field": "name",
-                    "message": "the name 'tick' is taken by another job; choose another name",
+                    "message": "the name 'tick' is already used by another job",
                     "code": "name_taken",
                 }
             ],
@@ -77,4 +77,4 @@ def render_created_line(number: int, view: JobView, **extra: bool) -> str:
         "next_fire_at": format_optional(view.next_fire_at),
         **extra,
     }
-    return dumps(line).decode() + "\n"
+    return orjson.dumps(line).decode() + "\n"

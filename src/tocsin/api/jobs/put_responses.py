@@ -1,14 +1,17 @@
 """Responses to bulk job upserts."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
 from typing import Annotated
 
+import orjson
+from fastapi import Request
 from pydantic import Field
 from starlette.responses import Response
 from typing_extensions import TypedDict
 
-from tocsin.api.http.responses import JSON, dumps
+from tocsin.api.http.problems import handle_exception
+from tocsin.api.http.responses import JSON
 from tocsin.api.http.schemas import Problem
 from tocsin.services.jobs.upserts import Outcome, Result, UpsertedJob
 
@@ -17,7 +20,7 @@ SLICE = 200
 
 
 class JobPutOut(TypedDict, total=False):
-    """The result for one job of a bulk create-or-replace or compare request."""
+    """The result for one job in a request that creates, replaces or compares many jobs."""
 
     name: str
     status: Annotated[int, Field(description="HTTP status for this job.")]
@@ -49,13 +52,9 @@ EXAMPLE = {
 
 
 async def bulk_upsert_response(
-    items: Sequence[object],
-    outcomes: Sequence[Outcome],
-    problem: Callable[[Exception], Awaitable[Response | None]],
-    *,
-    stored: bool,
+    request: Request, items: Sequence[object], outcomes: Sequence[Outcome], *, stored: bool
 ) -> Response:
-    """Build the bulk upsert response; the callback ``problem`` renders one job's error.
+    """Build the response to a bulk create-or-replace request, with a result for each job.
 
     In a dry run (``stored`` is false), new jobs have no id or version.
     """
@@ -64,14 +63,12 @@ async def bulk_upsert_response(
         if index % SLICE == 0:
             await asyncio.sleep(0)
         if isinstance(outcome, UpsertedJob):
-            parts.append(dumps(_render_upsert_result(outcome, stored=stored)))
+            parts.append(orjson.dumps(_render_upsert_result(outcome, stored=stored)))
             continue
-        response = await problem(outcome)
-        if response is None:
-            raise outcome
+        response = await handle_exception(request, outcome)
         name = item.get("name") if isinstance(item, dict) else None
         start = {"name": name} if isinstance(name, str) else {}
-        rendered = dumps({**start, "status": response.status_code})
+        rendered = orjson.dumps({**start, "status": response.status_code})
         parts.append(b'%b,"problem":%b}' % (rendered[:-1], bytes(response.body)))
     return Response(b'{"items":[%b]}' % b",".join(parts), media_type=JSON)
 

@@ -7,7 +7,6 @@ from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
-from tocsin.api.http.problems import handle_exception
 from tocsin.api.jobs.batching import tune_for_batch
 from tocsin.api.jobs.examples import BATCH, BATCH_PUT
 from tocsin.api.jobs.put_responses import EXAMPLE, JobPutsOut, bulk_upsert_response
@@ -32,42 +31,34 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the bulk upsert and compare routes."""
     limit = context.body_limits.batch
 
-    async def respond(request: Request, *, store: bool) -> Response:
+    async def bulk_response(request: Request, *, store: bool) -> Response:
         jobs = context.services.jobs.with_scope(get_caller_scope(request))
-        items = jobs.items(await read_json(request, limit))
+        items = jobs.read_batch_items(await read_json(request, limit))
         puts = JobUpserter(jobs)
         with tune_for_batch():
-            outcomes = await (puts.put if store else puts.compare)(items)
-            return await bulk_upsert_response(
-                items, outcomes, lambda error: handle_exception(app, request, error), stored=store
-            )
+            outcomes = await (puts.put if store else puts.dry_run)(items)
+            return await bulk_upsert_response(request, items, outcomes, stored=store)
 
     @app.put(
         f"{PREFIX}:batch",
-        tags=["jobs"],
         summary="Create or replace many jobs by name",
         description=_PUT,
-        operation_id="putJobs",
-        responses=response_docs(
-            200, JobPutsOut, "The result for each job", 400, 413, 415, example=EXAMPLE
-        ),
+        responses=response_docs(200, JobPutsOut, "The result for each job", example=EXAMPLE),
         openapi_extra=request_docs(BatchPutIn, BATCH_PUT),
     )
     @requires(Action.DEFINE)
     async def put_jobs(request: Request) -> Response:
-        return await respond(request, store=True)
+        return await bulk_response(request, store=True)
 
     @app.post(
         COMPARE,
-        tags=["jobs"],
         summary="Compare definitions with the stored jobs",
         description=_COMPARE,
-        operation_id="compareJobs",
         responses=response_docs(
-            200, JobPutsOut, "The expected result for each job", 400, 413, 415, example=EXAMPLE
+            200, JobPutsOut, "The expected result for each job", example=EXAMPLE
         ),
         openapi_extra=request_docs(BatchIn, BATCH),
     )
     @requires(Action.READ)
     async def compare_jobs(request: Request) -> Response:
-        return await respond(request, store=False)
+        return await bulk_response(request, store=False)

@@ -32,7 +32,7 @@ _REHEARSE = (
 
 
 class FindingOut(TypedDict):
-    """One finding of a schedule simulation, such as moved runs or a burst of calls to a host."""
+    """A notable effect that a schedule simulation found, such as a burst of calls to one host."""
 
     kind: Kind
     text: Annotated[str, Field(description="A sentence, without a full stop.")]
@@ -71,7 +71,7 @@ class RehearsalOut(TypedDict):
 
 
 class YearOut(RehearsalOut):
-    """A simulation of the current jobs' scheduled runs over the coming year."""
+    """The simulated runs of the current jobs over the coming year."""
 
     left_out: Annotated[int, Field(description="Jobs beyond the 10,000 that fire next.")]
 
@@ -83,13 +83,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.post(
         f"{PREFIX}:rehearse",
-        tags=["jobs"],
         summary="Simulate a change over the coming year",
         description=_REHEARSE,
-        operation_id="rehearseJobs",
-        responses=response_docs(
-            200, RehearsalOut, "The effects on the fires", 400, 404, 409, 413, 415
-        ),
+        responses=response_docs(200, RehearsalOut, "The effects on the fires", 404, 409),
         openapi_extra=request_docs(RehearsalIn, REHEARSAL),
     )
     @requires(Action.READ)
@@ -106,7 +102,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         "/api/v1/timeline/year",
         tags=["system"],
         summary="Get the coming year's crowds, clock changes and ending jobs",
-        operation_id="getYear",
         responses=response_docs(200, YearOut, "A rehearsal without a change"),
     )
     @requires(Action.READ)

@@ -1,10 +1,11 @@
 """JSON rendering of jobs."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from functools import lru_cache
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from tocsin.api.executions.render import summary_json
+from tocsin.api.executions.schemas import ExecutionSummary
 from tocsin.api.jobs.schemas import JobOut, JobStatusOut, PreviewOut
 from tocsin.domain.codec import spec_to_json
 from tocsin.domain.execution import Execution
@@ -13,8 +14,6 @@ from tocsin.domain.schedule import Schedule
 from tocsin.services.executions.service import JobState
 from tocsin.services.jobs.previews import Preview
 from tocsin.store.port import JobView
-
-T = TypeVar("T")
 
 
 def job_json(view: JobView, encoded: Mapping[str, Any] | None = None) -> JobOut:
@@ -27,18 +26,18 @@ def job_json(view: JobView, encoded: Mapping[str, Any] | None = None) -> JobOut:
         "schedule": _schedule_json(job.spec.schedule),
         "status": job.status._value_,
         "version": job.version,
-        "created_at": _instant(job.created_at),
-        "updated_at": _instant(job.updated_at),
-        "next_fire_at": _instant(view.next_fire_at),
+        "created_at": _format_cached(job.created_at),
+        "updated_at": _format_cached(job.updated_at),
+        "next_fire_at": _format_cached(view.next_fire_at),
         "last_execution": None if last is None else summary_json(last),
-        "failing_since": _instant(view.failing_since),
+        "failing_since": _format_cached(view.failing_since),
         "failures_in_a_row": view.failures,
     }
     return cast("JobOut", data)
 
 
 # The jobs of a batch or a list share times and schedules.
-_instant = lru_cache(maxsize=8_192)(format_optional)
+_format_cached = lru_cache(maxsize=8_192)(format_optional)
 
 
 @lru_cache(maxsize=8_192)
@@ -59,9 +58,9 @@ def job_status_json(state: JobState) -> JobStatusOut:
             "items": [summary_json(one) for one in state.live.items],
             "more": state.live.next is not None,
         },
-        "last_execution": _render_optional(summary_json, state.view.last_execution),
-        "last_succeeded": _render_optional(summary_json, state.last_succeeded),
-        "last_failed": _render_optional(summary_json, state.last_failed),
+        "last_execution": _optional_summary(state.view.last_execution),
+        "last_succeeded": _optional_summary(state.last_succeeded),
+        "last_failed": _optional_summary(state.last_failed),
         "failing_since": format_optional(state.view.failing_since),
         "failures_in_a_row": state.view.failures,
     }
@@ -87,5 +86,5 @@ def preview_json(preview: Preview) -> PreviewOut:
     }
 
 
-def _render_optional(show: Callable[[Execution], T], execution: Execution | None) -> T | None:
-    return None if execution is None else show(execution)
+def _optional_summary(execution: Execution | None) -> ExecutionSummary | None:
+    return None if execution is None else summary_json(execution)

@@ -2,8 +2,8 @@
 
 from fastapi import FastAPI, Request, Response
 
-from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import RoutePermission, requires
+from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
+from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import is_ndjson, parse_json, read_json, read_json_bytes
 from tocsin.api.http.conditions import is_create_only, parse_if_match, prefers_minimal
@@ -19,19 +19,17 @@ from tocsin.api.http.openapi import (
     response_docs,
     with_ndjson_body,
 )
-from tocsin.api.http.paging import job_cursor, read_job_cursor
+from tocsin.api.http.paging import encode_cursor, read_job_cursor
 from tocsin.api.http.parameters import JobFilterQuery, JobRef
-from tocsin.api.http.problems import RequestRejected, handle_exception
-from tocsin.api.http.responses import items_json, json_response
+from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.jobs.batching import tune_for_batch
 from tocsin.api.jobs.examples import BATCH, JOB, PATCH
 from tocsin.api.jobs.lines import JOB_LINES, JobLineOut
 from tocsin.api.jobs.render import job_json
-from tocsin.api.jobs.responses import batch_response, created_response, job_response
+from tocsin.api.jobs.responses import batch_response, job_response
 from tocsin.api.jobs.schemas import JobBatchOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
 from tocsin.domain.access import Action
-from tocsin.domain.errors import StoreError, TocsinError
 from tocsin.domain.execution import State
 from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.jobs.schemas import BatchIn, JobIn, JobPatch
@@ -39,7 +37,6 @@ from tocsin.services.jobs.service import JobService
 from tocsin.store.port import JobQuery, JobSort
 
 PREFIX = "/api/v1/jobs"
-_BODY = (400, 413, 415)
 _STREAM = (
     "A list of jobs (`application/json`) is atomic: all or none.\n\nA stream "
     "(`application/x-ndjson`, one job per line) can have any length. Lines are stored "
@@ -55,41 +52,35 @@ _MERGE_PATCH = ("application/merge-patch+json", "application/json")
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that manage jobs."""
     limits = context.body_limits
-    places = SlotLimiter(whole=MAX_STREAMS, each=MAX_STREAMS_PER_KEY)
-
-    def of(request: Request) -> JobService:
-        return context.services.jobs.with_scope(get_caller_scope(request))
+    slots = SlotLimiter(total=MAX_STREAMS, per_key=MAX_STREAMS_PER_KEY)
+    scoped = scoped_to_caller(context.services.jobs)
 
     @app.post(
         PREFIX,
         status_code=201,
-        tags=["jobs"],
         summary="Create a job",
-        operation_id="createJob",
         responses=response_docs(
-            201, JobOut, "The new job", *_BODY, 404, 409, 507, headers={**ETAG, **REPLAYED}
+            201, JobOut, "The new job", 404, 409, 507, headers={**ETAG, **REPLAYED}
         ),
         openapi_extra=request_docs(JobIn, JOB, headers=[IDEMPOTENCY_KEY]),
     )
     @requires(Action.DEFINE)
     async def create_job(request: Request) -> Response:
         data = await read_json(request, limits.body)
-        saved = await of(request).create(data, key=request.headers.get("idempotency-key"))
-        return created_response(saved, f"{PREFIX}/{saved.view.job.id}")
+        saved = await scoped(request).create(data, key=request.headers.get("idempotency-key"))
+        headers = {"Location": f"{PREFIX}/{saved.view.job.id}", **replay_headers(saved.replayed)}
+        return job_response(saved.view, 201, headers)
 
     @app.post(
         f"{PREFIX}:batch",
         status_code=201,
-        tags=["jobs"],
         summary="Create many jobs from a list or a stream",
         description=_STREAM,
-        operation_id="createJobs",
         responses={
             **response_docs(
                 201,
                 JobBatchOut,
                 "The new jobs, in order",
-                *_BODY,
                 404,
                 409,
                 507,
@@ -106,48 +97,34 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE)
     async def create_jobs(request: Request) -> Response:
         if is_ndjson(request):
-            return stream(request)
+            return stream_response(request)
         raw = await read_json_bytes(request, limits.batch)
         with tune_for_batch():
             # A separate function, so its objects are freed before garbage collection resumes.
-            return await create(of(request), raw, request.headers.get("idempotency-key"))
+            return await create_batch(scoped(request), raw, request.headers.get("idempotency-key"))
 
-    def stream(request: Request) -> Response:
+    def stream_response(request: Request) -> Response:
         return JobStreamResponse(
             request,
-            of(request).stream(key=request.headers.get("idempotency-key")),
-            places=places,
-            holder=get_caller_scope(request).actor.id,
-            longest=limits.body,
-            may_go_on=lambda: may_go_on(request),
+            scoped(request).stream(key=request.headers.get("idempotency-key")),
+            slots=slots,
+            key_id=get_caller_scope(request).actor.id,
+            max_line_bytes=limits.body,
             refused_only=prefers_minimal(request),
         )
 
-    async def may_go_on(request: Request) -> Response | None:
-        """Reauthorize an open stream; return an error response if access was lost."""
-        try:
-            await context.gate.authorize(request, RoutePermission(action=Action.DEFINE))
-        except StoreError:
-            return None  # cannot check; writes need the same store
-        except (RequestRejected, TocsinError) as error:
-            return await handle_exception(app, request, error)
-        return None
-
-    async def create(jobs: JobService, raw: bytes, key: str | None) -> Response:
+    async def create_batch(jobs: JobService, raw: bytes, key: str | None) -> Response:
         return await batch_response(await jobs.create_batch(parse_json(raw), key=key), 201)
 
     @app.get(
         PREFIX,
-        tags=["jobs"],
         summary="List jobs",
-        operation_id="listJobs",
         responses=response_docs(200, JobPage, "A page of jobs"),
     )
     @requires(Action.READ)
     async def list_jobs(parameters: JobFilterQuery, request: Request) -> Response:
-        descending = parameters.sort.startswith("-")
         sort = JobSort(parameters.sort.removeprefix("-"))
-        page = await of(request).page(
+        page = await scoped(request).page(
             JobQuery(
                 statuses=tuple(parameters.status),
                 tags=tuple(parameters.tag),
@@ -157,36 +134,31 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 if parameters.last_result is None
                 else State(parameters.last_result),
                 sort=sort,
-                descending=descending,
+                descending=parameters.sort.startswith("-"),
                 limit=parameters.limit,
-                cursor=read_job_cursor(parameters.cursor, sort, descending=descending),
+                cursor=read_job_cursor(parameters.cursor, sort, parameters.sort),
                 now=context.now(),
             )
         )
-        next_cursor = job_cursor(page.next, sort, descending=descending)
+        next_cursor = encode_cursor(page.next, parameters.sort)
         return json_response(items_json(map(job_json, page.items), next_cursor))
 
     @app.get(
         f"{PREFIX}/{{ref}}",
-        tags=["jobs"],
         summary="Get a job",
-        operation_id="getJob",
         responses=response_docs(200, JobOut, "The job", 404, headers=ETAG),
     )
     @requires(Action.READ)
     async def get_job(ref: JobRef, request: Request) -> Response:
-        return job_response(await of(request).get(ref))
+        return job_response(await scoped(request).get(ref))
 
     @app.put(
         f"{PREFIX}/{{ref}}",
-        tags=["jobs"],
         summary="Create or replace a job",
-        operation_id="putJob",
         responses=response_docs(
             200,
             JobOut,
             "The updated job",
-            *_BODY,
             404,
             409,
             412,
@@ -200,76 +172,64 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def put_job(ref: JobRef, request: Request) -> Response:
         match, only_new = parse_if_match(request), is_create_only(request)
         data = await read_json(request, limits.body)
-        saved = await of(request).put(ref, data, match=match, only_new=only_new)
+        saved = await scoped(request).put(ref, data, match=match, only_new=only_new)
         if saved.created:
             return job_response(saved.view, 201, {"Location": f"{PREFIX}/{saved.view.job.id}"})
         return job_response(saved.view)
 
     @app.patch(
         f"{PREFIX}/{{ref}}",
-        tags=["jobs"],
         summary="Update a job",
         description="A JSON merge patch (RFC 7396): null removes, objects are merged, anything "
         "else replaces. Naming one of several alternatives (a kind of schedule, `url` or `log`, "
         "a kind of body) removes the others.",
-        operation_id="patchJob",
-        responses=response_docs(
-            200, JobOut, "The updated job", *_BODY, 404, 409, 412, 507, headers=ETAG
-        ),
+        responses=response_docs(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
         openapi_extra=request_docs(JobPatch, PATCH, media=_MERGE_PATCH, headers=[IF_MATCH]),
     )
     @requires(Action.DEFINE)
     async def patch_job(ref: JobRef, request: Request) -> Response:
         match = parse_if_match(request)
         data = await read_json(request, limits.body)
-        return job_response(await of(request).patch(ref, data, match=match))
+        return job_response(await scoped(request).patch(ref, data, match=match))
 
     @app.delete(
         f"{PREFIX}/{{ref}}",
         status_code=204,
-        tags=["jobs"],
         summary="Delete a job, keeping its history",
-        operation_id="deleteJob",
         responses=response_docs(204, None, "The job is deleted", 404, 409, 412, 507),
         openapi_extra=request_docs(headers=[IF_MATCH]),
     )
     @requires(Action.DEFINE)
     async def delete_job(ref: JobRef, request: Request) -> Response:
-        await of(request).delete(ref, match=parse_if_match(request))
+        await scoped(request).delete(ref, match=parse_if_match(request))
         return Response(status_code=204)
 
     @app.post(
         f"{PREFIX}/{{ref}}/pause",
-        tags=["jobs"],
         summary="Pause a job",
-        operation_id="pauseJob",
         responses=response_docs(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
         openapi_extra=request_docs(headers=[IF_MATCH]),
     )
     @requires(Action.PAUSE)
     async def pause_job(ref: JobRef, request: Request) -> Response:
-        return job_response(await of(request).pause(ref, match=parse_if_match(request)))
+        return job_response(await scoped(request).pause(ref, match=parse_if_match(request)))
 
     @app.post(
         f"{PREFIX}/{{ref}}/resume",
-        tags=["jobs"],
         summary="Resume a job",
-        operation_id="resumeJob",
         responses=response_docs(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
         openapi_extra=request_docs(headers=[IF_MATCH]),
     )
     @requires(Action.RESUME)
     async def resume_job(ref: JobRef, request: Request) -> Response:
-        return job_response(await of(request).resume(ref, match=parse_if_match(request)))
+        return job_response(await scoped(request).resume(ref, match=parse_if_match(request)))
 
     @app.post(
         f"{PREFIX}/{{ref}}/cancel",
-        tags=["jobs"],
         summary="Cancel a job and its live executions",
-        operation_id="cancelJob",
         responses=response_docs(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
         openapi_extra=request_docs(headers=[IF_MATCH]),
     )
     @requires(Action.CANCEL)
     async def cancel_job(ref: JobRef, request: Request) -> Response:
-        return job_response(await of(request).cancel(ref, match=parse_if_match(request)))
+        return job_response(await scoped(request).cancel(ref, match=parse_if_match(request)))

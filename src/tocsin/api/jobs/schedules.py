@@ -22,9 +22,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/api/v1/jobs/{ref}/preview",
-        tags=["schedules"],
         summary="Preview a job's fire times, as if it were active",
-        operation_id="previewJob",
         responses=response_docs(200, PreviewOut, "Fire times, in the job's zone too", 404),
     )
     @requires(Action.READ)
@@ -40,14 +38,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.post(
         "/api/v1/schedules:preview",
-        tags=["schedules"],
         summary="Preview a schedule's fire times",
-        operation_id="previewSchedule",
-        responses=response_docs(200, PreviewOut, "Fire times, in its zone too", 400, 413, 415),
+        responses=response_docs(200, PreviewOut, "Fire times, in its zone too"),
         openapi_extra=request_docs(PreviewIn, PREVIEW),
     )
     @requires(Action.READ)
     async def preview_schedule(request: Request) -> Response:
         data = await read_json(request, context.body_limits.body)
-        found = preview_unsaved(data, now=context.now, least=context.services.jobs.min_interval)
+        found = preview_unsaved(data, now=context.now, minimum=context.services.jobs.min_interval)
         return json_response(preview_json(found))

@@ -6,7 +6,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.executions.schemas import ExecutionSummary
-from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant
+from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant, page_schema
 from tocsin.domain.job import DeliveryMode, JobStatus, MisfirePolicy, Overlap
 from tocsin.services.jobs.targets.registry import SCHEMAS
 
@@ -45,7 +45,7 @@ class RetryOut(TypedDict):
 
 
 class MisfireOut(TypedDict):
-    """The policy for missed fire times."""
+    """What a job does about scheduled runs that it missed, such as during an outage."""
 
     policy: MisfirePolicy
     grace: Annotated[
@@ -85,13 +85,7 @@ class JobOut(TypedDict):
     failures_in_a_row: int
 
 
-class JobPage(TypedDict):
-    """A page of jobs."""
-
-    items: list[JobOut]
-    next_cursor: Annotated[
-        str | None, Field(description="Cursor of the next page; null on the last.")
-    ]
+JobPage = page_schema("JobPage", JobOut, "A page of jobs.")
 
 
 class JobBatchOut(TypedDict):
@@ -101,7 +95,7 @@ class JobBatchOut(TypedDict):
 
 
 class LiveExecutions(TypedDict):
-    """Unfinished executions."""
+    """A job's executions that have not finished yet."""
 
     items: list[ExecutionSummary]
     more: Annotated[bool, Field(description="Whether there are more than are shown.")]
@@ -124,7 +118,7 @@ class JobStatusOut(TypedDict):
 
 
 class FireOut(TypedDict):
-    """An upcoming fire time."""
+    """A time at which a schedule will next run a job."""
 
     fire_time: Instant
     local: Annotated[str, Field(description="The same in the schedule's zone, with its offset.")]

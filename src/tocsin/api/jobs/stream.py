@@ -6,9 +6,10 @@ thousand lines, and input pauses if the client does not read the response.
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
+from operator import attrgetter
 
-from fastapi import FastAPI
+import orjson
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import Receive, Scope, Send
@@ -22,9 +23,10 @@ from tocsin.api.http.problems import (
     handle_exception,
     problem_response,
 )
-from tocsin.api.http.responses import dumps
+from tocsin.api.http.routing import reauthorize
 from tocsin.api.jobs.batching import tune_for_batch
 from tocsin.api.jobs.lines import render_created_line
+from tocsin.domain.access import Action
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.jobs.stream import JobStream, Outcome, ReplayedJob, StreamLine
@@ -70,15 +72,14 @@ class JobStreamResponse(Response):
         request: Request,
         jobs: JobStream,
         *,
-        places: SlotLimiter,
-        holder: str | None,
-        longest: int,
-        may_go_on: Callable[[], Awaitable[Response | None]],
+        slots: SlotLimiter,
+        key_id: str | None,
+        max_line_bytes: int,
         refused_only: bool = False,
     ) -> None:
         """Prepare the response to an NDJSON upload of jobs.
 
-        ``holder`` is the API key's id, and ``longest`` the maximum bytes per line. With
+        ``key_id`` is the API key's id, and ``max_line_bytes`` the maximum bytes per line. With
         ``refused_only``, only rejected lines get a result.
         """
         headers = {"Connection": "close", "X-Accel-Buffering": "no"}
@@ -88,11 +89,10 @@ class JobStreamResponse(Response):
         del self.headers["content-length"]
         self._request = request
         self._jobs = jobs
-        self._slots = places
-        self._holder = holder
-        self._lines = LineSplitter(longest)
-        self._longest = longest
-        self._may_go_on = may_go_on
+        self._slots = slots
+        self._key_id = key_id
+        self._lines = LineSplitter(max_line_bytes)
+        self._max_line_bytes = max_line_bytes
         self._authorized_at = time.monotonic()
         self._refused_only = refused_only
         self._waiting: list[StreamLine] = []
@@ -101,32 +101,32 @@ class JobStreamResponse(Response):
         self._has_capacity = asyncio.Event()
         self._read_all = False
         self._read_error: Response | None = None
-        """Why reading has stopped before the end."""
+        """The error that stopped reading before the end of the upload."""
         self._fatal_error: Response | None = None
-        """Why nothing more is stored."""
+        """The error after which no further lines are stored."""
         self._store_failed: Response | None = None
         self._begun = False
         self._counts = {"created": 0, "replayed": 0, "refused": 0}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Process the stream and send the results."""
-        full = self._slots.limit_reached(self._holder)
+        full = self._slots.limit_reached(self._key_id)
         if full is not None:
-            refusal = problem_response(
+            response = problem_response(
                 503,
                 "too_many_streams",
-                f"as many streams of jobs are being read as may be, {full}; try again later",
+                f"too many job streams are open, {full}; try again later",
                 headers={"Retry-After": "5", "Connection": "close"},
             )
-            await refusal(scope, receive, send)
+            await response(scope, receive, send)
             return
-        with self._slots.reserve(self._holder):
-            await self._process_stream(scope, receive, send)
+        with self._slots.reserve(self._key_id):
+            await self._process_stream(receive, send)
 
-    async def _process_stream(self, scope: Scope, receive: Receive, send: Send) -> None:
-        reading = asyncio.create_task(self._read(receive), name="job-stream")
+    async def _process_stream(self, receive: Receive, send: Send) -> None:
+        reading = asyncio.create_task(self._read_lines(receive), name="job-stream")
         try:
-            await self._store_all_lines(scope["app"], send)
+            await self._store_all_lines(send)
             if self._fatal_error is None:
                 await reading
             await self._send_summary(send)
@@ -136,9 +136,9 @@ class JobStreamResponse(Response):
             reading.cancel()
             await asyncio.gather(reading, return_exceptions=True)
 
-    # --- coming in
+    # --- reading the request
 
-    async def _read(self, receive: Receive) -> None:
+    async def _read_lines(self, receive: Receive) -> None:
         try:
             more, timeout = True, self._idle_deadline()
             while more:
@@ -154,7 +154,7 @@ class JobStreamResponse(Response):
                     # Only complete lines extend the deadline: the key may have been revoked.
                     timeout = self._idle_deadline()
                 more = message.get("more_body", False)
-            await self._validate_lines(self._lines.end())
+            await self._validate_lines(self._lines.finish())
         except TimeoutError:
             self._read_error = problem_response(
                 408,
@@ -169,7 +169,7 @@ class JobStreamResponse(Response):
 
     @staticmethod
     def _idle_deadline() -> float:
-        """Return the deadline for the next line."""
+        """Return the time by which the client must send the next line of its upload."""
         return asyncio.get_running_loop().time() + IDLE_TIMEOUT
 
     async def _validate_lines(self, found: Sequence[tuple[int, bytes | None]]) -> None:
@@ -187,9 +187,9 @@ class JobStreamResponse(Response):
                     values.append((number, parse_line(raw)))
                 except (RequestRejected, InvalidInput) as error:
                     refused.append(StreamLine(number=number, checked=error))
-            checked = await self._jobs.check(values)
+            checked = await self._jobs.validate(values)
             if refused:
-                checked = sorted([*checked, *refused], key=_get_line_number)
+                checked = sorted([*checked, *refused], key=attrgetter("number"))
             self._waiting += checked
             self._bytes += sum(len(raw) for _, raw in part if raw is not None)
             self._arrived.set()
@@ -199,48 +199,47 @@ class JobStreamResponse(Response):
         return RequestRejected(
             413,
             "payload_too_large",
-            f"the line is larger than {self._longest:,} bytes; make it smaller, or raise the "
-            "server's limit (TOCSIN_MAX_BODY)",
+            f"the line is larger than {self._max_line_bytes:,} bytes; make it smaller, or raise "
+            "the server's limit (TOCSIN_MAX_BODY)",
         )
 
-    # --- going out
+    # --- storing jobs and responding
 
-    async def _store_all_lines(self, app: FastAPI, send: Send) -> None:
+    async def _store_all_lines(self, send: Send) -> None:
         """Store queued lines and send results until the input ends or an error occurs."""
         while await self._arrived.wait():
             with tune_for_batch():
                 # Tuning lasts across consecutive batches.
-                await self._store_batches(app, send)
+                await self._store_batches(send)
             if self._fatal_error is not None or (self._read_all and not self._waiting):
                 return
 
-    async def _store_batches(self, app: FastAPI, send: Send) -> None:
-        """Drain the queue, sending one batch's results while the next is stored."""
+    async def _store_batches(self, send: Send) -> None:
+        """Store queued lines in batches, sending each batch's results while storing the next."""
         lines = await self._next_batch()
         storing = asyncio.create_task(self._jobs.store(lines))
         try:
             while lines:
-                told, outcomes = lines, await storing
+                stored, outcomes = lines, await storing
                 failed = any(isinstance(one, StoreError) for one in outcomes)
                 lines = [] if failed else await self._next_batch()
                 storing = asyncio.create_task(self._jobs.store(lines))
-                await self._send_results(app, send, told, outcomes)
+                await self._send_results(send, stored, outcomes)
                 self._fatal_error = self._fatal_error or self._store_failed
         finally:
             # Not cancelled: listeners must be notified of stored jobs.
             await asyncio.wait({storing})
 
     async def _send_results(
-        self, app: FastAPI, send: Send, lines: Sequence[StreamLine], outcomes: Sequence[Outcome]
+        self, send: Send, lines: Sequence[StreamLine], outcomes: Sequence[Outcome]
     ) -> None:
-        """Send the results of a batch."""
         texts: list[bytes] = []
         size = 0
         for start in range(0, len(lines), SLICE):
             end = start + SLICE
             # Also lets the next batch start.
             await asyncio.sleep(0)
-            text = await self._render_results(app, lines[start:end], outcomes[start:end])
+            text = await self._render_results(lines[start:end], outcomes[start:end])
             texts.append(text)
             size += len(text)
             if size >= CHUNK_SIZE:
@@ -249,11 +248,11 @@ class JobStreamResponse(Response):
         await self._send(send, b"".join(texts))
 
     async def _next_batch(self) -> Sequence[StreamLine]:
-        """Remove and return all queued lines, or an empty list if the client lost access."""
+        """Take all queued lines; return an empty list if the client is no longer authorized."""
         now = time.monotonic()
         if now - self._authorized_at >= REAUTH_INTERVAL:
             self._authorized_at = now
-            self._fatal_error = await self._may_go_on()
+            self._fatal_error = await reauthorize(self._request, Action.DEFINE)
             if self._fatal_error is not None:
                 return []
         lines, self._waiting, self._bytes = self._waiting, [], 0
@@ -263,24 +262,22 @@ class JobStreamResponse(Response):
         return lines
 
     async def _render_results(
-        self, app: FastAPI, lines: Sequence[StreamLine], outcomes: Sequence[Outcome]
+        self, lines: Sequence[StreamLine], outcomes: Sequence[Outcome]
     ) -> bytes:
         parts: list[str] = []
-        counts, told = self._counts, not self._refused_only
+        counts, report_all = self._counts, not self._refused_only
         for line, outcome in zip(lines, outcomes, strict=True):
             if isinstance(outcome, NewJob):
                 counts["created"] += 1
-                if told:
+                if report_all:
                     parts.append(render_created_line(line.number, outcome.view))
             elif isinstance(outcome, ReplayedJob):
                 counts["replayed"] += 1
-                if told:
+                if report_all:
                     parts.append(render_created_line(line.number, outcome.view, replayed=True))
             else:
                 counts["refused"] += 1
-                response = await handle_exception(app, self._request, outcome)
-                if response is None:
-                    raise outcome
+                response = await handle_exception(self._request, outcome)
                 if isinstance(outcome, StoreError):
                     self._store_failed = response
                 parts.append(
@@ -290,10 +287,10 @@ class JobStreamResponse(Response):
         return "".join(parts).encode()
 
     async def _send_summary(self, send: Send) -> None:
-        why = self._fatal_error or self._read_error
-        last = dumps({"complete": why is None, **self._counts})
-        if why is not None:
-            last = b'%b,"problem":%b}' % (last[:-1], bytes(why.body))
+        error = self._fatal_error or self._read_error
+        last = orjson.dumps({"complete": error is None, **self._counts})
+        if error is not None:
+            last = b'%b,"problem":%b}' % (last[:-1], bytes(error.body))
         await self._send(send, last + b"\n", more=False)
 
     async def _send(self, send: Send, text: bytes, *, more: bool = True) -> None:
@@ -315,7 +312,3 @@ class JobStreamResponse(Response):
 
 class _ClientDisconnected(Exception):
     """Raised when the client disconnects during the upload."""
-
-
-def _get_line_number(line: StreamLine) -> int:
-    return line.number

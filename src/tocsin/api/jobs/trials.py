@@ -17,30 +17,22 @@ from tocsin.services.jobs.schemas import JobIn
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that send a test call and show the request that an execution sent."""
-    trials, executions, jobs = (
-        context.services.trials,
-        context.services.executions,
-        context.services.jobs,
-    )
+    trials, jobs = context.services.trials, context.services.jobs
 
     @app.post(
         "/api/v1/jobs:try",
-        tags=["jobs"],
         summary="Send a test call",
         description="Validates the definition and makes one real call, with the usual headers. "
         "The call takes at most 30 s, whatever the target's timeout. It is audited, but not "
         "stored, retried or counted.",
-        operation_id="tryJob",
-        responses=response_docs(
-            200, TrialOut, "The call, whether it succeeded or not", 400, 409, 413, 415, 507
-        ),
+        responses=response_docs(200, TrialOut, "The call, whether it succeeded or not", 409, 507),
         openapi_extra=request_docs(JobIn, JOB),
     )
     @requires(Action.DEFINE)
     async def try_job(request: Request) -> Response:
         data = await read_json(request, context.body_limits.body)
         return json_response(
-            trial_json(await trials.with_scope(get_caller_scope(request)).trial(data))
+            trial_json(await trials.with_scope(get_caller_scope(request)).call_once(data))
         )
 
     @app.get(
@@ -49,13 +41,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         summary="Get the request of an execution's last attempt, secrets masked",
         description="From the job's present definition; `current` says whether that is the one "
         "the execution was planned with.",
-        operation_id="getExecutionRequest",
         responses=response_docs(200, SentOut, "The request", 404),
     )
     @requires(Action.READ)
     async def get_execution_request(ref: ExecutionRef, request: Request) -> Response:
         scope = get_caller_scope(request)
-        execution = await executions.with_scope(scope).get(ref)
+        execution = await context.services.executions.with_scope(scope).get(ref)
         view = await jobs.with_scope(scope).get(execution.job_id)
         return json_response(
             sent_request_json(await trials.reconstruct_request(view.job, execution))

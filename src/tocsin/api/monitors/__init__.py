@@ -1,1 +1,1 @@
-"""Routes for monitors, reports, pings and registration."""
+"""Routes that manage monitors and receive reports from monitored programs."""

@@ -10,7 +10,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 _PATH = re.compile(r"/api/v[123]/(checks(/.*)?|channels/|badges/)")
 MAX_BODY = 65_536
-"""Bytes that are read from a client before it is authenticated."""
+"""The maximum bytes that are read from a client before it is authenticated."""
 
 # With a wildcard origin, browsers withhold the response to a request that carries a cookie.
 _CORS = {
@@ -43,7 +43,7 @@ class HealthchecksAuthMiddleware:
             has_key = "x-api-key" in headers or "authorization" in headers
             if scope["method"] == "POST" and not has_key:
                 receive = await _copy_key_to_header(scope, receive)
-            send = _rewrite_response(send, self._headers)
+            send = _add_headers_and_error_field(send, self._headers)
         await self._app(scope, receive, send)
 
 
@@ -67,7 +67,7 @@ async def _copy_key_to_header(scope: Scope, receive: Receive) -> Receive:
     return replay
 
 
-def _rewrite_response(send: Send, headers: dict[str, str]) -> Send:
+def _add_headers_and_error_field(send: Send, headers: dict[str, str]) -> Send:
     start: Message | None = None
 
     async def rewrite(message: Message) -> None:

@@ -9,7 +9,7 @@ from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.due_times import due_after_report
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import Report, ReportStatus, Transition
-from tocsin.services.monitors.checks import to_check_fields, unique_key
+from tocsin.services.monitors.checks import derive_unique_key, to_check_fields
 from tocsin.store.port.monitors import MonitorWithState
 
 _STATUSES = {
@@ -44,41 +44,41 @@ class CheckRenderContext:
     badges: str | None
     """The base URL of the namespace's badges, if they are public."""
 
-    def url_of(self, watched: MonitorWithState) -> str:
+    def check_url(self, record: MonitorWithState) -> str:
         """Return a check's API URL; read-only keys get a URL without the secret ping UUID."""
-        ref = unique_key(watched) if self.channels is None else watched.monitor.ping_id
+        ref = derive_unique_key(record) if self.channels is None else record.monitor.ping_id
         return f"{self.base}/api/v{self.version}/checks/{ref}"
 
 
-def check_json(watched: MonitorWithState, view: CheckRenderContext) -> dict[str, Any]:
+def check_json(record: MonitorWithState, view: CheckRenderContext) -> dict[str, Any]:
     """Render a monitor as a check object of the healthchecks.io API."""
-    monitor, watch = watched.monitor, watched.watch
-    health = watch.health_at(view.now)
-    started = any(not run.expired for run in watch.runs)
-    last_ping = max(watch.succeeded_at or 0, watch.failed_at or 0) or None
+    monitor, state = record.monitor, record.state
+    health = state.health_at(view.now)
+    started = any(not run.expired for run in state.runs)
+    last_ping = max(state.succeeded_at or 0, state.failed_at or 0) or None
     if started and health is Health.UP:  # A start does not change the status of a check.
         if last_ping is None:
             health = Health.NEW
         elif (due_after_report(monitor.spec, last_ping) or view.now) < view.now:
             health = Health.LATE
     rendered: dict[str, Any] = {
-        **to_check_fields(watched, view.channels),
-        "n_pings": watched.reports,
+        **to_check_fields(record, view.channels),
+        "n_pings": record.reports,
         "status": "started" if started and view.version == 1 else _STATUSES[health],
         "started": started,
         "last_ping": _format_timestamp(last_ping),
         "next_ping": _format_timestamp(
-            watch.due_at if health in {Health.UP, Health.LATE} else None
+            state.due_at if health in {Health.UP, Health.LATE} else None
         ),
     }
-    if watch.duration is not None:
-        rendered["last_duration"] = watch.duration // SECOND
+    if state.duration is not None:
+        rendered["last_duration"] = state.duration // SECOND
     if view.badges is not None:
         rendered["badge_url"] = f"{view.badges}/{monitor.name}.svg?states=2"
     if view.channels is None:
-        rendered["unique_key"] = unique_key(watched)
+        rendered["unique_key"] = derive_unique_key(record)
     else:
-        url = view.url_of(watched)
+        url = view.check_url(record)
         rendered |= {
             "uuid": monitor.ping_id,
             "ping_url": f"{view.base}/ping/{monitor.ping_id}",
@@ -90,13 +90,13 @@ def check_json(watched: MonitorWithState, view: CheckRenderContext) -> dict[str,
 
 
 def pings_json(
-    watched: MonitorWithState, reports: Sequence[Report], view: CheckRenderContext
+    record: MonitorWithState, reports: Sequence[Report], view: CheckRenderContext
 ) -> list[dict[str, Any]]:
-    """Render a monitor's reports as healthchecks.io pings; input and output are newest first."""
+    """Render a monitor's reports, given newest first, as pings of the healthchecks.io API."""
     rendered = []
     starts: dict[str, Millis] = {}
-    for place, report in reversed(list(enumerate(reports))):
-        number = watched.reports - place
+    for index, report in reversed(list(enumerate(reports))):
+        number = record.reports - index
         address, method, program = _parse_source(report.source or "")
         ping: dict[str, Any] = {
             "type": "ign" if report.ignored else _TYPES[report.status],
@@ -107,7 +107,7 @@ def pings_json(
             "method": method,
             "ua": program,
             "rid": report.run or None,
-            "body_url": f"{view.url_of(watched)}/pings/{number}/body" if report.size else None,
+            "body_url": f"{view.check_url(record)}/pings/{number}/body" if report.size else None,
         }
         if report.status is ReportStatus.STARTED:
             starts[report.run] = starts.get(report.run, report.at) if report.run else report.at
@@ -140,7 +140,7 @@ def status_changes_json(
 
 
 def badges_json(address: str) -> dict[str, str]:
-    """Return a badge's URLs for each file format, both with and without a separate late state."""
+    """Return a status badge's URLs, for each format with two states (up, down) or three (late)."""
     return {
         f"{form}{'3' if states == '3' else ''}": f"{address}.{form}?states={states}"
         for form in ("svg", "json", "shields")

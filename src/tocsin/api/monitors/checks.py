@@ -4,21 +4,21 @@ Tocsin's permissions apply. A key without the ``ping`` permission gets the respo
 healthchecks.io key, which omit ping URLs.
 """
 
-from collections.abc import Awaitable, Callable, Iterable
-from dataclasses import fields
+from collections.abc import Awaitable, Callable, Mapping
 from functools import wraps
 from typing import Any, TypeAlias
 from urllib.parse import quote
 
 from fastapi import FastAPI, Request, Response
 
-from tocsin.api.auth.authenticator import get_caller, get_caller_scope
+from tocsin.api.auth.authenticator import get_caller, get_caller_scope, scoped_to_caller
 from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import parse_json, read_bytes
 from tocsin.api.http.problems import RequestRejected
 from tocsin.api.http.responses import json_response
-from tocsin.api.http.routing import allow_unknown_parameters
+from tocsin.api.http.routing import warn_of_unknown_parameters
+from tocsin.api.monitors.check_ignored import find_ignored_fields
 from tocsin.api.monitors.check_render import (
     CheckRenderContext,
     badges_json,
@@ -30,14 +30,14 @@ from tocsin.domain.access import Action
 from tocsin.domain.errors import CapacityExceeded, Forbidden, InvalidInput, NotFound
 from tocsin.domain.instant import SECOND
 from tocsin.domain.monitors.model import REPORTS_KEPT, Health
-from tocsin.services.monitors.check_spec import CheckSpec, to_check_tag
+from tocsin.services.monitors.check_spec import read_check, to_check_tag
 from tocsin.services.monitors.checks import CheckService
-from tocsin.services.monitors.service import MonitorService
 from tocsin.store.port.monitors import MonitorWithState
 
 _ALL = "/api/v{version}/checks"
 _ONE = f"{_ALL}/{{check}}"
-_INPUT_FIELDS = {"api_key", "ignored_fields", *(field.name for field in fields(CheckSpec))}
+QUERY_PARAMETERS = {_ALL: ("tag", "slug"), f"{_ONE}/flips": ("start", "end", "seconds")}
+"""The query parameters that each GET route reads, apart from ``namespace``."""
 MAX_TIMESTAMP = 10_000_000_000
 """The largest Unix timestamp accepted."""
 
@@ -46,15 +46,13 @@ Endpoint: TypeAlias = Callable[[Request], Awaitable[Response]]
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the healthchecks management routes."""
+    monitors = scoped_to_caller(context.services.monitors)
 
-    def monitors(request: Request) -> MonitorService:
-        return context.services.monitors.with_scope(get_caller_scope(request))
-
-    def of(request: Request) -> CheckService:
+    def check_service(request: Request) -> CheckService:
         channels = context.services.channels.with_scope(get_caller_scope(request))
         return CheckService(monitors(request), channels)
 
-    async def view(request: Request) -> CheckRenderContext:
+    async def render_context(request: Request) -> CheckRenderContext:
         reports = get_caller(request).grant.allows(Action.PING)
         base = context.public_url or str(request.base_url).rstrip("/")
         namespace = get_caller_scope(request).namespace
@@ -63,97 +61,116 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             version=_get_api_version(request),
             base=base,
             badges=f"{base}/badge/{namespace}" if namespace in context.public_status else None,
-            channels=await of(request).channel_ids() if reports else None,
+            channels=await check_service(request).channel_ids() if reports else None,
         )
 
-    async def found(request: Request) -> MonitorWithState:
-        return await of(request).find(request.path_params["check"])
+    async def find_check(request: Request) -> MonitorWithState:
+        return await check_service(request).find(request.path_params["check"])
 
-    async def respond(
-        request: Request, watched: MonitorWithState, status: int = 200, sent: Iterable[str] = ()
+    async def check_response(
+        request: Request,
+        record: MonitorWithState,
+        status: int = 200,
+        *,
+        sent: Mapping[str, Any] | None = None,
+        saved: bool = False,
     ) -> Response:
-        check = check_json(watched, await view(request))
-        # Clients rely on healthchecks accepting unknown fields, so they are named, not rejected.
-        if unknown := sorted(set(sent) - check.keys() - _INPUT_FIELDS):
-            check["ignored_fields"] = unknown
+        check = check_json(record, await render_context(request))
+        if ignored := find_ignored_fields(
+            sent or {}, check, record.monitor.spec if saved else None
+        ):
+            check["ignored_fields"] = ignored
         return json_response(check, status)
 
-    async def body(request: Request) -> Any:
+    async def read_body(request: Request) -> Any:
         # Ignore the content type: the healthchecks examples send JSON as a form.
         raw = await read_bytes(request, context.body_limits.body)
         return parse_json(raw) if raw.strip() else {}
 
+    async def read_unused_fields(request: Request) -> dict[str, Any]:
+        """Return the fields sent to a route that takes none, and accepts any body."""
+        try:
+            data = await read_body(request)
+        except (InvalidInput, RequestRejected):
+            return {}
+        return data if isinstance(data, dict) else {}
+
     @requires(Action.READ)
     async def list_checks(request: Request) -> Response:
         query = request.query_params
-        listed = await of(request).list(tags=query.getlist("tag"), slug=query.get("slug") or None)
-        seen = await view(request)
-        return json_response({"checks": [check_json(one, seen) for one in listed]})
+        listed = await check_service(request).list(
+            tags=query.getlist("tag"), slug=query.get("slug") or None
+        )
+        rendering = await render_context(request)
+        return json_response({"checks": [check_json(one, rendering) for one in listed]})
 
     @requires(Action.DEFINE)
     async def create_check(request: Request) -> Response:
-        data = await body(request)
-        kept = await of(request).save(data, version=_get_api_version(request))
-        return await respond(request, kept.watched, 201 if kept.created else 200, sent=data)
+        data = await read_body(request)
+        saved = await check_service(request).save(data, version=_get_api_version(request))
+        if read_check(data).has_unique_values:
+            data = {**data, "unique": None}  # It was applied, though no response shows it.
+        status = 201 if saved.created else 200
+        return await check_response(request, saved.view, status, sent=data, saved=True)
 
     @requires(Action.READ)
     async def get_check(request: Request) -> Response:
-        return await respond(request, await found(request))
+        return await check_response(request, await find_check(request))
 
     @requires(Action.DEFINE)
     async def update_check(request: Request) -> Response:
-        ref, data = request.path_params["check"], await body(request)
-        updated = await of(request).update(ref, data, version=_get_api_version(request))
-        return await respond(request, updated, sent=data)
+        ref, data = request.path_params["check"], await read_body(request)
+        updated = await check_service(request).update(ref, data, version=_get_api_version(request))
+        return await check_response(request, updated, sent=data, saved=True)
 
     @requires(Action.DEFINE)
     async def delete_check(request: Request) -> Response:
-        gone = await found(request)
-        await monitors(request).delete(gone.monitor.id)
-        return await respond(request, gone)
+        deleted = await find_check(request)
+        await monitors(request).delete(deleted.monitor.id)
+        return await check_response(request, deleted)
 
     @requires(Action.PAUSE)
     async def pause_check(request: Request) -> Response:
-        one = await found(request)
-        return await respond(request, await monitors(request).pause(one.monitor.id))
+        one, data = await find_check(request), await read_unused_fields(request)
+        paused = await monitors(request).pause(one.monitor.id)
+        return await check_response(request, paused, sent=data)
 
     @requires(Action.RESUME)
     async def resume_check(request: Request) -> Response:
-        one = await found(request)
-        if one.watch.health is not Health.PAUSED:
+        one, data = await find_check(request), await read_unused_fields(request)
+        if one.state.health is not Health.PAUSED:
             return json_response({"error": "check is not paused"}, 409)
-        return await respond(request, await monitors(request).resume(one.monitor.id))
+        resumed = await monitors(request).resume(one.monitor.id)
+        return await check_response(request, resumed, sent=data)
 
     @requires(Action.READ)
     async def list_pings(request: Request) -> Response:
-        one = await found(request)
+        one = await find_check(request)
         _, history = await monitors(request).reports(
             one.monitor.id, limit=REPORTS_KEPT, before=None
         )
-        return json_response({"pings": pings_json(one, history, await view(request))})
+        return json_response({"pings": pings_json(one, history, await render_context(request))})
 
     @requires(Action.READ)
     async def get_body(request: Request) -> Response:
-        one = await found(request)
+        one = await find_check(request)
         number = request.path_params["number"]
-        place = one.reports - int(number) if number.isdecimal() and len(number) < 16 else -1
-        if not 0 <= place < REPORTS_KEPT:
+        index = one.reports - int(number) if number.isdecimal() and len(number) < 16 else -1
+        if not 0 <= index < REPORTS_KEPT:
             raise NotFound("not found")
-        _, history = await monitors(request).reports(one.monitor.id, limit=place + 1, before=None)
-        if len(history) <= place:
+        _, history = await monitors(request).reports(one.monitor.id, limit=index + 1, before=None)
+        if len(history) <= index:
             raise NotFound("not found")
-        content = await monitors(request).body(one.monitor.id, history[place].id)
+        content = await monitors(request).get_report_body(one.monitor.id, history[index].id)
         headers = {"Content-Disposition": "attachment", "X-Content-Type-Options": "nosniff"}
         return Response(content, media_type="text/plain", headers=headers)
 
     @requires(Action.READ)
     async def list_flips(request: Request) -> Response:
-        start, end = (
-            _read_seconds_parameter(request, "start"),
-            _read_seconds_parameter(request, "end"),
+        start, end, last = (
+            _read_seconds_parameter(request, name) for name in ("start", "end", "seconds")
         )
-        last = _read_seconds_parameter(request, "seconds")
-        one = await found(request)
+        one = await find_check(request)
         changes = await monitors(request).transitions(
             one.monitor.id, limit=REPORTS_KEPT, before=None
         )
@@ -166,7 +183,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @requires(Action.READ)
     async def list_channels(request: Request) -> Response:
-        ids = await of(request).channel_ids()
+        ids = await check_service(request).channel_ids()
         listed = await context.services.channels.with_scope(get_caller_scope(request)).list()
         return json_response(
             {
@@ -179,10 +196,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @requires(Action.READ)
     async def list_badges(request: Request) -> Response:
-        base = (await view(request)).badges
+        base = (await render_context(request)).badges
         if base is None:
             return json_response({"badges": {}})
-        tags = {tag for one in await of(request).list() for tag in one.monitor.spec.tags}
+        tags = {tag for one in await check_service(request).list() for tag in one.monitor.spec.tags}
         return json_response(
             {
                 "badges": {
@@ -192,7 +209,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             }
         )
 
-    routes: tuple[tuple[str, str, Endpoint], ...] = (
+    routes: list[tuple[str, str, Endpoint]] = [
         ("GET", _ALL, list_checks),
         ("POST", _ALL, create_check),
         ("GET", _ONE, get_check),
@@ -203,23 +220,16 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         ("GET", f"{_ONE}/pings", list_pings),
         ("GET", f"{_ONE}/pings/{{number}}/body", get_body),
         ("GET", f"{_ONE}/flips", list_flips),
-    )
+    ]
+    routes += [(method, f"{path}/", endpoint) for method, path, endpoint in routes]
+    routes += [
+        ("GET", "/api/v{version}/channels/", list_channels),  # Without the slash, it is Tocsin's.
+        ("GET", "/api/v{version}/badges/", list_badges),
+    ]
     for method, path, endpoint in routes:
-        for end in ("", "/"):
-            app.add_api_route(
-                path + end,
-                _with_healthchecks_errors(endpoint),
-                methods=[method],
-                include_in_schema=False,
-            )
-    # Without the slash the channels are Tocsin's own list.
-    for path, endpoint in (("channels", list_channels), ("badges", list_badges)):
-        app.add_api_route(
-            f"/api/v{{version}}/{path}/",
-            _with_healthchecks_errors(endpoint),
-            methods=["GET"],
-            include_in_schema=False,
-        )
+        parameters = QUERY_PARAMETERS.get(path.rstrip("/"), ()) if method == "GET" else ()
+        handler = warn_of_unknown_parameters(*parameters)(_with_healthchecks_errors(endpoint))
+        app.add_api_route(path, handler, methods=[method], include_in_schema=False)
 
 
 def _with_healthchecks_errors(endpoint: Endpoint) -> Endpoint:
@@ -244,7 +254,7 @@ def _with_healthchecks_errors(endpoint: Endpoint) -> Endpoint:
         except (Forbidden, CapacityExceeded) as error:
             return _error_response(403, str(error))
 
-    return allow_unknown_parameters(handle_request)
+    return handle_request
 
 
 def _error_response(status: int, text: str) -> Response:

@@ -1,11 +1,9 @@
 """Per-monitor Prometheus metrics."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from fastapi import FastAPI, Request, Response
-from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.core import GaugeMetricFamily, Metric
-from prometheus_client.registry import Collector
 
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.permissions import requires
@@ -14,6 +12,7 @@ from tocsin.api.http.openapi import response_docs
 from tocsin.domain.access import Action
 from tocsin.domain.monitors.model import Health
 from tocsin.store.port.monitors import MonitorQuery, MonitorSort, MonitorWithState
+from tocsin.telemetry.metrics import render_families
 
 MAX_MONITORS = 10_000
 """Maximum monitors exported, worst health first."""
@@ -30,45 +29,34 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/api/v1/monitors:metrics",
-        tags=["monitors"],
         summary="Get monitor metrics in Prometheus format",
-        operation_id="getMonitorMetrics",
         response_class=MetricsText,
         responses=response_docs(200, None, "Up to 10,000 monitors, worst health first"),
     )
     @requires(Action.READ)
-    async def get_metrics(request: Request) -> Response:
+    async def get_monitor_metrics(request: Request) -> Response:
         monitors = context.services.monitors.with_scope(get_caller_scope(request))
         query = MonitorQuery(sort=MonitorSort.HEALTH, limit=MAX_MONITORS, now=context.now())
         page = await monitors.page(query)
-        registry = CollectorRegistry()
-        registry.register(_MonitorCollector(page.items, context.now()))
-        return MetricsText(generate_latest(registry))
+        return MetricsText(render_families(_monitor_gauges(page.items, context.now())))
 
 
-class _MonitorCollector(Collector):
-    """A Prometheus collector of monitor gauges."""
-
-    def __init__(self, monitors: Iterable[MonitorWithState], now: int) -> None:
-        self._monitors = monitors
-        self._now = now
-
-    def collect(self) -> Iterable[Metric]:
-        up = GaugeMetricFamily(
-            "tocsin_monitor_up", "0 if a monitor is down", labels=["monitor", "health"]
-        )
-        duration = GaugeMetricFamily(
-            "tocsin_monitor_duration_seconds", "Length of the last run", labels=["monitor"]
-        )
-        success = GaugeMetricFamily(
-            "tocsin_monitor_success_timestamp_seconds", "The last success", labels=["monitor"]
-        )
-        for one in self._monitors:
-            name, watch = one.monitor.name, one.watch
-            health = watch.health_at(self._now)
-            up.add_metric([name, health.value], health is not Health.DOWN)
-            if watch.duration is not None:
-                duration.add_metric([name], watch.duration / 1_000)
-            if watch.succeeded_at is not None:
-                success.add_metric([name], watch.succeeded_at / 1_000)
-        return up, duration, success
+def _monitor_gauges(monitors: Iterable[MonitorWithState], now: int) -> Sequence[Metric]:
+    up = GaugeMetricFamily(
+        "tocsin_monitor_up", "0 if a monitor is down", labels=["monitor", "health"]
+    )
+    duration = GaugeMetricFamily(
+        "tocsin_monitor_duration_seconds", "Length of the last run", labels=["monitor"]
+    )
+    success = GaugeMetricFamily(
+        "tocsin_monitor_success_timestamp_seconds", "The last success", labels=["monitor"]
+    )
+    for one in monitors:
+        name, state = one.monitor.name, one.state
+        health = state.health_at(now)
+        up.add_metric([name, health.value], health is not Health.DOWN)
+        if state.duration is not None:
+            duration.add_metric([name], state.duration / 1_000)
+        if state.succeeded_at is not None:
+            success.add_metric([name], state.succeeded_at / 1_000)
+    return up, duration, success

@@ -8,7 +8,8 @@ import asyncio
 import re
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import TypeAlias
+from functools import partial
+from typing import TypeAlias, TypeVar
 from urllib.parse import unquote_plus
 
 import structlog
@@ -28,8 +29,10 @@ from tocsin.domain.errors import (
     StoreUnavailable,
     TocsinError,
 )
+from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.domain.value import Value
+from tocsin.services.monitors.keywords import GAP, KeywordScanner
 from tocsin.services.monitors.pings import Ping, PingResult
 from tocsin.services.monitors.schemas import MAX_BODY
 
@@ -50,9 +53,15 @@ _STATUS_BY_SUFFIX = {
 _METHODS = frozenset({"GET", "HEAD", "POST", "PUT", "OPTIONS"})
 _MAX_READ_BYTES = 10_000_000
 """Bytes of a body that are read; beyond them the connection is closed."""
+_MAX_SCAN_BYTES = 1_000_000_000
+"""The same limit for a monitor with keywords."""
+_TAIL_BYTES = 20_000
+"""Bytes kept from the end of a long body, where a program reports its error or result."""
 
+_T = TypeVar("_T")
 
 PingHandler: TypeAlias = Callable[[Ping], Awaitable[PingResult]]
+SpecLookup: TypeAlias = Callable[[Ping], Awaitable[MonitorSpec | None]]
 
 
 def _text_response(status: int, text: str, *, headers: tuple[Header, ...] = ()) -> StaticResponse:
@@ -84,6 +93,10 @@ _PREFLIGHT = _text_response(
     ),
 )
 _NO_METHOD = _text_response(405, "method not allowed", headers=((b"allow", _ALLOWED),))
+_IGNORED_PARAMETER = (
+    b"tocsin-warning",
+    b"a query parameter was ignored; valid parameters are rid and, with a slug, create=1",
+)
 _UNAVAILABLE = _text_response(503, "try again", headers=((b"retry-after", b"2"),))
 
 
@@ -100,9 +113,12 @@ class _PingPath(Value, frozen=True):
 class PingMiddleware:
     """Middleware that handles ping requests."""
 
-    def __init__(self, app: ASGIApp, *, ingest: PingHandler) -> None:
+    def __init__(
+        self, app: ASGIApp, *, ingest: PingHandler, find_spec: SpecLookup | None = None
+    ) -> None:
         self._app = app
         self._ingest = ingest
+        self._find_spec = find_spec
         self._timeouts = SharedTimeout(STORE_TIMEOUT)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -126,10 +142,10 @@ class PingMiddleware:
             return _NO_METHOD
         if method == "OPTIONS":
             return _PREFLIGHT
-        address = _read_path(scope["path"])
+        address = _parse_ping_path(scope["path"])
         if address is None:
             return _text_response(400, "invalid url format")
-        query = _read_query(scope["query_string"])
+        query = _parse_query(scope["query_string"])
         run = query.get("rid", "")
         if run and _UUID.fullmatch(run) is None:
             return _text_response(400, "invalid uuid format")
@@ -139,50 +155,70 @@ class PingMiddleware:
             ping_id=address.ping_id,
             key=address.key,
             slug=address.slug,
-            create=query.get("create") == "1",
+            create=address.ping_id is None and query.get("create") == "1",
             status=address.status,
             exit_status=address.exit_status,
             run=_canonical_uuid(run) if run else "",
-            body=await _read_truncated_body(Request(scope, receive)) if has_body else None,
             address=client[0] if client else "",
             method=method,
             program=headers.get(b"user-agent", b"").decode("latin-1"),
         )
         try:
-            with self._timeouts:
-                return await self._ingest_with_retry(ping)
+            if has_body:
+                scan = partial(self._create_scanner, ping)
+                ping = replace(ping, body=await _read_body(Request(scope, receive), scan))
+            response = _RESPONSES[await self._call_with_retry(self._ingest, ping)]
+        except ClientDisconnect:
+            raise
+        except TocsinError as error:
+            response = _error_response(error)
         except TimeoutError:
             log.warning("ping.not_heard", error="the store did not respond")
             return _UNAVAILABLE
         except Exception:
             log.exception("ping.failed")
             return _text_response(500, "something went wrong inside Tocsin")
+        # A rejected ping would be a false alarm, and clients add parameters to bypass caches.
+        if query and query.keys() - ({"rid", "create"} if ping.create else {"rid"}):
+            return response._replace(headers=(*response.headers, _IGNORED_PARAMETER))
+        return response
 
-    async def _ingest_with_retry(self, ping: Ping) -> StaticResponse:
+    async def _create_scanner(self, ping: Ping) -> KeywordScanner:
+        find = self._find_spec
+        return KeywordScanner(None if find is None else await self._call_with_retry(find, ping))
+
+    async def _call_with_retry(self, call: Callable[[Ping], Awaitable[_T]], ping: Ping) -> _T:
+        """Retry while the store is unavailable; raises ``TimeoutError`` after ``STORE_TIMEOUT``."""
         pause = 0.1
-        while True:
-            try:
-                return _RESPONSES[await self._ingest(ping)]
-            except NotLeader:
-                return _UNAVAILABLE  # It is passed on to the next leader.
-            except StoreUnavailable:
-                await asyncio.sleep(pause)
-                pause = min(2 * pause, 1.0)
-            except StoreError as error:
-                log.warning("ping.not_heard", error=str(error))
-                return _UNAVAILABLE
-            except RateLimitExceeded as error:
-                wait = (b"retry-after", b"%d" % error.wait)
-                return _text_response(429, "rate limit exceeded", headers=(wait,))
-            except Forbidden as error:
-                return _text_response(403, str(error))
-            except CapacityExceeded as error:
-                return _text_response(507, str(error))
-            except TocsinError as error:
-                return _text_response(400, str(error))
+        with self._timeouts:
+            while True:
+                try:
+                    return await call(ping)
+                except NotLeader:
+                    raise
+                except StoreUnavailable:
+                    await asyncio.sleep(pause)
+                    pause = min(2 * pause, 1.0)
 
 
-def _read_path(path: str) -> _PingPath | None:
+def _error_response(error: TocsinError) -> StaticResponse:
+    match error:
+        case NotLeader():
+            return _UNAVAILABLE  # It is passed on to the next leader.
+        case StoreError():
+            log.warning("ping.not_heard", error=str(error))
+            return _UNAVAILABLE
+        case RateLimitExceeded():
+            wait = (b"retry-after", b"%d" % error.wait)
+            return _text_response(429, "rate limit exceeded", headers=(wait,))
+        case Forbidden():
+            return _text_response(403, str(error))
+        case CapacityExceeded():
+            return _text_response(507, str(error))
+    return _text_response(400, str(error))
+
+
+def _parse_ping_path(path: str) -> _PingPath | None:
     """Parse a ping path, ``UUID[/status]`` or ``key/slug[/status]``; return ``None`` if invalid."""
     if _UUID_PATH.fullmatch(path):
         return _PingPath(path[-36:])
@@ -191,26 +227,28 @@ def _read_path(path: str) -> _PingPath | None:
     if not parts:
         return None
     if _UUID.fullmatch(parts[0]) is not None:
-        place, rest = _PingPath(ping_id=_canonical_uuid(parts[0])), parts[1:]
+        parsed, rest = _PingPath(ping_id=_canonical_uuid(parts[0])), parts[1:]
     elif len(parts) >= 2:
-        place, rest = _PingPath(key=parts[0], slug=parts[1]), parts[2:]
+        parsed, rest = _PingPath(key=parts[0], slug=parts[1]), parts[2:]
     else:
         return None
     if not rest:
-        return place
+        return parsed
     if len(rest) > 1:
         return None
-    word = rest[0]
-    status_name, exit_status = _STATUS_BY_SUFFIX.get(word), None
+    suffix = rest[0]
+    status_name, exit_status = _STATUS_BY_SUFFIX.get(suffix), None
     if status_name is None:
-        if not (word.isascii() and word.isdecimal() and int(word[:4]) <= 255 and len(word) < 4):
+        if not (
+            suffix.isascii() and suffix.isdecimal() and int(suffix[:4]) <= 255 and len(suffix) < 4
+        ):
             return None
-        exit_status = int(word)
+        exit_status = int(suffix)
         status_name = ReportStatus.FAILED if exit_status else ReportStatus.SUCCEEDED
-    return replace(place, status=status_name, exit_status=exit_status)
+    return replace(parsed, status=status_name, exit_status=exit_status)
 
 
-def _read_query(query: bytes) -> dict[str, str]:
+def _parse_query(query: bytes) -> dict[str, str]:
     """Parse a query string of any length, keeping the first value of each parameter."""
     found: dict[str, str] = {}
     for pair in query.decode("latin-1").split("&") if query else ():
@@ -226,14 +264,27 @@ def _canonical_uuid(text: str) -> str:
     return "-".join((digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]))
 
 
-async def _read_truncated_body(request: Request) -> bytes | None:
-    """Return the first ``MAX_BODY`` bytes of the request body, discarding the rest."""
-    kept = bytearray()
+async def _read_body(
+    request: Request, create_scanner: Callable[[], Awaitable[KeywordScanner]]
+) -> bytes | None:
+    """Return the body's first ``MAX_BODY`` and last ``_TAIL_BYTES``, and keywords between them."""
+    body = bytearray()
     size = 0
+    scanner: KeywordScanner | None = None
     async for chunk in request.stream():
         size += len(chunk)
-        if len(kept) < MAX_BODY:
-            kept += chunk[: MAX_BODY - len(kept)]
-        if size > _MAX_READ_BYTES:
+        body += chunk
+        if scanner is not None:
+            scanner.feed(chunk)
+        elif size > MAX_BODY + _TAIL_BYTES:
+            scanner = await create_scanner()
+            scanner.feed(bytes(body))
+        else:
+            continue
+        del body[MAX_BODY:-_TAIL_BYTES]
+        if size > (_MAX_SCAN_BYTES if scanner.has_keywords else _MAX_READ_BYTES):
             break
-    return bytes(kept) or None
+    if scanner is None:
+        return bytes(body) or None
+    head, tail = bytes(body[:MAX_BODY]), bytes(body[MAX_BODY:])
+    return head + GAP + scanner.omitted_keywords(head, tail) + tail

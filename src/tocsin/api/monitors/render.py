@@ -1,6 +1,6 @@
 """JSON rendering of monitors and the reports that monitored programs send."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from tocsin.domain.instant import Millis, format_instant, format_optional
@@ -8,22 +8,20 @@ from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.due_times import report_deadline
 from tocsin.domain.monitors.model import Health, MonitorSpec
 from tocsin.domain.monitors.state import Report, Transition
-from tocsin.services.monitors.registered import RegisteredProgram, read_details, status_name
+from tocsin.services.monitors.registration import RegisteredProgram, read_details, status_name
 from tocsin.store.port.monitors import HealthCount, MonitorWithState
 
 
-def monitor_json(
-    watched: MonitorWithState, now: Millis, *, ping_base: str | None
-) -> dict[str, Any]:
+def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None) -> dict[str, Any]:
     """Render a monitor as JSON; the secret ping URL is included only if ``ping_base`` is given."""
-    monitor, watch = watched.monitor, watched.watch
+    monitor, state = record.monitor, record.state
     spec = monitor.spec
     rendered = monitor_spec_to_json(spec)
     if spec.schedule is not None:
         rendered["schedule"]["description"] = spec.schedule.describe()
-    due = watch.due_at
-    paused = watch.health is Health.PAUSED
-    health = watch.health_at(now)
+    due = state.due_at
+    paused = state.health is Health.PAUSED
+    health = state.health_at(now)
     return {
         "id": monitor.id,
         "name": monitor.name,
@@ -32,23 +30,23 @@ def monitor_json(
         "status": "paused" if paused else "active",
         "health": health,
         "since": format_instant(
-            max(watch.since, due or 0) if health is Health.LATE else watch.since
+            max(state.since, due or 0) if health is Health.LATE else state.since
         ),
-        "reason": watch.trouble,
-        "error": watch.error,
-        "failures_in_a_row": watch.failures,
+        "reason": state.trouble,
+        "error": state.error,
+        "failures_in_a_row": state.failures,
         "due_at": format_optional(due),
         "deadline_at": None if due is None else format_instant(report_deadline(spec, due)),
-        "paused_until": format_optional(watch.wait_until) if paused else None,
-        "last_report_at": format_optional(watch.seen_at),
-        "last_duration_ms": watch.duration,
+        "paused_until": format_optional(state.wait_until) if paused else None,
+        "last_report_at": format_optional(state.seen_at),
+        "last_duration_ms": state.duration,
         "runs": [
             {
                 "run": run.id,
                 "started_at": format_instant(run.started_at),
                 "heard_at": format_instant(run.seen_at),
             }
-            for run in watch.runs
+            for run in state.runs
         ],
         "ping_url": None if ping_base is None else f"{ping_base}/ping/{monitor.ping_id}",
         "version": monitor.version,
@@ -57,10 +55,10 @@ def monitor_json(
     }
 
 
-def redacted_monitor_json(watched: MonitorWithState, now: Millis) -> dict[str, Any]:
+def redacted_monitor_json(record: MonitorWithState, now: Millis) -> dict[str, Any]:
     """Render a monitor without its definition, errors or runs, for keys without read permission."""
     blank = {**monitor_spec_to_json(MonitorSpec()), "slug": "", "error": None, "runs": []}
-    return monitor_json(watched, now, ping_base=None) | blank
+    return monitor_json(record, now, ping_base=None) | blank
 
 
 def report_json(report: Report) -> dict[str, Any]:
@@ -97,29 +95,44 @@ def health_json(count: HealthCount) -> dict[str, int]:
 
 
 def scheduler_json(scheduler: RegisteredProgram) -> dict[str, Any]:
-    """Render a registered program as ``SchedulerOut``."""
-    monitor, watch = scheduler.monitor, scheduler.watch
-    facts: Mapping[str, Any] = monitor.spec.metadata
+    """Render a program that registered itself for monitoring as JSON."""
+    monitor, state = scheduler.monitor, scheduler.state
+    metadata: Mapping[str, Any] = monitor.spec.metadata
     return {
         "scheduler_id": monitor.scheduler_id,
-        "service_name": facts.get("service_name") or monitor.name,
-        "job_name": facts.get("job_name") or monitor.name,
+        "service_name": metadata.get("service_name") or monitor.name,
+        "job_name": metadata.get("job_name") or monitor.name,
         "status": scheduler.status,
         "timestamp": format_optional(scheduler.timestamp),
-        "execution_time_ms": watch.duration,
-        "error_message": watch.error,
-        "metadata": read_details(watch.details),
-        "last_heartbeat": format_optional(watch.beat_at),
+        "execution_time_ms": state.duration,
+        "error_message": state.error,
+        "metadata": read_details(state.details),
+        "last_heartbeat": format_optional(state.beat_at),
         "created_at": format_instant(monitor.created_at),
-        "updated_at": format_instant(max(monitor.updated_at, watch.seen_at or 0)),
+        "updated_at": format_instant(max(monitor.updated_at, state.seen_at or 0)),
         "owner_email": monitor.spec.owner,
         "alert_user_id": monitor.spec.mention,
         **({"warning": scheduler.warning} if scheduler.warning else {}),
+        **ignored_fields_json(scheduler.ignored_fields),
     }
 
 
+def redacted_scheduler_json(
+    scheduler: RegisteredProgram, sent: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Render a program with only those contacts, errors and details that the caller has sent."""
+    rendered = scheduler_json(scheduler)
+    private = ("error_message", "metadata", "owner_email", "alert_user_id")
+    return rendered | {name: None for name in private if rendered[name] != sent.get(name)}
+
+
+def ignored_fields_json(names: Sequence[str]) -> dict[str, Any]:
+    """Render the names of a request's fields that had no effect; empty if there are none."""
+    return {"ignored_fields": names} if names else {}
+
+
 def scheduler_report_json(scheduler: RegisteredProgram, report: Report) -> dict[str, Any]:
-    """Render a report as ``SchedulerReportOut``."""
+    """Render a status report from a self-registered program as JSON."""
     return {
         "scheduler_id": scheduler.monitor.scheduler_id,
         "status": status_name(report),

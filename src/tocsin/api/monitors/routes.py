@@ -1,4 +1,4 @@
-"""Routes under ``/api/v1/monitors``."""
+"""Routes under ``/api/v1/monitors`` that manage monitors and receive their reports."""
 
 from typing import Annotated, Literal, TypeAlias
 
@@ -7,7 +7,7 @@ from fastapi.responses import PlainTextResponse
 from pydantic import BaseModel, Field
 
 from tocsin.api.alerts.documents import DryRunQuery
-from tocsin.api.auth.authenticator import get_caller, get_caller_scope
+from tocsin.api.auth.authenticator import get_caller, get_caller_scope, scoped_to_caller
 from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json, read_optional_json
@@ -15,16 +15,24 @@ from tocsin.api.http.conditions import parse_if_match
 from tocsin.api.http.openapi import IF_MATCH, request_docs, response_docs
 from tocsin.api.http.paging import (
     DEFAULT_LIMIT,
+    decode_cursor,
+    encode_cursor,
     id_cursor,
-    monitor_cursor,
     read_id_cursor,
-    read_monitor_cursor,
 )
-from tocsin.api.http.parameters import CursorText, Limit, MonitorRef, SearchText, Tags
+from tocsin.api.http.parameters import (
+    CursorText,
+    Limit,
+    MonitorRef,
+    PageParameters,
+    SearchText,
+    Tags,
+)
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.monitors.examples import MONITOR, MONITOR_PATCH, PAUSE, REPORT
 from tocsin.api.monitors.render import (
     health_json,
+    ignored_fields_json,
     monitor_json,
     redacted_monitor_json,
     report_json,
@@ -43,21 +51,15 @@ from tocsin.domain.monitors.model import Health
 from tocsin.services.common.instants import require_instant
 from tocsin.services.common.validation import validate_input
 from tocsin.services.monitors.schemas import (
-    PAUSE as PAUSE_SHAPE,
-)
-from tocsin.services.monitors.schemas import (
-    PAUSE_FIELDS,
     MonitorIn,
     MonitorPatch,
     PauseIn,
     ReportIn,
 )
-from tocsin.services.monitors.service import MonitorService
 from tocsin.store.port.monitors import MonitorQuery, MonitorSort, MonitorWithState
 
 PREFIX = "/api/v1/monitors"
 _ONE = f"{PREFIX}/{{ref}}"
-_BODY = (400, 413, 415)
 
 ReportRef: TypeAlias = Annotated[
     str, Path(description="Id of a report.", min_length=1, max_length=100)
@@ -75,108 +77,87 @@ class MonitorFilter(BaseModel):
     cursor: CursorText = None
 
 
-class HistoryQuery(BaseModel):
-    """Pagination parameters."""
-
-    limit: Limit = DEFAULT_LIMIT
-    cursor: CursorText = None
-
-
 RunQuery: TypeAlias = Annotated[str | None, Query(max_length=100, description="Only this run.")]
 FilterQuery: TypeAlias = Annotated[MonitorFilter, Query()]
-PageQuery: TypeAlias = Annotated[HistoryQuery, Query()]
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the monitor and report routes."""
     limits = context.body_limits
+    scoped = scoped_to_caller(context.services.monitors)
 
-    def of(request: Request) -> MonitorService:
-        return context.services.monitors.with_scope(get_caller_scope(request))
-
-    def base_of(request: Request) -> str | None:
-        """Return the ping base URL if the caller may report; ping URLs are credentials."""
+    def ping_base_url(request: Request) -> str | None:
+        """Return the base of ping URLs, or ``None`` if the caller may not see these secret URLs."""
         if not get_caller(request).grant.allows(Action.PING):
             return None
         return context.public_url or str(request.base_url).rstrip("/")
 
-    def respond(watched: MonitorWithState, request: Request, status: int = 200) -> Response:
-        headers = {"Location": f"{PREFIX}/{watched.monitor.id}"} if status == 201 else None
-        rendered = monitor_json(watched, context.now(), ping_base=base_of(request))
+    def monitor_response(record: MonitorWithState, request: Request, status: int = 200) -> Response:
+        headers = {"Location": f"{PREFIX}/{record.monitor.id}"} if status == 201 else None
+        rendered = monitor_json(record, context.now(), ping_base=ping_base_url(request))
         return json_response(rendered, status, headers)
 
     @app.post(
         PREFIX,
         status_code=201,
-        tags=["monitors"],
         summary="Create a monitor",
-        operation_id="createMonitor",
-        responses=response_docs(201, MonitorOut, "The new monitor", *_BODY, 409, 507),
+        responses=response_docs(201, MonitorOut, "The new monitor", 409, 507),
         openapi_extra=request_docs(MonitorIn, MONITOR),
     )
     @requires(Action.DEFINE)
     async def create_monitor(request: Request) -> Response:
         data = await read_json(request, limits.body)
-        return respond(await of(request).create(data), request, 201)
+        return monitor_response(await scoped(request).create(data), request, 201)
 
     @app.get(
         PREFIX,
-        tags=["monitors"],
         summary="List monitors",
-        operation_id="listMonitors",
         responses=response_docs(200, MonitorPage, "A page of monitors"),
     )
     @requires(Action.READ)
     async def list_monitors(parameters: FilterQuery, request: Request) -> Response:
         sort = MonitorSort(parameters.sort)
-        now = context.now()
-        page = await of(request).page(
+        now, order = context.now(), f"monitors-{sort}"
+        page = await scoped(request).page(
             MonitorQuery(
                 healths=tuple(parameters.health),
                 tags=tuple(parameters.tag),
                 text=parameters.text,
                 sort=sort,
                 limit=parameters.limit,
-                cursor=read_monitor_cursor(parameters.cursor, sort),
+                cursor=decode_cursor(parameters.cursor, order),
                 now=now,
             )
         )
-        base = base_of(request)
+        base = ping_base_url(request)
         rendered = (monitor_json(one, now, ping_base=base) for one in page.items)
-        return json_response(items_json(rendered, monitor_cursor(page.next, sort)))
+        return json_response(items_json(rendered, encode_cursor(page.next, order)))
 
     @app.get(
         f"{PREFIX}:count",
-        tags=["monitors"],
         summary="Count monitors by health",
-        operation_id="countMonitors",
         responses=response_docs(200, HealthCountOut, "Counts for the namespace"),
     )
-    @requires(Action.READ, whole=True)
+    @requires(Action.READ, all_tags=True)
     async def count_monitors(request: Request) -> Response:
-        return json_response(health_json(await of(request).count()))
+        return json_response(health_json(await scoped(request).count()))
 
     @app.get(
         _ONE,
-        tags=["monitors"],
         summary="Get a monitor",
-        operation_id="getMonitor",
         responses=response_docs(200, MonitorOut, "The monitor", 404),
     )
     @requires(Action.READ)
     async def get_monitor(ref: MonitorRef, request: Request) -> Response:
-        return respond(await of(request).get(ref), request)
+        return monitor_response(await scoped(request).get(ref), request)
 
     @app.put(
         _ONE,
-        tags=["monitors"],
         summary="Create or replace a monitor",
-        operation_id="putMonitor",
         responses=response_docs(
             200,
             MonitorOut,
             "The updated monitor",
-            *_BODY,
             404,
             409,
             412,
@@ -190,16 +171,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         ref: MonitorRef, request: Request, *, dry_run: DryRunQuery = False
     ) -> Response:
         data = await read_json(request, limits.body)
-        kept = await of(request).put(ref, data, only_check=dry_run, match=parse_if_match(request))
-        return respond(kept.watched, request, 201 if kept.created else 200)
+        saved = await scoped(request).put(ref, data, dry_run=dry_run, match=parse_if_match(request))
+        return monitor_response(saved.view, request, 201 if saved.created else 200)
 
     @app.patch(
         _ONE,
-        tags=["monitors"],
         summary="Update a monitor",
         description="A JSON merge patch (RFC 7396); schedule and lists are replaced as a whole.",
-        operation_id="patchMonitor",
-        responses=response_docs(200, MonitorOut, "The updated monitor", *_BODY, 404, 409, 412),
+        responses=response_docs(200, MonitorOut, "The updated monitor", 404, 409, 412),
         openapi_extra=request_docs(
             MonitorPatch,
             MONITOR_PATCH,
@@ -210,122 +189,115 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE)
     async def patch_monitor(ref: MonitorRef, request: Request) -> Response:
         data = await read_json(request, limits.body)
-        return respond(await of(request).patch(ref, data, match=parse_if_match(request)), request)
+        return monitor_response(
+            await scoped(request).patch(ref, data, match=parse_if_match(request)), request
+        )
 
     @app.delete(
         _ONE,
         status_code=204,
-        tags=["monitors"],
         summary="Delete a monitor with its history",
-        operation_id="deleteMonitor",
         responses=response_docs(204, None, "The monitor is deleted", 404),
     )
     @requires(Action.DEFINE)
     async def delete_monitor(ref: MonitorRef, request: Request) -> Response:
-        await of(request).delete(ref)
+        await scoped(request).delete(ref)
         return Response(status_code=204)
 
     @app.post(
         f"{_ONE}/pause",
-        tags=["monitors"],
         summary="Pause a monitor",
-        operation_id="pauseMonitor",
-        responses=response_docs(200, MonitorOut, "The updated monitor", *_BODY, 404),
+        responses=response_docs(200, MonitorOut, "The updated monitor", 404),
         openapi_extra=request_docs(PauseIn, PAUSE, required=False),
     )
     @requires(Action.PAUSE)
     async def pause_monitor(ref: MonitorRef, request: Request) -> Response:
         data = await read_optional_json(request, limits.body)
-        text = validate_input(PAUSE_SHAPE, data, PAUSE_FIELDS).get("until")
+        text = validate_input(PauseIn, data).get("until")
         until = None if text is None else require_instant(text, "until")
-        return respond(await of(request).pause(ref, until=until), request)
+        return monitor_response(await scoped(request).pause(ref, until=until), request)
 
     @app.post(
         f"{_ONE}/resume",
-        tags=["monitors"],
         summary="Resume a monitor",
-        operation_id="resumeMonitor",
         responses=response_docs(200, MonitorOut, "The updated monitor", 404),
     )
     @requires(Action.RESUME)
     async def resume_monitor(ref: MonitorRef, request: Request) -> Response:
-        return respond(await of(request).resume(ref), request)
+        return monitor_response(await scoped(request).resume(ref), request)
 
     @app.post(
         f"{_ONE}/cancel",
-        tags=["monitors"],
         summary="Stop waiting for the live runs of a monitor",
         description="They raise no alarm any more. The program is not stopped; the health stays.",
-        operation_id="cancelMonitorRuns",
         responses=response_docs(200, MonitorOut, "The monitor as it is now", 404, 409),
     )
     @requires(Action.CANCEL)
-    async def cancel_runs(ref: MonitorRef, request: Request, run: RunQuery = None) -> Response:
-        return respond(await of(request).cancel(ref, run=run), request)
+    async def cancel_monitor_runs(
+        ref: MonitorRef, request: Request, run: RunQuery = None
+    ) -> Response:
+        return monitor_response(await scoped(request).cancel(ref, run=run), request)
 
     @app.post(
         f"{_ONE}/reports",
         status_code=202,
-        tags=["monitors"],
         summary="Send a report",
         description="Optional headers: `Tocsin-Host` names the machine in alerts. `Tocsin-Sent-At` "
         "is the time of the request (RFC 3339) by the same clock as `at`.",
-        operation_id="reportToMonitor",
-        responses=response_docs(202, MonitorOut, "The updated monitor", *_BODY, 404, 409, 507),
+        responses=response_docs(202, MonitorOut, "The updated monitor", 404, 409, 507),
         openapi_extra=request_docs(ReportIn, REPORT),
     )
     @requires(Action.PING)
     async def report_to_monitor(ref: MonitorRef, request: Request) -> Response:
         data = await read_json(request, limits.body)
         reports = context.services.reports.with_scope(get_caller_scope(request))
-        watched = await reports.report(ref, data, sender=identify_sender(request))
+        record = await reports.record_report(ref, data, sender=identify_sender(request))
         if get_caller(request).grant.allows(Action.READ):
-            return respond(watched, request, 202)
-        return json_response(redacted_monitor_json(watched, context.now()), 202)
+            rendered = monitor_json(record, context.now(), ping_base=ping_base_url(request))
+        else:
+            rendered = redacted_monitor_json(record, context.now())
+        ignored = reports.find_ignored_fields(record, data)
+        return json_response(rendered | ignored_fields_json(ignored), 202)
 
     @app.get(
         f"{_ONE}/reports",
-        tags=["monitors"],
         summary="List a monitor's reports",
-        operation_id="listReports",
         responses=response_docs(200, ReportPage, "Reports, newest first", 404),
     )
     @requires(Action.READ)
-    async def list_reports(ref: MonitorRef, parameters: PageQuery, request: Request) -> Response:
+    async def list_reports(
+        ref: MonitorRef, parameters: PageParameters, request: Request
+    ) -> Response:
         before = read_id_cursor(parameters.cursor, "reports")
-        _, found = await of(request).reports(ref, limit=parameters.limit + 1, before=before)
+        _, found = await scoped(request).reports(ref, limit=parameters.limit + 1, before=before)
         page = found[: parameters.limit]
         next_cursor = page[-1].id if len(found) > len(page) else None
         return json_response(items_json(map(report_json, page), id_cursor(next_cursor, "reports")))
 
     @app.get(
         f"{_ONE}/reports/{{report}}/body",
-        tags=["monitors"],
         summary="Get a report's raw body",
-        operation_id="getReportBody",
         response_class=PlainTextResponse,
-        responses=response_docs(200, None, "Up to 100 kB of any type", 404),
+        responses=response_docs(200, None, "Up to 120 kB of any type", 404),
     )
     @requires(Action.READ)
     async def get_report_body(ref: MonitorRef, report: ReportRef, request: Request) -> Response:
-        body = await of(request).body(ref, report)
+        body = await scoped(request).get_report_body(ref, report)
         # Browsers must never render this untrusted content.
         headers = {"Content-Disposition": "attachment", "X-Content-Type-Options": "nosniff"}
         return PlainTextResponse(body, headers=headers)
 
     @app.get(
         f"{_ONE}/transitions",
-        tags=["monitors"],
         summary="List a monitor's health changes",
-        operation_id="listTransitions",
         responses=response_docs(200, TransitionPage, "Changes, newest first", 404),
     )
     @requires(Action.READ)
     async def list_transitions(
-        ref: MonitorRef, parameters: PageQuery, request: Request
+        ref: MonitorRef, parameters: PageParameters, request: Request
     ) -> Response:
         before = read_id_cursor(parameters.cursor, "transitions")
-        found = await of(request).transitions(ref, limit=parameters.limit + 1, before=before)
+        found = await scoped(request).transitions(ref, limit=parameters.limit + 1, before=before)
         page = found[: parameters.limit]
         next_cursor = page[-1][0] if len(found) > len(page) else None
         rendered = (transition_json(one, change) for one, change in page)

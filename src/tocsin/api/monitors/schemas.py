@@ -1,11 +1,11 @@
 """Response schemas for monitors."""
 
-from typing import Annotated, Any, Literal, NotRequired
+from typing import Annotated, Any, Literal, NotRequired, TypeAlias
 
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.http.schemas import Instant
+from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.monitors.model import Health
@@ -19,11 +19,16 @@ class MonitorLinkOut(TypedDict):
 
 
 class RunOut(TypedDict):
-    """A run that has not ended."""
+    """A run of a monitored program that has started and not yet ended."""
 
     run: Annotated[str, Field(description="The program's id for the run; empty if it sent none.")]
     started_at: Instant
     heard_at: Annotated[Instant, Field(description="The time of its last report.")]
+
+
+IgnoredFields: TypeAlias = Annotated[
+    list[str], Field(description="The fields of this report or registration that had no effect.")
+]
 
 
 class MonitorOut(TypedDict):
@@ -83,13 +88,10 @@ class MonitorOut(TypedDict):
     version: int
     created_at: Instant
     updated_at: Instant
+    ignored_fields: NotRequired[IgnoredFields]
 
 
-class MonitorPage(TypedDict):
-    """A page of monitors."""
-
-    items: list[MonitorOut]
-    next_cursor: str | None
+MonitorPage = page_schema("MonitorPage", MonitorOut, "A page of monitors.")
 
 
 class ReportOut(TypedDict):
@@ -109,11 +111,9 @@ class ReportOut(TypedDict):
     size: Annotated[int, Field(description="Size in bytes of the body at `…/reports/{id}/body`.")]
 
 
-class ReportPage(TypedDict):
-    """A page of the reports that a monitor received, newest first."""
-
-    items: list[ReportOut]
-    next_cursor: str | None
+ReportPage = page_schema(
+    "ReportPage", ReportOut, "A page of the reports that a monitor received, newest first."
+)
 
 
 class TransitionOut(TypedDict):
@@ -127,11 +127,9 @@ class TransitionOut(TypedDict):
     detail: str | None
 
 
-class TransitionPage(TypedDict):
-    """A page of a monitor's health changes, newest first."""
-
-    items: list[TransitionOut]
-    next_cursor: str | None
+TransitionPage = page_schema(
+    "TransitionPage", TransitionOut, "A page of a monitor's health changes, newest first."
+)
 
 
 class HealthCountOut(TypedDict):
@@ -164,10 +162,11 @@ class SchedulerOut(TypedDict):
     warning: NotRequired[
         Annotated[str, Field(description="Why a registration left the definition unchanged.")]
     ]
+    ignored_fields: NotRequired[IgnoredFields]
 
 
 class SchedulerReportOut(TypedDict):
-    """A report from a registered program."""
+    """A status report from a program that registered itself for monitoring."""
 
     scheduler_id: str
     status: str
@@ -183,3 +182,4 @@ class HeartbeatOut(TypedDict):
     message: str
     scheduler_id: str
     timestamp: Instant
+    ignored_fields: NotRequired[IgnoredFields]

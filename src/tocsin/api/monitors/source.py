@@ -1,4 +1,4 @@
-"""Identification of a report's sender."""
+"""Identification of the client that sent a monitor report."""
 
 from starlette.requests import Request
 

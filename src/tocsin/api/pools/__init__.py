@@ -1,1 +1,1 @@
-"""Routes for pools."""
+"""Routes for pools, which limit the concurrency and rate of a group of jobs."""

@@ -17,7 +17,7 @@ def pool_entry_json(entry: PoolEntry) -> PoolEntryOut:
 
 
 def pool_wait_json(wait: PoolWait) -> PoolWaitOut:
-    """Render what an execution waits for."""
+    """Render why an execution is waiting in a pool, and its position in the queue."""
     return {
         "pool": wait.pool,
         "reason": wait.reason,

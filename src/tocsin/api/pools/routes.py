@@ -1,4 +1,4 @@
-"""Routes under ``/api/v1/pools``."""
+"""Routes under ``/api/v1/pools`` that manage concurrency and rate limits shared by jobs."""
 
 from collections.abc import Sequence
 from typing import Annotated, Any
@@ -46,24 +46,21 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         schemas=(PoolIn, PoolOut, PoolList),
         example={"concurrency": 2, "rate": "10/second"},
         render=render,
-        tag="jobs",
     )
 
     @app.get(
         "/api/v1/pools/{name}/queue",
-        tags=["jobs"],
         summary="List the running and waiting executions of a pool",
-        operation_id="getPoolQueue",
         responses=response_docs(200, PoolQueueOut, "The executions, in order", 404),
     )
-    @requires(Action.READ, whole=True)
-    async def get_queue(
+    @requires(Action.READ, all_tags=True)
+    async def get_pool_queue(
         name: DocumentRef,
         request: Request,
         limit: Annotated[int, Query(ge=1, le=1_000, description="Of each list.")] = 50,
     ) -> Response:
         pools = context.services.pools.with_scope(get_caller_scope(request))
-        running, waiting = await pools.entries(name, limit)
+        running, waiting = await pools.running_and_waiting(name, limit)
         return json_response(
             {
                 "running": [pool_entry_json(one) for one in running],

@@ -5,12 +5,12 @@ from typing import Annotated
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.http.schemas import DurationText, Instant
+from tocsin.api.http.schemas import DurationText, Instant, page_schema
 from tocsin.domain.pools import WaitReason
 
 
 class PoolOut(TypedDict):
-    """A pool's limits and current use. A null limit does not apply."""
+    """A pool's concurrency and rate limits, and its current use. A null limit does not apply."""
 
     name: str
     description: str
@@ -26,11 +26,7 @@ class PoolOut(TypedDict):
     updated_at: Instant
 
 
-class PoolList(TypedDict):
-    """All pools, by name."""
-
-    items: list[PoolOut]
-    next_cursor: str | None
+PoolList = page_schema("PoolList", PoolOut, "All pools, by name.")
 
 
 class PoolEntryOut(TypedDict):
@@ -43,14 +39,14 @@ class PoolEntryOut(TypedDict):
 
 
 class PoolQueueOut(TypedDict):
-    """The first executions that run in a pool, and the next ones to start."""
+    """The executions that are running in a pool, and those that will start next."""
 
     running: list[PoolEntryOut]
     waiting: list[PoolEntryOut]
 
 
 class PoolWaitOut(TypedDict):
-    """What an execution waits for."""
+    """Why an execution is waiting in a pool, and its position in the queue."""
 
     pool: str
     reason: WaitReason

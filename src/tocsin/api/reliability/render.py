@@ -2,21 +2,22 @@
 
 import csv
 import io
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from functools import lru_cache
 
 from tocsin.domain.reliability.codec import (
     COMPARED,
-    compare,
+    StatValues,
     comparison_json,
-    figure_values,
     period_json,
     row_json,
+    stat_deltas,
+    stats_by_name,
 )
 from tocsin.domain.reliability.period import format_day
-from tocsin.domain.reliability.report import Figures, ReliabilityReport
+from tocsin.domain.reliability.report import ReliabilityReport, ReportStats
 
-_FIGURES = tuple(figure_values(Figures()))
+_FIGURES = tuple(stats_by_name(ReportStats()))
 
 
 def report_json(report: ReliabilityReport, limit: int) -> dict[str, object]:
@@ -28,7 +29,7 @@ def report_json(report: ReliabilityReport, limit: int) -> dict[str, object]:
         "complete": report.complete,
         **comparison_json(report.current, report.previous),
         "days": [
-            {"date": format_day(day), "figures": figure_values(one) if one.has_data else None}
+            {"date": format_day(day), "figures": stats_by_name(one) if one.has_data else None}
             for day, one in report.days.items()
         ],
         "rows": [row_json(row, period) for row in report.rows[:limit]],
@@ -39,56 +40,59 @@ def report_json(report: ReliabilityReport, limit: int) -> dict[str, object]:
 
 
 def report_csv(report: ReliabilityReport, *, by_day: bool) -> bytes:
-    """Render all rows, or all days, as CSV. The byte order mark makes Excel read it as UTF-8."""
+    """Render a report as CSV, with a byte order mark so that Excel reads it as UTF-8."""
     text = io.StringIO()
-    csv.writer(text).writerows(_day_lines(report) if by_day else _row_lines(report))
+    csv.writer(text).writerows(_csv_lines_by_day(report) if by_day else _csv_lines_by_row(report))
     return text.getvalue().encode("utf-8-sig", "replace")
 
 
-def _day_lines(report: ReliabilityReport) -> Iterator[list[object]]:
+def _csv_lines_by_day(report: ReliabilityReport) -> Iterator[list[object]]:
     yield ["date", *_FIGURES]
     for day, stats in report.days.items():
-        values = figure_values(stats) if stats.has_data else dict.fromkeys(_FIGURES)
-        yield [format_day(day), *_numbers(values.values())]
+        values = stats_by_name(stats) if stats.has_data else dict.fromkeys(_FIGURES)
+        yield [format_day(day), *_format_numbers(values)]
 
 
-def _row_lines(report: ReliabilityReport) -> Iterator[list[object]]:
+def _csv_lines_by_row(report: ReliabilityReport) -> Iterator[list[object]]:
     changes = [f"change_{name}" for name in COMPARED]
     yield ["from", "to", "kind", "namespace", "name", "tags", "deleted", *_FIGURES, *changes]
     dates = format_day(report.period.start), format_day(report.period.end - 1)
     for row in report.rows:
-        label, current = row.label, figure_values(row.current)
-        change = compare(current, figure_values(row.previous) if row.previous.has_data else None)
+        label, current = row.label, stats_by_name(row.current)
+        change = stat_deltas(
+            current, stats_by_name(row.previous) if row.previous.has_data else None
+        )
         names = label.namespace or "", label.name, " ".join(label.tags)
         yield [
             *dates,
             label.kind.value,
-            *map(as_text, names),
+            *map(escape_csv_cell, names),
             "true" if label.deleted else "false",
-            *_numbers((*current.values(), *change.values())),
+            *_format_numbers(current),
+            *_format_numbers(change),
         ]
 
 
-def _numbers(values: Iterable[float | None]) -> list[object]:
-    return [_format_rate(value) if isinstance(value, float) else value for value in values]
+def _format_numbers(figures: StatValues) -> tuple[object, ...]:
+    success_rate, on_time_rate, uptime, *integers = figures.values()
+    return _format_rate(success_rate), _format_rate(on_time_rate), _format_rate(uptime), *integers
 
 
 @lru_cache(maxsize=1_024)
-def _format_rate(rate: float) -> str:
-    """Format a rate without an exponent. It is not rounded up to 1, which means no failure."""
-    return f"{0.999999 if 0.999999 < rate < 1 else rate:.6f}"
+def _format_rate(rate: float | None) -> str:
+    """Format a rate with six decimals, never rounding up to 1, which would hide a failure."""
+    return "" if rate is None else f"{0.999999 if 0.999999 < rate < 1 else rate:.6f}"
 
 
 _MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 
 
 @lru_cache(maxsize=1_024)
-def as_text(cell: str) -> str:
-    """Prefix an apostrophe if a spreadsheet could read a cell as anything but text.
+def escape_csv_cell(cell: str) -> str:
+    """Prefix a CSV cell with an apostrophe if a spreadsheet might not treat it as text.
 
-    That is a formula (``=``, ``+``, ``-``, ``@``), a number (``007``, ``1e5``), a date (``mar-1``)
-    or a truth value. Where the separator is a semicolon, a cell also begins after each one, so
-    these get an apostrophe too.
+    This applies to formulas (``=``, ``+``, ``-``, ``@``), numbers (``007``), dates (``mar-1``) and
+    booleans. Some spreadsheets split cells at semicolons, so the text after each is checked too.
     """
     lower = cell.lower()
     is_date = lower.startswith(_MONTHS) and any(map(str.isdigit, cell))

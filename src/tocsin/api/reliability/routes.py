@@ -34,13 +34,13 @@ from tocsin.store.port.documents import Document, DocumentKind
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes for reliability reports and digests."""
 
-    async def build(
+    async def build_report(
         request: Request, parameters: ReportFilter, by: GroupBy | None
     ) -> ReliabilityReport:
         if parameters.all_namespaces and not get_caller(request).sees_all_namespaces:
             raise Forbidden("all_namespaces needs a key for all namespaces; leave it out")
         service = context.services.reliability.with_scope(get_caller_scope(request))
-        return await service.report(
+        return await service.build_report(
             service.read_period(parameters.month, parameters.first, parameters.to),
             by=by,
             tags=parameters.tag,
@@ -51,16 +51,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/api/v1/reliability",
-        tags=["reliability"],
         summary="Get a reliability report",
         description="Success rate, on-time rate, uptime and incidents of a month or a range of UTC "
         "days, compared with the period before. Covers only what the key may see.",
-        operation_id="getReliability",
         responses=response_docs(200, ReliabilityOut, "The report", 404),
     )
     @requires(Action.READ)
-    async def get_report(parameters: ReportParameters, request: Request) -> Response:
-        report = await build(request, parameters, parameters.by)
+    async def get_reliability(parameters: ReportParameters, request: Request) -> Response:
+        report = await build_report(request, parameters, parameters.by)
         # In a thread, because thousands of rows would delay calls.
         return json_response(await asyncio.to_thread(report_json, report, parameters.limit))
 
@@ -69,17 +67,15 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/api/v1/reliability.csv",
-        tags=["reliability"],
         summary="Export a reliability report as CSV",
         description="Has all rows. A name that a spreadsheet could take for a formula, number or "
         "date gets a leading apostrophe.",
-        operation_id="getReliabilityCsv",
         response_class=Response,
         responses=csv_docs,
     )
     @requires(Action.READ)
-    async def get_csv(parameters: CsvParameters, request: Request) -> Response:
-        report = await build(
+    async def get_reliability_csv(parameters: CsvParameters, request: Request) -> Response:
+        report = await build_report(
             request, parameters, parameters.by if isinstance(parameters.by, GroupBy) else None
         )
         name = f"reliability-{report.period}.csv".replace(" ", "-")
@@ -92,9 +88,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def render_digests(digests: Sequence[Document]) -> list[dict[str, Any]]:
         items = []
         for digest in digests:
-            period = Frequency(str(digest.data["every"])).running_period(context.now())
+            period = Frequency(str(digest.data["every"])).next_period(context.now())
             next_at = format_instant(send_time(period)) if digest.enabled else None
-            error = await context.services.digests.error_of(digest)
+            error = await context.services.digests.last_error(digest)
             items.append(document_json(digest) | {"next_at": next_at, "error": error})
         return items
 
@@ -106,5 +102,4 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         schemas=(DigestIn, DigestOut, DigestList),
         example={"channel": "ops", "every": "month", "tags": ["team:payments"]},
         render=render_digests,
-        tag="reliability",
     )

@@ -8,7 +8,7 @@ from typing_extensions import TypedDict
 
 from tocsin.api.alerts.schemas import DocumentOut
 from tocsin.api.http.parameters import Tags
-from tocsin.api.http.schemas import Instant
+from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.domain.reliability.report import GroupBy
 from tocsin.domain.reliability.subjects import LabelKind
 
@@ -60,7 +60,7 @@ PeriodOut = TypedDict("PeriodOut", {"from": str, "to": str})
 
 
 class ReliabilityChange(TypedDict):
-    """Current minus previous figures; null unless both are known."""
+    """The change in each statistic since the previous period; null unless both values are known."""
 
     success_rate: float | None
     on_time_rate: float | None
@@ -72,7 +72,7 @@ class ReliabilityChange(TypedDict):
 
 
 class ReliabilityFigures(TypedDict):
-    """Rates from 0 to 1, means and counts. A rate or mean of nothing is null."""
+    """Reliability statistics for one period. Rates are from 0 to 1, and null without data."""
 
     success_rate: Annotated[float | None, Field(description="succeeded / (succeeded + failed)")]
     on_time_rate: Annotated[float | None, Field(description="on_time / (on_time + late + skipped)")]
@@ -91,7 +91,7 @@ class ReliabilityFigures(TypedDict):
 
 
 class ReliabilityComparison(TypedDict):
-    """The figures of a period and of the one before; null if a period has no data."""
+    """The statistics of a period and of the previous one; null for a period without data."""
 
     current: ReliabilityFigures | None
     previous: ReliabilityFigures | None
@@ -99,7 +99,7 @@ class ReliabilityComparison(TypedDict):
 
 
 class ReliabilityRow(ReliabilityComparison):
-    """One job, monitor, tag or namespace, or all one-off jobs with the same tags."""
+    """The statistics of one job, monitor, tag, namespace, or group of one-off jobs."""
 
     kind: LabelKind
     name: Annotated[str, Field(description="Empty in the row of everything without a tag.")]
@@ -114,7 +114,7 @@ class ReliabilityRow(ReliabilityComparison):
 
 
 class ReliabilityDay(TypedDict):
-    """One UTC day."""
+    """The reliability statistics of one day in UTC."""
 
     date: str
     figures: Annotated[ReliabilityFigures | None, Field(description="Null without data.")]
@@ -146,8 +146,4 @@ class DigestOut(DocumentOut):
     error: Annotated[str | None, Field(description="Why its channel cannot receive it now.")]
 
 
-class DigestList(TypedDict):
-    """All reliability digests, sorted by name."""
-
-    items: list[DigestOut]
-    next_cursor: str | None
+DigestList = page_schema("DigestList", DigestOut, "All reliability digests, sorted by name.")

@@ -1,1 +1,1 @@
-"""The routes that manage runners, and those that runners call."""
+"""Routes that manage runners (programs that execute commands), and routes that runners call."""

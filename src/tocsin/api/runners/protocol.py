@@ -4,15 +4,17 @@ They ignore unknown fields, so that runners and nodes can be upgraded in any ord
 """
 
 import asyncio
-from typing import Annotated, Final, Literal, Required, TypeVar
+from collections.abc import Coroutine
+from typing import Annotated, Any, Literal, Required, TypeVar
 
 import structlog
 from fastapi import FastAPI, Request, Response
 from msgspec import convert
-from pydantic import Field, TypeAdapter
+from pydantic import Field
+from starlette.requests import ClientDisconnect
 from typing_extensions import TypedDict
 
-from tocsin.api.auth.authenticator import get_client_address, read_secret, unauthorized_error
+from tocsin.api.auth.authenticator import get_client_address, read_api_key, unauthorized_error
 from tocsin.api.auth.permissions import public_route
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes, read_json
@@ -20,10 +22,12 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import allow_unknown_parameters
 from tocsin.delivery.request import placeholder_values
 from tocsin.domain.command_runs import CommandResult
+from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import DAY, SECOND
 from tocsin.domain.placeholder import Template
-from tocsin.domain.runners import COMMAND_NAME, MAX_POLL, Host, Runner
+from tocsin.domain.runners import COMMAND_NAME, MAX_POLL, Runner, RunnerHost
 from tocsin.services.common.validation import validate_input
+from tocsin.services.runners.polls import STORE_TIMEOUT
 from tocsin.services.runners.runs import TakenRun, run_id
 
 log = structlog.stdlib.get_logger("tocsin.api")
@@ -31,12 +35,13 @@ log = structlog.stdlib.get_logger("tocsin.api")
 PREFIX = "/api/v1/runner"
 MAX_BODY = 262_144
 HEARTBEAT_INTERVAL = 2 * SECOND
-"""Also the longest delay of a cancellation."""
+"""How often a runner sends a heartbeat, which is also the longest delay of a cancellation."""
 
 T = TypeVar("T")
 
 _Line = Annotated[str, Field(max_length=255, pattern=r"^[^\x00-\x1f\x7f]*$")]
 _Milliseconds = Annotated[float, Field(ge=0, le=100_000 * DAY)]
+_Wait = Annotated[float, Field(ge=0, le=MAX_POLL // SECOND)]
 _Bytes = Annotated[int, Field(ge=0, lt=2**53)]
 
 
@@ -48,11 +53,16 @@ class _PollIn(TypedDict, total=False):
     ]
     free_form: bool
     capacity: Required[Annotated[int, Field(ge=0)]]
-    wait: Required[Annotated[float, Field(ge=0, le=MAX_POLL // SECOND)]]
+    max_upcoming: Annotated[int, Field(ge=0)]
+    wait: Required[_Wait]
 
 
 class _ClaimIn(TypedDict):
     claim: Annotated[str, Field(pattern=r"^[A-Za-z0-9_-]{16,64}$")]
+
+
+class _TakeRunIn(_ClaimIn, total=False):
+    wait: _Wait
 
 
 class _OutputIn(_ClaimIn):
@@ -72,18 +82,12 @@ class _ResultIn(_ClaimIn, total=False):
     peak_memory_bytes: _Bytes | None
 
 
-_POLL: Final[TypeAdapter[_PollIn]] = TypeAdapter(_PollIn)
-_CLAIM: Final[TypeAdapter[_ClaimIn]] = TypeAdapter(_ClaimIn)
-_OUTPUT: Final[TypeAdapter[_OutputIn]] = TypeAdapter(_OutputIn)
-_RESULT: Final[TypeAdapter[_ResultIn]] = TypeAdapter(_ResultIn)
-
-
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes of the runner protocol."""
     runs, polls = context.services.command_runs, context.services.runner_polls
 
     async def authenticate(request: Request) -> Runner:
-        key = read_secret(request)
+        key = read_api_key(request)
         runner = None if key is None else await runs.authenticate(key)
         if runner is None:
             log.warning("auth.refused", address=get_client_address(request), path=PREFIX)
@@ -95,32 +99,38 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(f"{PREFIX}/poll", include_in_schema=False)
     @public_route()
     async def poll(request: Request) -> Response:
-        runner, given = await authenticate(request), await _read(request, _POLL)
-        offers = asyncio.create_task(
-            polls.poll(runner, convert(given, Host), capacity=given["capacity"], wait=given["wait"])
-        )
-        # The next message is the disconnection, after which an offer would only cause a delay.
-        left = asyncio.ensure_future(request.receive())
         try:
-            await asyncio.wait((offers, left), return_when=asyncio.FIRST_COMPLETED)
-            found = offers.result() if offers.done() else ()
-        finally:
-            offers.cancel()
-            left.cancel()
-        return json_response({"name": runner.name, "labels": runner.labels, "offers": found})
+            # Otherwise the runner would wait for as long as a poll may be held.
+            async with asyncio.timeout(STORE_TIMEOUT):
+                runner = await authenticate(request)
+        except TimeoutError:
+            raise StoreUnavailable("the store did not respond; poll again") from None
+        body = await _read_body(request, _PollIn)
+        polling = polls.poll(
+            runner,
+            convert(body, RunnerHost),
+            capacity=body["capacity"],
+            max_upcoming=body.get("max_upcoming", 0),
+            wait=body["wait"],
+        )
+        found = await _cancel_on_disconnect(request, polling)
+        work = {"offers": found.offers, "upcoming": found.upcoming}
+        return json_response({"name": runner.name, "labels": runner.labels, **work})
 
     @app.post(f"{PREFIX}/runs/{{ref}}/take", include_in_schema=False)
     @public_route()
     async def take(request: Request) -> Response:
-        runner, given = await authenticate(request), await _read(request, _CLAIM)
-        taken = await runs.take(runner, request.path_params["ref"], given["claim"])
+        runner, body = await authenticate(request), await _read_body(request, _TakeRunIn)
+        wait = body.get("wait", 0)
+        taking = runs.take(runner, request.path_params["ref"], body["claim"], wait=wait)
+        taken = await _cancel_on_disconnect(request, taking)
         return json_response(_command_json(taken), headers={"Cache-Control": "no-store"})
 
     @app.post(f"{PREFIX}/runs/{{ref}}/heartbeat", include_in_schema=False)
     @public_route()
     async def heartbeat(request: Request) -> Response:
-        runner, given = await authenticate(request), await _read(request, _CLAIM)
-        stop = await runs.heartbeat(runner, request.path_params["ref"], given["claim"])
+        runner, body = await authenticate(request), await _read_body(request, _ClaimIn)
+        stop = await runs.heartbeat(runner, request.path_params["ref"], body["claim"])
         return json_response({"cancel": stop})
 
     @app.post(f"{PREFIX}/runs/{{ref}}/output", include_in_schema=False)
@@ -128,31 +138,45 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @allow_unknown_parameters
     async def output(request: Request) -> Response:
         runner = await authenticate(request)
-        given = validate_input(_OUTPUT, dict(request.query_params), {})
+        body = validate_input(_OutputIn, dict(request.query_params))
         data = await read_bytes(request, MAX_BODY)
         stop = await runs.append_output(
-            runner, request.path_params["ref"], given["claim"], data, given["offset"]
+            runner, request.path_params["ref"], body["claim"], data, body["offset"]
         )
         return json_response({"cancel": stop})
 
     @app.post(f"{PREFIX}/runs/{{ref}}/result", include_in_schema=False)
     @public_route()
     async def result(request: Request) -> Response:
-        runner, given = await authenticate(request), await _read(request, _RESULT)
-        report = convert(given, CommandResult)
-        await runs.finish(runner, request.path_params["ref"], given["claim"], report)
+        runner, body = await authenticate(request), await _read_body(request, _ResultIn)
+        report = convert(body, CommandResult)
+        await runs.finish(runner, request.path_params["ref"], body["claim"], report)
         return json_response({})
 
 
-async def _read(request: Request, schema: TypeAdapter[T]) -> T:
-    return validate_input(schema, await read_json(request, MAX_BODY), {})
+async def _read_body(request: Request, schema: type[T]) -> T:
+    return validate_input(schema, await read_json(request, MAX_BODY))
+
+
+async def _cancel_on_disconnect(request: Request, work: Coroutine[Any, Any, T]) -> T:
+    """Await ``work``, cancelling it if the runner disconnects, so that no run is assigned to it."""
+    task = asyncio.create_task(work)
+    disconnected = asyncio.ensure_future(request.receive())  # No other message follows the body.
+    try:
+        await asyncio.wait((task, disconnected), return_when=asyncio.FIRST_COMPLETED)
+        if not task.done():
+            raise ClientDisconnect
+        return task.result()
+    finally:
+        task.cancel()
+        disconnected.cancel()
 
 
 def _command_json(taken: TakenRun) -> dict[str, object]:
     target, number = taken.target, taken.run.attempt.number
     values = {**placeholder_values(taken.run.execution, number), **taken.secrets}
     return {
-        "id": run_id(taken.run),
+        "id": run_id(taken.run.attempt),
         **{name: values[name] for name in ("execution_id", "job_id", "job_name", "fire_time")},
         "attempt": number,
         "command": target.command,

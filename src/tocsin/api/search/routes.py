@@ -12,6 +12,7 @@ from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.responses import items_json, json_response
+from tocsin.api.http.schemas import page_schema
 from tocsin.domain.access import Action
 from tocsin.domain.alerts.incident import SubjectKind
 
@@ -41,11 +42,7 @@ class SearchHitOut(TypedDict):
     detail: Annotated[str, Field(description="A line about it, such as its description.")]
 
 
-class SearchHitList(TypedDict):
-    """The best matches, best first."""
-
-    items: list[SearchHitOut]
-    next_cursor: str | None
+SearchHitList = page_schema("SearchHitList", SearchHitOut, "The best matches, best first.")
 
 
 class TagOut(TypedDict):
@@ -55,11 +52,7 @@ class TagOut(TypedDict):
     count: int
 
 
-class TagList(TypedDict):
-    """The 1,000 most used tags, most used first."""
-
-    items: list[TagOut]
-    next_cursor: str | None
+TagList = page_schema("TagList", TagOut, "The 1,000 most used tags, most used first.")
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -68,12 +61,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/api/v1/search",
-        tags=["system"],
         summary="Search all accessible namespaces",
         description="Each word must occur in a resource's name, description or tags, or name its "
         "kind. If nothing matches, words of four or more characters may have one typo. Exact names "
         "come first, then the request's namespace.",
-        operation_id="search",
         responses=response_docs(200, SearchHitList, "The best matches"),
     )
     @requires(Action.READ)
@@ -86,13 +77,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/api/v1/tags",
-        tags=["system"],
         summary="List the tags of jobs or monitors",
-        operation_id="listTags",
         responses=response_docs(200, TagList, "Tags with their counts"),
     )
     @requires(Action.READ)
     async def list_tags(query: Annotated[TagFilter, Query()], request: Request) -> Response:
-        counts = await service.with_scope(get_caller(request).scope).tags(query.kind)
+        counts = await service.with_scope(get_caller(request).scope).count_tags(query.kind)
         items = ({"name": name, "count": count} for name, count in counts.items())
         return json_response(items_json(items, None))

@@ -1,1 +1,1 @@
-"""Secrets and signing keys."""
+"""API routes for secrets and signing keys."""

@@ -5,7 +5,7 @@ from typing import Annotated, Any
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.http.schemas import Instant
+from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.services.secrets.service import SecretView, SigningView
 
@@ -28,15 +28,11 @@ class SecretOut(TypedDict):
     ]
 
 
-class SecretPage(TypedDict):
-    """All secrets, by name."""
-
-    items: list[SecretOut]
-    next_cursor: str | None
+SecretPage = page_schema("SecretPage", SecretOut, "All secrets, by name.")
 
 
 class RekeyOut(TypedDict):
-    """The result of a master key change."""
+    """The result of re-encrypting all secrets with a new master key."""
 
     rekeyed: Annotated[int, Field(description="Number of re-encrypted secrets.")]
 

@@ -45,14 +45,14 @@ class FastPath:
         self._respond = respond
         self._proxies = ProxyHeadersMiddleware(_noop_app, list(trusted)) if trusted else None
 
-    async def run(self, cycle: RequestResponseCycle) -> None:
+    async def handle_request(self, cycle: RequestResponseCycle) -> None:
         """Handle a request and write its response, in place of uvicorn's ``run_asgi``."""
         scope: Any = cycle.scope
         transport = cycle.transport
         try:
             if self._proxies is not None:
                 await self._proxies(scope, cycle.receive, cycle.send)
-            whole = await self._respond(scope, cycle.receive)  # type: ignore[arg-type]
+            response = await self._respond(scope, cycle.receive)  # type: ignore[arg-type]
             if cycle.flow.write_paused and not cycle.disconnected:
                 await cycle.flow.drain()
         except ClientDisconnect:
@@ -66,10 +66,10 @@ class FastPath:
         transport.write(
             b"%bx-request-id: %b\r\n%b\r\n%b"
             % (
-                _render_head(whole, scope["scheme"], *cycle.default_headers),
+                _render_head(response, scope["scheme"], *cycle.default_headers),
                 get_or_create_request_id(scope),
                 b"" if cycle.keep_alive else b"connection: close\r\n",
-                b"" if scope["method"] == "HEAD" else whole.body,
+                b"" if scope["method"] == "HEAD" else response.body,
             )
         )
         if not cycle.keep_alive:
@@ -78,9 +78,9 @@ class FastPath:
 
 
 @lru_cache(maxsize=32)
-def _render_head(whole: StaticResponse, scheme: str, *of_server: Header) -> bytes:
-    headers = (*of_server, *security_headers(whole.headers, path="", scheme=scheme))
-    return STATUS_LINE[whole.status] + b"".join(b"%b: %b\r\n" % one for one in headers)
+def _render_head(response: StaticResponse, scheme: str, *server_headers: Header) -> bytes:
+    headers = (*server_headers, *security_headers(response.headers, path="", scheme=scheme))
+    return STATUS_LINE[response.status] + b"".join(b"%b: %b\r\n" % one for one in headers)
 
 
 async def _noop_app(*_: object) -> None:

@@ -31,13 +31,13 @@ _DATA: Header = (b"content-security-policy", DATA_POLICY)
 _PAGE: Header = (b"content-security-policy", PAGE_POLICY)
 
 
-def security_headers(given: Iterable[Header], *, path: str, scheme: str) -> list[Header]:
+def security_headers(existing: Iterable[Header], *, path: str, scheme: str) -> list[Header]:
     """Return a response's headers with the security headers added.
 
     Existing CSP and cache headers are kept. API responses depend on the caller, so they are not
     cached. HSTS is sent only over TLS.
     """
-    headers = list(given)
+    headers = list(existing)
     names = dict(headers)
     if names.get(b"content-type") == b"application/json" and path.startswith("/api/v1/"):
         # The common case.

@@ -1,4 +1,4 @@
-"""Sending of error responses that were decided on before a request reached the application."""
+"""Middleware that sends an error response which the HTTP server has already chosen."""
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 

@@ -45,27 +45,27 @@ class BoundedHttpProtocol(HttpToolsProtocol):
     _head: int | None = None
     """Bytes of the head that is being read; ``None`` while none is."""
     _body: int | None = None
-    """Bytes that came since the head, while a body is being read."""
-    _aside: int = 0
+    """Bytes received since the end of the headers; ``None`` unless a body is being read."""
+    _non_body_bytes: int = 0
     """Bytes received since the last body data."""
     _since: float = 0.0
     """When the current request began."""
-    _coming: asyncio.TimerHandle | None = None
-    _going: asyncio.TimerHandle | None = None
-    _idling: asyncio.TimerHandle | None = None
+    _receive_timer: asyncio.TimerHandle | None = None
+    _send_timer: asyncio.TimerHandle | None = None
+    _idle_timer: asyncio.TimerHandle | None = None
     _idle_since: float | None = None
     """When the last response was sent, if no data has arrived since."""
     _unread: int = 0
     """Size of the write buffer at the last check."""
-    _has_refused: bool = False
+    _discards_input: bool = False
     """Whether further input is discarded."""
-    _later: bytes = b""
+    _unparsed: bytes = b""
     """Unparsed input behind pipelined requests."""
     _running: RequestResponseCycle | None = None
     """The request being handled; ``cycle`` is the request received last."""
     on_lost: "Callable[[BoundedHttpProtocol], None] | None" = None
     """Called when the connection closes."""
-    shortcut: FastPath | None = None
+    fast_path: FastPath | None = None
     _upgrades: bool = False
     """Whether the head that is being read asks for another protocol."""
 
@@ -76,17 +76,17 @@ class BoundedHttpProtocol(HttpToolsProtocol):
         if self.client is not None:
             self.client = unmap_ipv4(self.client[0]), self.client[1]
         self._since = self.loop.time()
-        self._coming = self.loop.call_later(HEAD_SECONDS, self._check_slow_sender)
+        self._receive_timer = self.loop.call_later(HEAD_SECONDS, self._check_slow_sender)
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Cancel timers and release the connection's state."""
         if self.on_lost is not None:
             self.on_lost(self)
-        for timer in (self._coming, self._going, self._idling):
+        for timer in (self._receive_timer, self._send_timer, self._idle_timer):
             if timer is not None:
                 timer.cancel()
-        self._coming = self._going = self._idling = None
-        self._later = b""
+        self._receive_timer = self._send_timer = self._idle_timer = None
+        self._unparsed = b""
         self.pipeline.clear()
         running = self._running
         if running is not None and not running.response_complete:
@@ -99,7 +99,7 @@ class BoundedHttpProtocol(HttpToolsProtocol):
             if cycle is not None:
                 cycle.on_response = lambda: None
 
-    # --- what comes in; without super(), which takes longer than most of these methods
+    # --- receiving; without super(), which takes longer than most of these methods
 
     def on_message_begin(self) -> None:
         """Reset the counters for a new request."""
@@ -118,12 +118,12 @@ class BoundedHttpProtocol(HttpToolsProtocol):
             self._upgrades = True
             return
         self._head = None
-        self._body = self._aside = 0
+        self._body = self._non_body_bytes = 0
         HttpToolsProtocol.on_headers_complete(self)
 
     def on_body(self, body: bytes) -> None:
         """Handle a body chunk."""
-        self._aside = 0
+        self._non_body_bytes = 0
         super().on_body(body)
 
     def on_message_complete(self) -> None:
@@ -135,10 +135,10 @@ class BoundedHttpProtocol(HttpToolsProtocol):
 
     def data_received(self, data: bytes) -> None:
         """Parse or buffer incoming bytes."""
-        if self._has_refused:
+        if self._discards_input:
             return
-        if self._later:
-            self._later += data
+        if self._unparsed:
+            self._unparsed += data
         else:
             self._parse_input(data)
 
@@ -148,23 +148,25 @@ class BoundedHttpProtocol(HttpToolsProtocol):
         for start in range(0, len(data), CHUNK_SIZE):
             if self.pipeline:
                 # A parsed request uses far more memory than its bytes.
-                self._later = data[start:]
+                self._unparsed = data[start:]
                 self.flow.pause_reading()
                 break
             self._parse_chunk(data[start : start + CHUNK_SIZE])
-            if self._has_refused or self.transport.is_closing():
+            if self._discards_input or self.transport.is_closing():
                 return
         if self._head is None and self._body is None:
             # A whole request, as nearly always.
-            if self._coming is not None:
-                self._coming.cancel()
-                self._coming = None
-        elif self._coming is None:
+            if self._receive_timer is not None:
+                self._receive_timer.cancel()
+                self._receive_timer = None
+        elif self._receive_timer is None:
             self._since = self.loop.time()
-            self._coming = self.loop.call_later(self._receive_timeout(), self._check_slow_sender)
+            self._receive_timer = self.loop.call_later(
+                self._receive_timeout(), self._check_slow_sender
+            )
 
     def _parse_chunk(self, data: bytes) -> None:
-        self._aside += len(data)
+        self._non_body_bytes += len(data)
         try:
             self.parser.feed_data(data)
         except httptools.HttpParserUpgrade as upgrade:
@@ -181,14 +183,14 @@ class BoundedHttpProtocol(HttpToolsProtocol):
                 )
         elif self._body is not None:
             self._body += len(data)
-            if self._aside > MAX_HEAD:
+            if self._non_body_bytes > MAX_HEAD:
                 self._reject_request(400, "invalid_http", f"{MAX_HEAD:,} bytes that are no body")
 
     def _ignore_upgrade(self, rest: bytes) -> None:
-        """Reparse a request without its ``Upgrade`` header (RFC 9110, 7.8).
+        """Parse a request again without its ``Upgrade`` header (RFC 9110, 7.8).
 
-        The parser would otherwise treat the body, which clients offering HTTP/2 still send, as the
-        new protocol.
+        A client that offers an upgrade to HTTP/2 still sends a normal body, which the parser would
+        otherwise treat as data of the new protocol.
         """
         if not self._upgrades:
             self._reject_request(400, "invalid_http", "invalid http request received")
@@ -202,17 +204,17 @@ class BoundedHttpProtocol(HttpToolsProtocol):
         self._parse_chunk(b"\r\n".join([*lines, b"", rest]))
 
     def _receive_timeout(self) -> float:
-        """Return the seconds allowed for the request, given the bytes received."""
+        """Return the seconds allowed to receive the request, which grow with the bytes received."""
         return HEAD_SECONDS if self._body is None else BODY_SECONDS + self._body / BODY_RATE
 
     def _check_slow_sender(self) -> None:
-        self._coming = None
+        self._receive_timer = None
         left = self._since + self._receive_timeout() - self.loop.time()
         if left <= 0 and (self.flow.read_paused or self._is_duplex()):
             # The server paused reading, or the handler has its own timeout.
             left = 1.0
         if left > 0:
-            self._coming = self.loop.call_later(left, self._check_slow_sender)
+            self._receive_timer = self.loop.call_later(left, self._check_slow_sender)
         elif self._head is None and self._body is None:
             self._close_connection()  # no request was sent
         else:
@@ -220,7 +222,7 @@ class BoundedHttpProtocol(HttpToolsProtocol):
             self._reject_request(408, "too_slow", f"the {what} of the request took too long")
 
     def _is_duplex(self) -> bool:
-        """Return whether the response is streaming while the body still arrives."""
+        """Return whether the response is being sent while the request body is still arriving."""
         cycle: RequestResponseCycle | None = self.cycle
         return (
             self._body is not None
@@ -229,21 +231,21 @@ class BoundedHttpProtocol(HttpToolsProtocol):
             and not cycle.response_complete
         )
 
-    # --- one after the other
+    # --- pipelining
 
     def _start_asgi_task(self, cycle: RequestResponseCycle, app: Any) -> None:
         self._running = cycle
-        short = self.shortcut
-        if short is None or not cycle.scope["path"].startswith(short.prefix):
+        fast_path = self.fast_path
+        if fast_path is None or not cycle.scope["path"].startswith(fast_path.prefix):
             super()._start_asgi_task(cycle, app)
             return
-        task = self.loop.create_task(short.run(cycle))
+        task = self.loop.create_task(fast_path.handle_request(cycle))
         task.add_done_callback(self.tasks.discard)
         self.tasks.add(task)
 
     def on_response_complete(self) -> None:
         """Start the next pipelined request, or the idle timer."""
-        if self._has_refused:
+        if self._discards_input:
             return
         if self.transport.is_closing():
             return
@@ -254,30 +256,30 @@ class BoundedHttpProtocol(HttpToolsProtocol):
         else:
             # One timer for many requests; uvicorn would set and cancel one for each.
             self._idle_since = now
-            if self._idling is None:
-                self._idling = self.loop.call_later(self.timeout_keep_alive, self._check_idle)
+            if self._idle_timer is None:
+                self._idle_timer = self.loop.call_later(self.timeout_keep_alive, self._check_idle)
         if self.pipeline:
             self.flow.pause_reading()
             return
         # Restart the timeout for a partly received request that had to wait.
         self._since = now
-        if self._later:
-            later, self._later = self._later, b""
+        if self._unparsed:
+            later, self._unparsed = self._unparsed, b""
             self._parse_input(later)
 
-    # --- what goes out
+    # --- sending
 
     def pause_writing(self) -> None:
         """Start the slow-reader timer when the write buffer fills."""
         super().pause_writing()
         self._unread = self.transport.get_write_buffer_size()
-        self._going = self.loop.call_later(READ_SECONDS, self._check_slow_reader)
+        self._send_timer = self.loop.call_later(READ_SECONDS, self._check_slow_reader)
 
     def resume_writing(self) -> None:
         """Cancel the slow-reader timer."""
-        if self._going is not None:
-            self._going.cancel()
-            self._going = None
+        if self._send_timer is not None:
+            self._send_timer.cancel()
+            self._send_timer = None
         super().resume_writing()
 
     def _check_slow_reader(self) -> None:
@@ -286,20 +288,20 @@ class BoundedHttpProtocol(HttpToolsProtocol):
             self.transport.abort()
             return
         self._unread = unread
-        self._going = self.loop.call_later(READ_SECONDS, self._check_slow_reader)
+        self._send_timer = self.loop.call_later(READ_SECONDS, self._check_slow_reader)
 
     def _check_idle(self) -> None:
-        self._idling = None
+        self._idle_timer = None
         if self._idle_since is None:
             return
         left = self._idle_since + self.timeout_keep_alive - self.loop.time()
         if left > 0:
-            self._idling = self.loop.call_later(left, self._check_idle)
+            self._idle_timer = self.loop.call_later(left, self._check_idle)
         else:
             self._close_connection()
 
     def _reject_request(self, status: int, code: str, detail: str) -> None:
-        if self._has_refused or self.transport.is_closing():
+        if self._discards_input or self.transport.is_closing():
             return
         cycle: RequestResponseCycle | None = self.cycle
         if cycle is None:
@@ -320,7 +322,7 @@ class BoundedHttpProtocol(HttpToolsProtocol):
                 b"content-length: %d\r\nconnection: close\r\n\r\n%b"
                 % (status, title.encode(), len(body), body)
             )
-        self._has_refused = True
+        self._discards_input = True
         if cycle is not None and not cycle.response_complete:
             cycle.disconnected = True
             cycle.message_event.set()
@@ -331,9 +333,9 @@ class BoundedHttpProtocol(HttpToolsProtocol):
 
     def _defer_close(self) -> bool:
         """Delay the close if a request body is still arriving; return whether it was delayed."""
-        if self._has_refused or self._body is None or not self.transport.can_write_eof():
+        if self._discards_input or self._body is None or not self.transport.can_write_eof():
             return False
-        self._has_refused = True
+        self._discards_input = True
         self._lingering_close()
         return True
 

@@ -16,10 +16,10 @@ log = structlog.stdlib.get_logger("tocsin.api")
 
 _ID = re.compile(rb"[\x21-\x7e]{1,100}")
 _REPORT_SECRET = re.compile(rf"^({REPORT_PATH}/[^/]*\.)[^/.]*")
-_draw = Random().getrandbits  # noqa: S311  # ids tell requests apart and open nothing
+_random_bits = Random().getrandbits  # noqa: S311  # ids tell requests apart and open nothing
 
 
-class RequestLog:
+class RequestLogMiddleware:
     """Middleware that logs requests and adds ``X-Request-Id`` and security headers.
 
     Unhandled errors are logged and become a generic 500.
@@ -76,7 +76,7 @@ def get_or_create_request_id(scope: Scope) -> bytes:
     for name, value in scope["headers"]:
         if name == b"x-request-id" and _ID.fullmatch(value):
             return bytes(value)
-    return b"%016x" % _draw(64)
+    return b"%016x" % _random_bits(64)
 
 
 def _loggable_path(scope: Scope) -> str:

@@ -1,4 +1,4 @@
-"""Request counts and latency by route."""
+"""Middleware that measures the number and latency of requests per route."""
 
 from collections.abc import Awaitable, Callable
 from time import perf_counter
@@ -11,7 +11,7 @@ from tocsin.telemetry.api_metrics import ApiMetrics
 
 
 class MetricsMiddleware:
-    """Times requests until their response starts, because a stream may never end."""
+    """Middleware that times each request until its response starts, as a stream may never end."""
 
     def __init__(self, app: ASGIApp, routes: RouteLabels, metrics: ApiMetrics) -> None:
         self._app = app
@@ -19,17 +19,17 @@ class MetricsMiddleware:
         self._metrics = metrics
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Handle one request."""
+        """Pass a request to the application, and record its status and latency."""
         started = perf_counter()
         method, route = method_label(scope), self._routes.match(scope)
 
-        def observe(message: Message) -> Awaitable[None]:
+        def send_and_observe(message: Message) -> Awaitable[None]:
             if message["type"] == "http.response.start":
                 seconds = perf_counter() - started
                 self._metrics.observe_request(method, route, message["status"], seconds)
             return send(message)
 
-        await self._app(scope, receive, observe)
+        await self._app(scope, receive, send_and_observe)
 
     async def measure_ping(
         self,
@@ -37,7 +37,7 @@ class MetricsMiddleware:
         scope: Scope,
         receive: Receive,
     ) -> StaticResponse:
-        """Handle a ping on the fast path, which bypasses ASGI."""
+        """Handle and time a monitor ping, which bypasses the ASGI middleware for speed."""
         started = perf_counter()
         response = await respond(scope, receive)
         seconds = perf_counter() - started

@@ -1,4 +1,4 @@
-"""Spans for API requests. Needs the ``otel`` extra."""
+"""OpenTelemetry spans for API requests. This module needs the ``otel`` extra."""
 
 from collections.abc import Awaitable
 
@@ -23,7 +23,7 @@ class TracingMiddleware:
         self._tracer = tracer
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Handle one request."""
+        """Pass a request to the application inside a tracing span."""
         method, route = method_label(scope), self._routes.match(scope)
         if route in _UNTRACED:
             await self._app(scope, receive, send)
@@ -42,7 +42,7 @@ class TracingMiddleware:
             set_status_on_exception=False,
         ) as span:
 
-            def observe(message: Message) -> Awaitable[None]:
+            def send_and_observe(message: Message) -> Awaitable[None]:
                 if message["type"] == "http.response.start":
                     span.set_attribute("http.response.status_code", message["status"])
                     if message["status"] >= 500:
@@ -51,7 +51,7 @@ class TracingMiddleware:
 
             unbind = bind_trace_id(span.get_span_context().trace_id)
             try:
-                await self._app(scope, receive, observe)
+                await self._app(scope, receive, send_and_observe)
             except Exception:
                 span.set_status(StatusCode.ERROR)
                 raise

@@ -1,4 +1,4 @@
-"""Labels of requests in metrics and spans. Paths are unsuitable: unbounded, and some are secret."""
+"""Route templates such as ``/jobs/{id}``, which label metrics and spans instead of raw paths."""
 
 import re
 from collections.abc import Callable, Iterable

@@ -47,27 +47,27 @@ class Config(uvicorn.Config):
 
 
 class Server(uvicorn.Server):
-    """A uvicorn server with a connection limit (``most``), of which one address may use half.
+    """A uvicorn server that limits open connections; one client address may use half the limit.
 
-    Proxies in ``trusted`` have no per-address limit. The callback ``refused`` is called for each
-    rejected connection.
+    Proxies in ``trusted`` have no per-address limit. ``on_rejected`` is called for each rejected
+    connection.
     """
 
     def __init__(
         self,
         config: uvicorn.Config,
         *,
-        most: int,
+        max_connections: int,
         trusted: Sequence[str] = (),
-        refused: Callable[[], None] = lambda: None,
-        shortcut: FastPath | None = None,
+        on_rejected: Callable[[], None] = lambda: None,
+        fast_path: FastPath | None = None,
     ) -> None:
         super().__init__(config)
-        self._max_connections = most
-        self._max_per_address = max(1, most // 2)
+        self._max_connections = max_connections
+        self._max_per_address = max(1, max_connections // 2)
         self._trusted = [ip_network(one) for one in trusted]
-        self._refused = refused
-        self._shortcut = shortcut
+        self._on_rejected = on_rejected
+        self._fast_path = fast_path
         self._logged_at = -LOG_INTERVAL
         self._open: dict[BoundedHttpProtocol, str] = {}
         self._by_address: Counter[str] = Counter()
@@ -75,7 +75,7 @@ class Server(uvicorn.Server):
         self._ended = asyncio.Event()
 
     async def serve(self, sockets: list[socket.socket] | None = None) -> None:
-        """Serve until ``end()`` is called, without installing uvicorn's OS signal handlers."""
+        """Serve until ``begin_shutdown`` is called, without uvicorn's signal handlers."""
         if not self.config.loaded:
             self.config.load()
         self.lifespan = self.config.lifespan_class(self.config)
@@ -88,7 +88,7 @@ class Server(uvicorn.Server):
         await super().startup(sockets=[])
         for listener in sockets or ():
             listener.setblocking(False)
-            self._start(asyncio.create_task(self._accept(listener), name="accept"))
+            self._track_task(asyncio.create_task(self._accept(listener), name="accept"))
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         """Stop accepting connections and close the open ones."""
@@ -112,7 +112,7 @@ class Server(uvicorn.Server):
                 async with asyncio.timeout(TICK):
                     await self._ended.wait()
 
-    def end(self) -> None:
+    def begin_shutdown(self) -> None:
         """Begin a graceful shutdown."""
         self.should_exit = True
         self._ended.set()
@@ -135,17 +135,17 @@ class Server(uvicorn.Server):
             # Yield to other tasks during a burst.
             await asyncio.sleep(0)
 
-    def _start(self, task: asyncio.Task[None]) -> None:
+    def _track_task(self, task: asyncio.Task[None]) -> None:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
-    def _has_capacity(self, address: str, where: str) -> bool:
+    def _has_capacity(self, address: str, network: str) -> bool:
         if len(self._open) >= self._max_connections:
             self._log_throttled(
                 "connections.full", most=self._max_connections, setting="TOCSIN_MAX_CONNECTIONS"
             )
             return False
-        if self._by_address[where] < self._max_per_address or self._is_trusted(address):
+        if self._by_address[network] < self._max_per_address or self._is_trusted(address):
             return True
         self._log_throttled(
             "connections.full",
@@ -161,20 +161,22 @@ class Server(uvicorn.Server):
 
     def _admit_connection(self, connection: socket.socket, peer: tuple[Any, ...]) -> None:
         address = unmap_ipv4(peer[0])
-        where = client_network(address)
-        if not self._has_capacity(address, where):
+        network = client_network(address)
+        if not self._has_capacity(address, network):
             connection.close()
-            self._refused()
+            self._on_rejected()
             return
         protocol = BoundedHttpProtocol(
             self.config, self.server_state, self.lifespan.state, asyncio.get_running_loop()
         )
         protocol.on_lost = self._release_connection
-        protocol.shortcut = self._shortcut
+        protocol.fast_path = self._fast_path
         protocol.access_log = False
-        self._open[protocol] = where
-        self._by_address[where] += 1
-        self._start(protocol.loop.create_task(self._attach_protocol(connection, address, protocol)))
+        self._open[protocol] = network
+        self._by_address[network] += 1
+        self._track_task(
+            protocol.loop.create_task(self._attach_protocol(connection, address, protocol))
+        )
 
     async def _attach_protocol(
         self, connection: socket.socket, address: str, protocol: BoundedHttpProtocol
@@ -189,22 +191,20 @@ class Server(uvicorn.Server):
                 ssl=tls,
                 ssl_handshake_timeout=None if tls is None else HANDSHAKE_SECONDS,
             )
-        except OSError as error:  # includes TLS errors
+        except BaseException as error:
+            connection.close()
+            self._release_connection(protocol)
+            if not isinstance(error, OSError):  # includes TLS errors
+                raise
             log.debug("connection.failed", address=address, error=str(error))
-            connection.close()
-            self._release_connection(protocol)
-        except BaseException:
-            connection.close()
-            self._release_connection(protocol)
-            raise
 
     def _release_connection(self, protocol: BoundedHttpProtocol) -> None:
-        where = self._open.pop(protocol, None)
-        if where is None:
+        network = self._open.pop(protocol, None)
+        if network is None:
             return
-        self._by_address[where] -= 1
-        if not self._by_address[where]:
-            del self._by_address[where]
+        self._by_address[network] -= 1
+        if not self._by_address[network]:
+            del self._by_address[network]
 
     def _log_throttled(self, event: str, **values: object) -> None:
         now = time.monotonic()

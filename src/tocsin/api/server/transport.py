@@ -57,16 +57,16 @@ class CoalescingTransport:
         self._transport.abort()
 
     def detach(self) -> None:
-        """Drop the reference to the protocol: the connection has ended."""
+        """Drop the reference to the protocol after the connection has ended."""
         self._lingers = lambda: False
 
     def _flush(self) -> None:
-        held = self._buffer
-        if held:
+        chunks = self._buffer
+        if chunks:
             self._buffer, self._size = [], 0
             if self._transport.is_closing():
                 return  # The client has disconnected.
-            self._transport.write(held[0] if len(held) == 1 else b"".join(held))
+            self._transport.write(chunks[0] if len(chunks) == 1 else b"".join(chunks))
 
     def __getattr__(self, name: str) -> Any:
         """Delegate to the wrapped transport."""

@@ -18,6 +18,7 @@ _SOURCES = (
     "__init__.py",
     "client/__init__.py",
     "client/logins.py",
+    "client/state.py",
     "client/tls.py",
     "standalone/**/*.py",
 )
@@ -35,7 +36,7 @@ main({version!r})
 
 
 def add_routes(app: FastAPI, version: str) -> None:
-    """Add the route. It needs no key, because the file holds nothing but published source code."""
+    """Add the download route. It needs no key, as the archive holds only published source code."""
 
     @app.get(PATH, include_in_schema=False)
     @public_route()
@@ -46,7 +47,7 @@ def add_routes(app: FastAPI, version: str) -> None:
 
 @cache
 def build_single_file(version: str) -> bytes:
-    """Build the archive from the installed sources. Equal sources give equal bytes."""
+    """Build the zip archive from the installed source files; the result is reproducible."""
     files = {"__main__.py": _MAIN.format(version=version).encode()}
     for pattern in _SOURCES:
         for path in _PACKAGE.glob(pattern):

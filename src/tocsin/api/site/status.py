@@ -1,4 +1,4 @@
-"""``/status`` and ``/badge``: public monitor health, if enabled.
+"""The optional public status page (``/status``) and badges (``/badge``) for monitors.
 
 They show only names and health: no errors, addresses or owners.
 """
@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from html import escape
 from typing import Annotated, Literal, TypeAlias
 
-from fastapi import FastAPI, Path, Request, Response
+from fastapi import FastAPI, Path, Response
 
 from tocsin.api.auth.permissions import public_route
 from tocsin.api.context import ApiContext
@@ -23,7 +23,7 @@ MAX_AGE: Millis = 10 * SECOND
 """How long pages and counts are cached."""
 
 MAX_ROWS = 1_000
-"""Monitors that a page lists, the worst first. Its title and the badges count all of them."""
+"""The maximum monitors on a page, worst first. The title and badges count all monitors."""
 
 ALL = "*"
 """The name of the badge of all monitors of a namespace."""
@@ -63,23 +63,23 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     pages: dict[str, tuple[Millis, str]] = {}
     counts: dict[tuple[str, str | None], tuple[Millis, HealthCount]] = {}
 
-    def monitors_of(namespace: str) -> MonitorService:
+    def public_monitors(namespace: str) -> MonitorService:
         if namespace not in context.public_status:
             raise RequestRejected(404, "not_found", "there is no such page, or it is not public")
         return context.services.monitors.with_scope(CallerScope(namespace=namespace))
 
-    async def count(namespace: str, tag: str | None) -> HealthCount:
+    async def cached_count(namespace: str, tag: str | None) -> HealthCount:
         cached = counts.get((namespace, tag))
         if cached is None or abs(context.now() - cached[0]) > MAX_AGE:
-            cached = context.now(), await monitors_of(namespace).count(tag)
+            cached = context.now(), await public_monitors(namespace).count(tag)
             if cached[1].total:  # Made-up tags must not fill the cache.
                 counts[namespace, tag] = cached
         return cached[1]
 
-    async def page(namespace: str) -> Response:
+    async def status_page(namespace: str) -> Response:
         cached, now = pages.get(namespace), context.now()
         if cached is None or abs(now - cached[0]) > MAX_AGE:
-            monitors = monitors_of(namespace)
+            monitors = public_monitors(namespace)
             query = MonitorQuery(sort=MonitorSort.HEALTH, limit=MAX_ROWS, now=now)
             listed = await monitors.page(query)
             cached = pages[namespace] = now, _render_page(listed.items, await monitors.count(), now)
@@ -88,26 +88,25 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get("/status", include_in_schema=False)
     @public_route()
-    async def get_first(request: Request) -> Response:
-        del request
-        return await page(context.public_status[0])
+    async def get_default_status() -> Response:
+        return await status_page(context.public_status[0])
 
     @app.get("/status/{namespace}", include_in_schema=False)
     @public_route()
     async def get_status(namespace: Name) -> Response:
-        return await page(namespace)
+        return await status_page(namespace)
 
     @app.get("/badge/{namespace}/{name:path}.{form}", include_in_schema=False)
     @public_route()
     async def get_badge(namespace: Name, name: Name, form: Form, states: States = "3") -> Response:
         tag = name.removeprefix("tag:") if name.startswith("tag:") else None
         if name == ALL or tag is not None:
-            counted = await count(namespace, tag)
+            counted = await cached_count(namespace, tag)
         else:
-            found = await monitors_of(namespace).find(name)
+            found = await public_monitors(namespace).find(name)
             named = [found] if found is not None and found.monitor.name == name else []
             counted = HealthCount(
-                healths={_get_public_health(one, context.now()): 1 for one in named}
+                healths={_displayed_health(one, context.now()): 1 for one in named}
             )
         if not counted.total and name != ALL:
             raise RequestRejected(404, "not_found", "no monitor has this name, and none this tag")
@@ -123,10 +122,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return json_response(stats, 200, headers)
 
 
-def _get_public_health(monitor: MonitorWithState, now: Millis) -> Health:
-    """Return a monitor's health for the status page; overdue new or unknown ones count as down."""
-    health = monitor.watch.health_at(now)
-    silent = health in {Health.NEW, Health.UNKNOWN} and monitor.watch.alerting
+def _displayed_health(monitor: MonitorWithState, now: Millis) -> Health:
+    """Return the health to show for a monitor; a new or unknown one is down if it is alerting."""
+    health = monitor.state.health_at(now)
+    silent = health in {Health.NEW, Health.UNKNOWN} and monitor.state.alerting
     return Health.DOWN if silent else health
 
 
@@ -137,7 +136,6 @@ def _count_down_monitors(counted: HealthCount) -> int:
 def _badge_json(
     label: str, healths: dict[Health, int], total: int, *, shields: bool
 ) -> dict[str, object]:
-    """Return badge data in the shields.io format, or as counts."""
     down, late = healths[Health.DOWN], healths.get(Health.LATE, 0)
     status = "down" if down else "late" if late else "up"
     if shields:
@@ -151,16 +149,16 @@ def _format_page_title(counted: HealthCount) -> str:
     for count, state in ((_count_down_monitors(counted), "down"), (unknown, "unknown")):
         if count:
             return f"{count:,} of {counted.total:,} {'is' if count == 1 else 'are'} {state}"
-    return "Everything works" if counted.total else "Nothing is watched here yet"
+    return "Everything works" if counted.total else "No monitors yet"
 
 
 def _render_page(listed: Sequence[MonitorWithState], counted: HealthCount, now: Millis) -> str:
     title, rows = _format_page_title(counted), []
-    for one in sorted(listed, key=lambda one: _get_public_health(one, now) is not Health.DOWN):
-        word, light, dark = _HEALTH_STYLES[_get_public_health(one, now)]
+    for one in sorted(listed, key=lambda one: _displayed_health(one, now) is not Health.DOWN):
+        text, light, dark = _HEALTH_STYLES[_displayed_health(one, now)]
         name = escape(one.monitor.spec.title or one.monitor.name)
         style = f"color: light-dark({light}, {dark})"
-        rows.append(f'<li><span>{name}</span><span style="{style}">{word}</span></li>')
+        rows.append(f'<li><span>{name}</span><span style="{style}">{text}</span></li>')
     if counted.total > len(listed):
         rows.append(f"<li>and {counted.total - len(listed):,} more</li>")
     return (
@@ -174,18 +172,18 @@ def _render_page(listed: Sequence[MonitorWithState], counted: HealthCount, now: 
 
 def render_badge(label: str, health: Health) -> str:
     """Render an SVG status badge."""
-    word, colour, _ = _HEALTH_STYLES[health]
-    word = word.lower()
+    state, colour, _ = _HEALTH_STYLES[health]
+    state = state.lower()
     # Wide enough for any letters of this size; `textLength` fits them in.
-    left, right = (10 + 7 * len(text) for text in (label, word))
+    left, right = (10 + 7 * len(text) for text in (label, state))
     name = escape(label)
     return (
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{left + right}" height="20" role="img" '
-        f'aria-label="{name}: {word}"><title>{name}: {word}</title>'
+        f'aria-label="{name}: {state}"><title>{name}: {state}</title>'
         f'<rect width="{left + right}" height="20" rx="3" fill="#344054"/>'
         f'<path d="M{left} 0h{right - 3}a3 3 0 0 1 3 3v14a3 3 0 0 1-3 3h-{right - 3}z" '
         f'fill="{colour}"/>'
         '<g fill="#fff" font-family="Verdana,DejaVu Sans,sans-serif" font-size="11">'
         f'<text x="5" y="14" textLength="{left - 10}">{name}</text>'
-        f'<text x="{left + 5}" y="14" textLength="{right - 10}">{word}</text></g></svg>'
+        f'<text x="{left + 5}" y="14" textLength="{right - 10}">{state}</text></g></svg>'
     )

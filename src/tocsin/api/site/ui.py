@@ -62,7 +62,7 @@ POLICY = (
     "img-src 'self' data:; style-src 'self' 'unsafe-inline'; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 )
-"""Nothing is loaded from, and nothing is sent to, another host; no script but our own runs."""
+"""The content security policy, which blocks other hosts and all scripts but the UI's own."""
 
 _HEADERS = {
     "Content-Security-Policy": POLICY,
@@ -92,30 +92,30 @@ def add_routes(app: FastAPI, folder: Path | None) -> None:
     They bypass the API's route class, which would reject the UI's query parameters as unknown.
     """
 
-    async def page(_: Request) -> Response:
-        return Response(filled() or _NOT_BUILT, 200, _HEADERS, "text/html")
+    async def index_page(_: Request) -> Response:
+        return Response(index_html() or _NOT_BUILT, 200, _HEADERS, "text/html")
 
-    def filled() -> str | None:
+    def index_html() -> str | None:
         index = None if folder is None else folder / "index.html"
         if index is None or not index.is_file():
             return None
         # Embed the version and feature list, which the UI needs before its first request.
         html = index.read_text("utf-8")
-        for name, said in (("version", app.version), ("features", _list_api_features(app))):
+        for name, value in (("version", app.version), ("features", _list_api_features(app))):
             html = html.replace(
-                f'name="tocsin-{name}" content=""', f'name="tocsin-{name}" content="{said}"'
+                f'name="tocsin-{name}" content=""', f'name="tocsin-{name}" content="{value}"'
             )
         return html
 
     async def asset(request: Request) -> Response:
         name = request.path_params["name"]
         # Asset names contain a content hash, so they can be cached indefinitely.
-        return _file(request, "assets/" + name, "public, max-age=31536000, immutable")
+        return file_response(request, "assets/" + name, "public, max-age=31536000, immutable")
 
-    async def at_root(request: Request) -> Response:
-        return _file(request, request.url.path[1:], "public, max-age=3600")
+    async def root_file(request: Request) -> Response:
+        return file_response(request, request.url.path[1:], "public, max-age=3600")
 
-    def _file(request: Request, name: str, caching: str) -> Response:
+    def file_response(request: Request, name: str, caching: str) -> Response:
         found = None if folder is None else _read_static_file(folder, name)
         if found is None:
             raise RequestRejected(404, "not_found", f"there is nothing at {request.url.path[:200]}")
@@ -125,21 +125,21 @@ def add_routes(app: FastAPI, folder: Path | None) -> None:
             return Response(zipped, 200, headers | {"Content-Encoding": "gzip"}, media)
         return Response(content, 200, headers, media)
 
-    app.add_route("/", page, include_in_schema=False)
+    app.add_route("/", index_page, include_in_schema=False)
     for name in PAGES:
-        app.add_route(f"/{name}", page, include_in_schema=False)
-        app.add_route(f"/{name}/{{rest:path}}", page, include_in_schema=False)
+        app.add_route(f"/{name}", index_page, include_in_schema=False)
+        app.add_route(f"/{name}/{{rest:path}}", index_page, include_in_schema=False)
     app.add_route("/assets/{name}", asset, include_in_schema=False)
     for name in ("favicon.svg", "favicon-bad.svg", "early.js"):
-        app.add_route(f"/{name}", at_root, include_in_schema=False)
-    _add_not_found_page(app, filled)
+        app.add_route(f"/{name}", root_file, include_in_schema=False)
+    _add_not_found_page(app, index_html)
 
 
-def _add_not_found_page(app: FastAPI, filled: Callable[[], str | None]) -> None:
+def _add_not_found_page(app: FastAPI, index_html: Callable[[], str | None]) -> None:
     """Serve the web UI's 404 page to browsers; other clients get problem details."""
     otherwise = app.exception_handlers[HTTPException]
 
-    async def missing(request: Request, error: Exception) -> Response:
+    async def not_found(request: Request, error: Exception) -> Response:
         html = None
         if (
             isinstance(error, HTTPException)
@@ -148,12 +148,12 @@ def _add_not_found_page(app: FastAPI, filled: Callable[[], str | None]) -> None:
             and request.url.path.removeprefix("/").partition("/")[0] not in NO_PAGES
             and prefers_html(request.headers.get("accept", ""))
         ):
-            html = filled()
+            html = index_html()
         if html is None:
             return await cast("Awaitable[Response]", otherwise(request, error))
         return Response(html, 404, _HEADERS | {"Vary": "Accept"}, "text/html")
 
-    app.add_exception_handler(HTTPException, missing)
+    app.add_exception_handler(HTTPException, not_found)
 
 
 def _list_api_features(app: FastAPI) -> str:

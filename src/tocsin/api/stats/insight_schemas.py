@@ -8,15 +8,16 @@ from typing_extensions import TypedDict
 
 from tocsin.api.executions.render import execution_duration_ms
 from tocsin.api.http.schemas import Instant
+from tocsin.api.system.render import success_ratio
 from tocsin.api.system.schemas import PercentilesOut
 from tocsin.domain.counters import lateness
 from tocsin.domain.execution import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis, format_instant
-from tocsin.services.stats.insights import CalendarDay, RecentExecutions
+from tocsin.services.stats.job_history import CalendarDay, RecentExecutions
 
 
 class GlanceOut(TypedDict):
-    """An execution summary."""
+    """The state and timing of an execution, as shown in the job list."""
 
     id: str
     fire_time: Instant
@@ -42,7 +43,7 @@ class JobRecentOut(TypedDict):
 
 
 class RecentOut(TypedDict):
-    """Job summaries, in request order."""
+    """The recent executions of each requested job, in the order of the request."""
 
     items: list[JobRecentOut]
 
@@ -70,17 +71,16 @@ class CalendarOut(TypedDict):
     items: list[CalendarDayOut]
 
 
-def recent_json(found: Sequence[RecentExecutions]) -> RecentOut:
+def recent_executions_json(found: Sequence[RecentExecutions]) -> RecentOut:
     """Render the recent results of several jobs."""
     return {"items": [_job_summary(one) for one in found]}
 
 
 def _job_summary(one: RecentExecutions) -> JobRecentOut:
-    ended = one.succeeded + one.failed
     return {
         "job_id": one.job_id,
         "executions": [_execution_summary(execution) for execution in one.executions],
-        "success_ratio": round(one.succeeded / ended, 6) if ended else None,
+        "success_ratio": success_ratio(one.succeeded, one.failed),
         "duration_ms": {
             "p50": one.duration.p50,
             "p95": one.duration.p95,

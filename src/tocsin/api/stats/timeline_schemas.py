@@ -10,12 +10,12 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.execution import State
 from tocsin.domain.instant import format_instant
 from tocsin.domain.spans import Span
-from tocsin.services.stats.lanes import Lanes
 from tocsin.services.stats.timeline import Timeline
+from tocsin.services.stats.timeline_rows import TimelineRows
 
 
 class PastStepOut(TypedDict):
-    """Counts by result of the executions that ended in one time bucket of the timeline."""
+    """The number of executions with each result that ended in one time bucket of the timeline."""
 
     start: Instant
     succeeded: int
@@ -123,12 +123,12 @@ def timeline_json(timeline: Timeline) -> TimelineOut:
         "past": [
             {
                 "start": format_instant(start),
-                "succeeded": tally.succeeded,
-                "failed": tally.failed,
-                "cancelled": tally.cancelled,
-                "skipped": tally.skipped,
+                "succeeded": counters.succeeded,
+                "failed": counters.failed,
+                "cancelled": counters.cancelled,
+                "skipped": counters.skipped,
             }
-            for start, tally in timeline.past
+            for start, counters in timeline.past
         ],
         "ahead": [
             {"start": format_instant(start), "fires": count} for start, count in timeline.ahead
@@ -146,9 +146,9 @@ def timeline_json(timeline: Timeline) -> TimelineOut:
     }
 
 
-def lanes_json(lanes: Lanes) -> LanesOut:
+def job_timelines_json(rows: TimelineRows) -> LanesOut:
     """Render the per-job timelines."""
-    axis = lanes.axis
+    axis = rows.axis
     return {
         "since": format_instant(axis.since),
         "until": format_instant(axis.until),
@@ -156,15 +156,15 @@ def lanes_json(lanes: Lanes) -> LanesOut:
         "step": format_duration(axis.step),
         "items": [
             {
-                "job_id": lane.job.id,
-                "job_name": lane.job.name,
-                "past": [_past_span_json(span) for span in lane.past],
-                "ahead": [_span_json(span) for span in lane.ahead],
+                "job_id": row.job.id,
+                "job_name": row.job.name,
+                "past": [_past_span_json(span) for span in row.past],
+                "ahead": [_span_json(span) for span in row.ahead],
             }
-            for lane in lanes.items
+            for row in rows.items
         ],
-        "total": lanes.total,
-        "left_out": lanes.left_out,
+        "total": rows.total,
+        "left_out": rows.left_out,
     }
 
 

@@ -22,11 +22,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/api/v1/cluster",
-        tags=["system"],
         summary="List nodes with their leases and load",
         description="Every node returns the same, except for `this` and the time. Stopped and "
         "revoked nodes are not listed.",
-        operation_id="getCluster",
         responses=response_docs(200, ClusterOut, "All nodes, by name and start", example=EXAMPLE),
     )
     @requires(Action.READ)
@@ -36,14 +34,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         "/api/v1/cluster/members",
         status_code=202,
-        tags=["system"],
         summary="Admit a node to a replicated cluster",
         description="It takes a snapshot, and then follows; `GET /api/v1/cluster` shows that.",
-        operation_id="admitMember",
-        responses=response_docs(202, MemberOut, "It is joining", 400, 409, 413, 415),
+        responses=response_docs(202, MemberOut, "It is joining", 409),
         openapi_extra=request_docs(MemberIn, {"address": "10.0.0.4"}),
     )
-    @requires(Action.ADMIN, everywhere=True)
+    @requires(Action.ADMIN, all_namespaces=True)
     async def admit_member(request: Request) -> Response:
         data = await read_json(request, context.body_limits.body)
         return json_response(
@@ -53,16 +49,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.delete(
         "/api/v1/cluster/members/{name}",
         status_code=202,
-        tags=["system"],
         summary="Remove a node from a replicated cluster",
         description="A running node finishes its calls and stops. Rejected if the others would "
         "have no majority.",
-        operation_id="dismissMember",
         responses=response_docs(202, MemberOut, "It is leaving", 404, 409),
     )
-    @requires(Action.ADMIN, everywhere=True)
+    @requires(Action.ADMIN, all_namespaces=True)
     async def dismiss_member(
         name: Annotated[str, Path(description="Name of a node.", max_length=300)], request: Request
     ) -> Response:
-        await members.with_scope(get_caller_scope(request)).dismiss(name)
+        await members.with_scope(get_caller_scope(request)).remove(name)
         return json_response({"name": name}, 202)

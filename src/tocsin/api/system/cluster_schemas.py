@@ -1,4 +1,4 @@
-"""Response schemas, an example and rendering for the cluster."""
+"""Response schemas and JSON rendering for the cluster status."""
 
 from typing import Annotated, Any, Literal
 
@@ -8,7 +8,13 @@ from typing_extensions import TypedDict
 from tocsin.api.http.schemas import Instant
 from tocsin.api.system.replication_schemas import ReplicationOut, replication_json
 from tocsin.domain.instant import format_instant
-from tocsin.services.stats.cluster import Cluster, Coordination, DatabaseKind, Member, NodeLoad
+from tocsin.services.stats.cluster import (
+    ClusterStatus,
+    Coordination,
+    DatabaseKind,
+    NodeLoad,
+    NodeStatus,
+)
 
 
 class LeaseOut(TypedDict):
@@ -140,7 +146,7 @@ class ClusterOut(TypedDict):
     nodes: Annotated[list[NodeOut], Field(description="By name, then by start.")]
 
 
-def cluster_json(cluster: Cluster) -> ClusterOut:
+def cluster_json(cluster: ClusterStatus) -> ClusterOut:
     """Render the cluster's status and nodes as JSON."""
     return {
         "now": format_instant(cluster.now),
@@ -157,14 +163,14 @@ def cluster_json(cluster: Cluster) -> ClusterOut:
         "replication": replication_json(cluster.replication) if cluster.replication else None,
         "totals": {
             "nodes": len(cluster.members),
-            "leases": {"held": cluster.held, "lapsed": cluster.lapsed},
+            "leases": {"held": cluster.held, "lapsed": cluster.expired_leases},
             "load": _render_load(cluster.load),
         },
         "nodes": [_render_node(member) for member in cluster.members],
     }
 
 
-def _render_node(member: Member) -> NodeOut:
+def _render_node(member: NodeStatus) -> NodeOut:
     node = member.node
     return {
         "incarnation": node.incarnation,
@@ -199,79 +205,45 @@ def _render_load(load: NodeLoad) -> LoadOut:
     }
 
 
+_LOAD = {"held": 431, "max_held": 20_000, "in_flight": 12, "max_in_flight": 1_000}
+_LIVE_NODE: dict[str, Any] = {
+    "incarnation": "5e0c2a4e-54f5-4c7d-9a3e-0f0d8f3b6c11",
+    "name": "alpha",
+    "this": True,
+    "address": "http://10.0.0.11:8080",
+    "version": "0.1.0",
+    "started_at": "2026-11-21T09:30:00Z",
+    "uptime_ms": 9_000_250,
+    "heartbeat_at": "2026-11-21T11:59:59.900Z",
+    "lease": {"state": "held", "until": "2026-11-21T12:00:04.900Z", "remaining_ms": 4_650},
+    "load": _LOAD | {"waiting_results": 3},
+    "clock_offset_ms": -1.0,
+    "round_trip_ms": 0.4,
+    "clock_set_back_ms": 0.0,
+    "capabilities": [],
+    "zone_rules": "2026f",
+}
+_DEAD_NODE = _LIVE_NODE | {
+    "incarnation": "b64c9d1c-6d0e-4b8f-8a52-7c1f2f0f9d22",
+    "name": "beta",
+    "this": False,
+    "address": "http://10.0.0.12:8080",
+    "started_at": "2026-11-21T09:31:00Z",
+    "uptime_ms": 8_932_000,
+    "heartbeat_at": "2026-11-21T11:59:52Z",
+    "lease": {"state": "lapsed", "until": "2026-11-21T11:59:57Z", "remaining_ms": -3_250},
+    "load": _LOAD | {"held": 12, "in_flight": 0, "waiting_results": 0},
+    "clock_offset_ms": 3.0,
+    "round_trip_ms": 0.6,
+}
 EXAMPLE: dict[str, Any] = {
     "now": "2026-11-21T12:00:00.250Z",
-    "this": {"name": "alpha", "incarnation": "5e0c2a4e-54f5-4c7d-9a3e-0f0d8f3b6c11"},
+    "this": {"name": "alpha", "incarnation": _LIVE_NODE["incarnation"]},
     "database": {"kind": "postgresql", "schema_revision": "0001"},
     "coordination": "database",
     "leader": None,
     "replication": None,
-    "totals": {
-        "nodes": 2,
-        "leases": {"held": 1, "lapsed": 1},
-        "load": {
-            "held": 431,
-            "max_held": 20_000,
-            "in_flight": 12,
-            "max_in_flight": 1_000,
-            "waiting_results": 3,
-        },
-    },
-    "nodes": [
-        {
-            "incarnation": "5e0c2a4e-54f5-4c7d-9a3e-0f0d8f3b6c11",
-            "name": "alpha",
-            "this": True,
-            "address": "http://10.0.0.11:8080",
-            "version": "0.1.0",
-            "started_at": "2026-11-21T09:30:00Z",
-            "uptime_ms": 9_000_250,
-            "heartbeat_at": "2026-11-21T11:59:59.900Z",
-            "lease": {
-                "state": "held",
-                "until": "2026-11-21T12:00:04.900Z",
-                "remaining_ms": 4_650,
-            },
-            "load": {
-                "held": 431,
-                "max_held": 20_000,
-                "in_flight": 12,
-                "max_in_flight": 1_000,
-                "waiting_results": 3,
-            },
-            "clock_offset_ms": -1.0,
-            "round_trip_ms": 0.4,
-            "clock_set_back_ms": 0.0,
-            "capabilities": [],
-            "zone_rules": "2026f",
-        },
-        {
-            "incarnation": "b64c9d1c-6d0e-4b8f-8a52-7c1f2f0f9d22",
-            "name": "beta",
-            "this": False,
-            "address": "http://10.0.0.12:8080",
-            "version": "0.1.0",
-            "started_at": "2026-11-21T09:31:00Z",
-            "uptime_ms": 8_932_000,
-            "heartbeat_at": "2026-11-21T11:59:52Z",
-            "lease": {
-                "state": "lapsed",
-                "until": "2026-11-21T11:59:57Z",
-                "remaining_ms": -3_250,
-            },
-            "load": {
-                "held": 12,
-                "max_held": 20_000,
-                "in_flight": 0,
-                "max_in_flight": 1_000,
-                "waiting_results": 0,
-            },
-            "clock_offset_ms": 3.0,
-            "round_trip_ms": 0.6,
-            "clock_set_back_ms": 0.0,
-            "capabilities": [],
-            "zone_rules": "2026f",
-        },
-    ],
+    "totals": {"nodes": 2, "leases": {"held": 1, "lapsed": 1}, "load": _LIVE_NODE["load"]},
+    "nodes": [_LIVE_NODE, _DEAD_NODE],
 }
-"""Two nodes, one of which has died a moment ago."""
+"""An example response for a cluster of two nodes, one of which has just died."""

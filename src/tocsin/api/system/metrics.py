@@ -22,25 +22,25 @@ class MetricsText(Response):
 
 
 def metrics_endpoint(context: ApiContext) -> Handler:
-    """Create the handler. The API's routes enforce its permission; the metrics port does not."""
+    """Create the ``/metrics`` handler, which requires an API key except on the metrics port."""
     stats, metrics = context.services.stats, context.metrics
 
     @(
         public_route()
         if context.public_metrics
-        else requires(Action.READ, everywhere=True, during_outage=True)
+        else requires(Action.READ, all_namespaces=True, during_outage=True)
     )
     async def get_metrics(_: Request) -> Response:
         try:
             async with asyncio.timeout(METRICS_TIMEOUT):
-                present, usage = await stats.current()
-                nodes = await context.services.cluster.count()
-                alerts = await context.services.alert_stats.current()
+                present, usage = await stats.read_for_metrics()
+                nodes = await context.services.cluster.count_live_nodes()
+                alerts = await context.services.alert_stats.count_for_metrics()
         except (StoreError, TimeoutError):
             metrics.set_store_down()
         else:
-            metrics.set_store(present, usage, stats.limits, nodes=nodes)
-            metrics.set_alerts(
+            metrics.set_store_gauges(present, usage, stats.limits, nodes=nodes)
+            metrics.set_alert_gauges(
                 {health.value: count for health, count in alerts.monitors.healths.items()},
                 open_incidents=alerts.open_incidents,
                 undeliverable_incidents=alerts.undeliverable_incidents,

@@ -29,9 +29,9 @@ def stats_json(
 
     ``usage`` is the storage used by all namespaces, or ``None`` if the caller may not see that.
     """
-    stats, tally = overview.stats, overview.stats.tally
+    stats, counters = overview.stats, overview.stats.totals
     minutes = max(window / MINUTE, 1.0)
-    ended = tally.succeeded + tally.failed + tally.cancelled + tally.skipped
+    ended = counters.succeeded + counters.failed + counters.cancelled + counters.skipped
     return {
         "window": format_duration(window),
         "since": format_instant(overview.since),
@@ -44,12 +44,12 @@ def stats_json(
         "executions": {
             "pending": stats.pending,
             "claimed": stats.claimed,
-            "succeeded": tally.succeeded,
-            "failed": tally.failed,
-            "cancelled": tally.cancelled,
-            "skipped": tally.skipped,
+            "succeeded": counters.succeeded,
+            "failed": counters.failed,
+            "cancelled": counters.cancelled,
+            "skipped": counters.skipped,
         },
-        "success_ratio": _success_ratio(tally.succeeded, tally.failed),
+        "success_ratio": success_ratio(counters.succeeded, counters.failed),
         "recent": {
             "succeeded": overview.recent.succeeded,
             "failed": overview.recent.failed,
@@ -57,10 +57,10 @@ def stats_json(
         },
         "rates": {
             "ended_per_minute": round(ended / minutes, 3),
-            "failed_per_minute": round(tally.failed / minutes, 3),
-            "attempts_per_minute": round(tally.attempts / minutes, 3),
+            "failed_per_minute": round(counters.failed / minutes, 3),
+            "attempts_per_minute": round(counters.attempts / minutes, 3),
         },
-        "lateness_ms": _render_lateness(tally),
+        "lateness_ms": _render_lateness(counters),
         "minutes": [
             {
                 "minute": format_instant(minute),
@@ -102,14 +102,15 @@ def job_stats_json(stats: JobStats, window: Millis) -> JobStatsOut:
         "complete": stats.complete,
         "executions": executions,
         "attempts": stats.attempts,
-        "success_ratio": _success_ratio(counts[State.SUCCEEDED], counts[State.FAILED]),
+        "success_ratio": success_ratio(counts[State.SUCCEEDED], counts[State.FAILED]),
         "duration_ms": _render_percentiles(stats.duration),
         "attempt_duration_ms": _render_percentiles(stats.attempt_duration),
         "lateness_ms": _render_percentiles(stats.lateness),
     }
 
 
-def _success_ratio(succeeded: int, failed: int) -> float | None:
+def success_ratio(succeeded: int, failed: int) -> float | None:
+    """Return the share of executions that succeeded; ``None`` if none succeeded or failed."""
     ended = succeeded + failed
     return round(succeeded / ended, 6) if ended else None
 
@@ -120,16 +121,16 @@ def _merge_into_buckets(
     if step == MINUTE:
         return minutes
     steps: dict[Millis, ExecutionCounters] = {}
-    for minute, tally in minutes:
-        steps.setdefault(minute - minute % step, ExecutionCounters()).merge(tally)
+    for minute, counters in minutes:
+        steps.setdefault(minute - minute % step, ExecutionCounters()).merge(counters)
     return steps.items()
 
 
-def _render_lateness(tally: ExecutionCounters) -> LatenessOut:
+def _render_lateness(counters: ExecutionCounters) -> LatenessOut:
     return {
-        "p50": _round_optional(tally.percentile(0.50)),
-        "p95": _round_optional(tally.percentile(0.95)),
-        "p99": _round_optional(tally.percentile(0.99)),
+        "p50": _round_optional(counters.percentile(0.50)),
+        "p95": _round_optional(counters.percentile(0.95)),
+        "p99": _round_optional(counters.percentile(0.99)),
     }
 
 

@@ -44,15 +44,15 @@ class MemberOut(TypedDict):
     name: str
 
 
-def replication_json(seen: ReplicationOverview) -> ReplicationOut:
+def replication_json(overview: ReplicationOverview) -> ReplicationOut:
     """Render the replication status."""
     return {
-        "leader": seen.leader,
-        "term": seen.term,
-        "log_bytes": seen.log_bytes,
-        "quota_bytes": seen.quota_bytes,
-        "copies": list(map(_replica_json, seen.copies)),
-        "problems": list(seen.problems),
+        "leader": overview.leader,
+        "term": overview.term,
+        "log_bytes": overview.log_bytes,
+        "quota_bytes": overview.quota_bytes,
+        "copies": list(map(_replica_json, overview.copies)),
+        "problems": list(overview.problems),
     }
 
 

@@ -25,16 +25,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/healthz",
-        tags=["system"],
         summary="Check health: degraded if too many recent calls failed",
-        operation_id="getHealth",
         responses=response_docs(200, HealthOut, "Alive; see `status`"),
     )
     @public_route()
     async def get_health(request: Request) -> Response:
         # Failure counts require access to all namespaces.
-        caller = await context.gate.try_authenticate(request)
-        figures = caller is not None and caller.sees_all_namespaces
+        caller = await context.authenticator.try_authenticate(request)
+        show_counts = caller is not None and caller.sees_all_namespaces
         rendered: HealthOut = {
             "status": "ok",
             "version": context.version,
@@ -53,7 +51,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             return json_response(rendered)
         if health.degraded:
             rendered["status"] = "degraded"
-        if not figures:
+        if not show_counts:
             return json_response(rendered)
         rendered["succeeded"], rendered["failed"] = health.succeeded, health.failed
         rendered["failed_ratio"] = None if health.ratio is None else round(health.ratio, 6)
@@ -66,9 +64,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         "/readyz",
-        tags=["system"],
         summary="Check readiness: whether this node fires",
-        operation_id="getReadiness",
         responses={
             **response_docs(200, ReadyOut, "Ready", also={503: "Not ready; see `checks`"}),
             503: response_docs(503, ReadyOut, "Not ready; see `checks`")[503],
@@ -78,7 +74,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def get_readiness(request: Request) -> Response:
         # Run concurrently: both may have to wait for the store.
         checks, caller = await asyncio.gather(
-            context.readiness(), context.gate.try_authenticate(request)
+            context.readiness(), context.authenticator.try_authenticate(request)
         )
         details = caller is not None and caller.sees_all_namespaces
         rendered: ReadyOut = {
@@ -93,21 +89,17 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     app.get(
         "/metrics",
-        tags=["system"],
         summary="Get metrics in Prometheus format",
-        operation_id="getMetrics",
         response_class=MetricsText,
         responses=response_docs(200, None, "Counters, histograms and gauges"),
     )(metrics_endpoint(context))
 
     @app.get(
         "/api/v1/stats",
-        tags=["system"],
         summary="Get a namespace's statistics across all nodes",
-        operation_id="getStats",
         responses=response_docs(200, StatsOut, "Counts, rates, lateness and what fires next"),
     )
-    @requires(Action.READ, whole=True)
+    @requires(Action.READ, all_tags=True)
     async def get_stats(parameters: StatsParameters, request: Request) -> Response:
         window, step = read_window(parameters.window), read_step(parameters.step)
         scope = get_caller_scope(request)

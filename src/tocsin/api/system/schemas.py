@@ -81,7 +81,7 @@ class CapacitiesOut(TypedDict):
 
 
 class FailureRateOut(TypedDict):
-    """The namespace's executions in the last 10 minutes of the window."""
+    """How many executions succeeded and failed in the last 10 minutes of the requested period."""
 
     succeeded: int
     failed: int

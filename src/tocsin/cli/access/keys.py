@@ -2,31 +2,33 @@
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
-from urllib.parse import quote
 
 import typer
 
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.failure import CommandFailed, ExitCode, validation_error
 from tocsin.cli.common.groups import create_command_group
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server, complete_choices
+from tocsin.cli.common.parameters import (
+    DEFAULT_SERVER,
+    AsJson,
+    Server,
+    ServerDatabase,
+    complete_choices,
+)
+from tocsin.cli.common.times import format_relative_time, now_ms
+from tocsin.cli.display.output import (
+    ListTable,
+    format_state,
+    print_json,
+    print_json_lines,
+    print_note,
+)
+from tocsin.cli.jobs.definition import without_none
+from tocsin.cli.remote.api import call_api, connect, resource_path
+from tocsin.domain.access import GRANTABLE_ACTIONS, Action, Role
+from tocsin.domain.errors import InvalidInput, TocsinError
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
-
-_ROLES = ("viewer", "operator", "editor", "admin")
-_ACTIONS = (
-    "read",
-    "trigger",
-    "pause",
-    "resume",
-    "retry",
-    "cancel",
-    "ping",
-    "acknowledge",
-    "define",
-    "command",
-    "admin",
-)
 
 app = create_command_group("Create, list, rotate and revoke API keys.")
 
@@ -36,18 +38,13 @@ Database: TypeAlias = Annotated[
         "--database",
         metavar="URL",
         help="Write directly to this database. Needs no key and no server.",
-        show_default=False,
     ),
 ]
 KeyRef: TypeAlias = Annotated[
-    str,
-    typer.Argument(metavar="KEY", help="Id, name or prefix of the key.", show_default=False),
+    str, typer.Argument(metavar="KEY", help="Id, name or prefix of the key.")
 ]
 Name: TypeAlias = Annotated[
-    str,
-    typer.Argument(
-        metavar="NAME", help="A name that identifies who uses the key.", show_default=False
-    ),
+    str, typer.Argument(metavar="NAME", help="A name that identifies who uses the key.")
 ]
 
 
@@ -57,10 +54,9 @@ def create(  # noqa: PLR0917  # options, which people give by name
     role: Annotated[
         str | None,
         typer.Option(
-            metavar="|".join(_ROLES),
+            metavar="|".join(Role),
             help="Role of the key. Default: the lowest that allows its actions.",
-            autocompletion=complete_choices(*_ROLES),
-            show_default=False,
+            autocompletion=complete_choices(*Role),
         ),
     ] = None,
     namespace: Annotated[
@@ -68,33 +64,26 @@ def create(  # noqa: PLR0917  # options, which people give by name
         typer.Option(
             metavar="NAME",
             help="Namespace of the key, or '*' for all. Default: that of your own key.",
-            show_default=False,
         ),
     ] = None,
     tag: Annotated[
-        list[str] | None,
-        typer.Option(help="Limit the key to jobs with one of these tags.", show_default=False),
+        list[str] | None, typer.Option(help="Limit the key to jobs with one of these tags.")
     ] = None,
     action: Annotated[
         list[str] | None,
         typer.Option(
             help="Limit the key to these actions of its role.",
-            autocompletion=complete_choices(*_ACTIONS),
-            show_default=False,
+            autocompletion=complete_choices(*Action),
         ),
     ] = None,
     expires_in: Annotated[
-        str | None,
-        typer.Option(
-            metavar="DURATION", help="Lifetime of the key, such as 90d.", show_default=False
-        ),
+        str | None, typer.Option(metavar="DURATION", help="Lifetime of the key, such as 90d.")
     ] = None,
     rate_limit: Annotated[
         str | None,
         typer.Option(
             metavar="RATE",
             help="Write limit, such as 100/minute, or off. Default: the server's limit.",
-            show_default=False,
         ),
     ] = None,
     database: Database = None,
@@ -102,8 +91,6 @@ def create(  # noqa: PLR0917  # options, which people give by name
     as_json: AsJson = False,
 ) -> None:
     """Create a key and print it once."""
-    from tocsin.cli.remote.client import Client
-
     body = {
         "name": name,
         "role": role or _least_privileged_role(action or ()),
@@ -113,25 +100,17 @@ def create(  # noqa: PLR0917  # options, which people give by name
         "expires_in": expires_in,
         "rate_limit": rate_limit,
     }
-    given = {field: value for field, value in body.items() if value is not None}
-    if database is not None:
-        _print_key(_create_key_offline(database, given), as_json=as_json)
-        return
-    with Client(server) as client:
-        _print_key(client.call("POST", "/keys", body=given), as_json=as_json)
+    body = without_none(body)
+    if database is None:
+        key = call_api(server, "POST", "/keys", body=body)
+    else:
+        key = _create_key_offline(database, body)
+    _print_key(key, as_json=as_json)
 
 
 @app.command()
 def recover(
-    database: Annotated[
-        str | None,
-        typer.Option(
-            envvar="TOCSIN_DATABASE",
-            metavar="URL",
-            help="The database, as for 'tocsin serve'.",
-            show_default="sqlite:///tocsin.db",
-        ),
-    ] = None,
+    database: ServerDatabase = None,
     name: Annotated[str, typer.Option(help="Name of the new key.")] = "recovered-admin",
     as_json: AsJson = False,
 ) -> None:
@@ -148,11 +127,7 @@ def list_keys(
     as_json: AsJson = False,
 ) -> None:
     """List keys."""
-    from tocsin.cli.common.times import format_relative_time, now_ms
-    from tocsin.cli.display.output import ListTable, format_state, print_json_lines
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
+    with connect(server) as client:
         keys = [
             key
             for key in client.pages("/keys", limit=None)
@@ -191,57 +166,46 @@ def rotate(
     as_json: AsJson = False,
 ) -> None:
     """Give a key a new secret, and print it."""
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        path = f"/keys/{_resolve_key_id(client, key)}/rotate"
+    with connect(server) as client:
+        path = f"{_find_key_path(client, key)}/rotate"
         _print_key(client.call("POST", path, body={"overlap": overlap}), as_json=as_json)
 
 
 @app.command()
 def revoke(key: KeyRef, server: Server = DEFAULT_SERVER) -> None:
     """Revoke a key, on every node within seconds."""
-    from tocsin.cli.display.output import print_note
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        client.call("DELETE", f"/keys/{_resolve_key_id(client, key)}")
+    with connect(server) as client:
+        client.call("DELETE", _find_key_path(client, key))
     print_note(f"revoked {key}")
 
 
 def _least_privileged_role(actions: Sequence[str]) -> str:
     """Return the least privileged role that allows all the actions, ignoring unknown actions."""
-    from tocsin.domain.access import GRANTABLE_ACTIONS
-
-    wanted = {action for action in actions if action in _ACTIONS}
-    return next(role.value for role, allowed in GRANTABLE_ACTIONS.items() if wanted <= allowed)
+    requested = set(Action).intersection(actions)
+    return next(role.value for role, allowed in GRANTABLE_ACTIONS.items() if requested <= allowed)
 
 
-def _create_key_offline(database: str | None, given: Any, *, name: str = "") -> dict[str, Any]:
-    from tocsin.cli.host.effective import effective_settings, invalid_settings_error
-    from tocsin.domain.errors import InvalidInput, TocsinError
+def _create_key_offline(database: str | None, fields: Any, *, name: str = "") -> dict[str, Any]:
+    from tocsin.cli.host.settings import effective_settings, invalid_settings_error
 
     settings = effective_settings({} if database is None else {"database": database})
 
     from tocsin.node.start import make_key
 
     try:
-        return make_key(settings, given, name=name)
+        return make_key(settings, fields, name=name)
     except InvalidInput as error:
         if any(problem.field == "database" for problem in error.problems):
             raise invalid_settings_error(error) from None
-        details = [f"{problem.field}: {problem.message}" for problem in error.problems]
-        raise CommandFailed(
-            "the key was refused", exit_code=ExitCode.USAGE, details=details
-        ) from None
+        raise validation_error("the key was refused", error) from None
     except TocsinError as error:
         raise CommandFailed(str(error)) from error
 
 
-def _resolve_key_id(client: "Client", ref: str) -> str:
-    """Resolve an id, prefix or name to a key id, preferring active keys."""
+def _find_key_path(client: "Client", ref: str) -> str:
+    """Return the API path of the key with this id, prefix or name, preferring active keys."""
     keys = list(client.pages("/keys", limit=None))
-    prefix = ref.split("_")[1] if ref.startswith("tcs_") and ref.count("_") >= 1 else ref
+    prefix = ref.split("_")[1] if ref.startswith("tcs_") else ref
     exact = [key for key in keys if ref == key["id"] or prefix == key["prefix"]]
     named = [key for key in keys if ref == key["name"]]
     found = exact or [key for key in named if key["status"] == "active"] or named
@@ -252,13 +216,11 @@ def _resolve_key_id(client: "Client", ref: str) -> str:
             f"{len(found)} keys are called {ref!r}; name one by its prefix",
             exit_code=ExitCode.CONFLICT,
         )
-    return quote(str(found[0]["id"]), safe="")
+    return resource_path("keys", found[0]["id"])
 
 
 def _print_key(key: dict[str, Any], *, as_json: bool) -> None:
     """Print only the secret on standard output, so that it can be piped."""
-    from tocsin.cli.display.output import print_json, print_note
-
     if as_json:
         print_json(key)
         return

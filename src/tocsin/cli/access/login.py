@@ -2,15 +2,17 @@
 
 import os
 import sys
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated, Any
 
 import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.identity import KEY_VARIABLE, set_identity_options
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
-
-if TYPE_CHECKING:
-    from tocsin.cli.remote.key_choice import KeyCandidate
+from tocsin.cli.display.output import DetailView, print_json, print_note
+from tocsin.cli.remote.api import connect
+from tocsin.cli.remote.key_lookup import KeyCandidate, find_explicit_keys
+from tocsin.client.logins import saved_key
 
 
 def login(
@@ -21,20 +23,13 @@ def login(
             "--key",
             metavar="KEY",
             help="The key. Default: $TOCSIN_KEY, then a prompt or standard input.",
-            show_default=False,
         ),
     ] = None,
     show: Annotated[
-        bool,
-        typer.Option("--show", help="Print the saved key for the server and exit."),
+        bool, typer.Option("--show", help="Print the saved key for the server and exit.")
     ] = False,
 ) -> None:
     """Save a key for a server, in a file that only you can read."""
-    from tocsin.cli.common.identity import KEY_VARIABLE, set_identity_options
-    from tocsin.cli.display.output import print_note
-    from tocsin.cli.remote.client import Client
-    from tocsin.cli.remote.key_choice import find_explicit_keys
-    from tocsin.client.logins import saved_key
     from tocsin.node.logins import save_key
 
     if show:
@@ -48,22 +43,20 @@ def login(
         print(saved)
         return
     set_identity_options({"key": key})
-    given = next(iter(find_explicit_keys()), None) or _prompt_for_key()
-    with Client(server, key=given) as client:
+    candidate = next(iter(find_explicit_keys()), None) or _prompt_for_key()
+    with connect(server, key=candidate) as client:
         session = client.get("/session")
-        address = client.server
     try:
-        path = save_key(address, given.secret)
+        path = save_key(client.server, candidate.secret)
     except OSError as error:
         raise CommandFailed(f"the key cannot be saved: {error}") from error
-    print_note(f"signed in to {address} as {_describe_identity(session)}; saved in {path}")
-    if os.environ.get(KEY_VARIABLE) not in {None, "", given.secret}:
+    print_note(f"signed in to {client.server} as {_describe_identity(session)}; saved in {path}")
+    if os.environ.get(KEY_VARIABLE) not in {None, "", candidate.secret}:
         print_note(f"Commands use the key in {KEY_VARIABLE} instead, until you unset it.")
 
 
 def logout(server: Server = DEFAULT_SERVER) -> None:
     """Remove the saved key for a server. The key stays valid."""
-    from tocsin.cli.display.output import print_note
     from tocsin.node.logins import forget_key
 
     print_note("the key is forgotten" if forget_key(server) else f"no key is saved for {server}")
@@ -71,20 +64,16 @@ def logout(server: Server = DEFAULT_SERVER) -> None:
 
 def whoami(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show the current key and its permissions."""
-    from tocsin.cli.display.output import DetailView, print_json
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
+    with connect(server) as client:
         session = client.get("/session")
-        address = client.server
     if as_json:
         print_json(session)
         return
     view = DetailView()
-    view.add("Server", address)
+    view.add("Server", client.server)
     view.add("User" if session.get("user") else "Key", _describe_identity(session))
     if client.keys:
-        view.add("From", client.keys[0].place)
+        view.add("From", client.keys[0].source)
     view.add("Role", session["role"])
     view.add("Namespace", "all" if session["namespace"] == "*" else session["namespace"])
     if session.get("tags") is not None:
@@ -93,17 +82,16 @@ def whoami(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     view.print()
 
 
-def _prompt_for_key() -> "KeyCandidate":
-    from tocsin.cli.remote.key_choice import KeyCandidate
+def _prompt_for_key() -> KeyCandidate:
 
     if sys.stdin.isatty():
         return KeyCandidate(
             secret=str(typer.prompt("Key", hide_input=True)).strip(),
-            place="what you typed",
-            without="type another",
+            source="what you typed",
+            unset_hint="type another",
         )
     return KeyCandidate(
-        secret=sys.stdin.readline().strip(), place="standard input", without="send another"
+        secret=sys.stdin.readline().strip(), source="standard input", unset_hint="send another"
     )
 
 

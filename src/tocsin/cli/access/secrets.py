@@ -1,20 +1,29 @@
 """The ``tocsin secrets`` and ``signing`` commands, which manage secrets and the signing key."""
 
+import sys
 from pathlib import Path
 from typing import Annotated, Any
-from urllib.parse import quote
 
 import typer
+from rich.text import Text
 
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.display.output import (
+    ListTable,
+    print_json,
+    print_json_lines,
+    print_line,
+    print_note,
+)
+from tocsin.cli.files.text_input import read_input
+from tocsin.cli.remote.api import call_api, connect, resource_path
+from tocsin.cli.remote.errors import ApiError
 
 app = create_command_group("Manage the secrets that calls use.")
 signing_app = create_command_group("Manage the key that signs calls.")
 
-SecretName = Annotated[
-    str, typer.Argument(metavar="NAME", help="Name of the secret.", show_default=False)
-]
+SecretName = Annotated[str, typer.Argument(metavar="NAME", help="Name of the secret.")]
 
 
 @app.command("set")
@@ -38,8 +47,7 @@ def set_secret(
     overlap: Annotated[
         str | None,
         typer.Option(
-            metavar="DURATION",
-            help="For a signing key: how long the previous value also signs.",
+            metavar="DURATION", help="For a signing key: how long the previous value also signs."
         ),
     ] = None,
     server: Server = DEFAULT_SERVER,
@@ -49,35 +57,26 @@ def set_secret(
 
     A trailing newline is removed.
     """
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.remote.client import Client
-
     if source is not None and file is not None:
         raise typer.BadParameter("give either --source or --file")
-    body = {"value": _read_value(name, file)} if source is None else {"source": source}
+    body = {"value": _read_secret_value(name, file)} if source is None else {"source": source}
     if overlap is not None:
         body["overlap"] = overlap
-    with Client(server) as client:
-        response = client.exchange("PUT", _secret_path(name), body=body)
-    view = response.json()
+    with connect(server) as client:
+        response = client.exchange("PUT", resource_path("secrets", name), body=body)
+    result = response.json()
     if as_json:
-        print_json(view)
+        print_json(result)
         return
-    print(f"{'created' if response.status_code == 201 else 'updated'} {view['name']}")
-    print(f"used by {view['used_by']} jobs; write {{{{ secret.{view['name']} }}}}")
-    _warn_if_unavailable(view)
+    print(f"{'created' if response.status_code == 201 else 'updated'} {result['name']}")
+    print(f"used by {result['used_by']} jobs; write {{{{ secret.{result['name']} }}}}")
+    _warn_if_unavailable(result)
 
 
 @app.command("list")
 def list_secrets(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """List the secrets, without their values."""
-    from rich.text import Text
-
-    from tocsin.cli.display.output import ListTable, print_json_lines
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        items = client.get("/secrets")["items"]
+    items = call_api(server, "GET", "/secrets")["items"]
     if as_json:
         print_json_lines(items)
         return
@@ -111,15 +110,11 @@ def delete_secret(
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Delete a secret that no job uses."""
-    from tocsin.cli.display.output import print_line
-    from tocsin.cli.remote.client import ApiError, Client
-
-    with Client(server) as client:
-        try:
-            client.call("DELETE", _secret_path(name), params={"force": "true"} if force else None)
-        except ApiError as refused:
-            refused.message = refused.message.replace("force=true", "--force")
-            raise
+    try:
+        call_api(server, "DELETE", resource_path("secrets", name), params={"force": force or None})
+    except ApiError as error:
+        error.message = error.message.replace("force=true", "--force")
+        raise
     print_line(f"deleted {name}")
 
 
@@ -129,87 +124,67 @@ def rekey(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
 
     First give the new key to every node, before the old one: TOCSIN_SECRET_KEY=NEW,OLD.
     """
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        done = client.call("POST", "/secrets:rekey")
+    result = call_api(server, "POST", "/secrets:rekey")
     if as_json:
-        print_json(done)
+        print_json(result)
         return
-    print(f"re-encrypted {done['rekeyed']}; older master keys are no longer needed")
+    print(f"re-encrypted {result['rekeyed']}; older master keys are no longer needed")
 
 
 @signing_app.command("status")
 def signing_status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show the status of the signing key, without its value."""
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        view = client.get("/signing")
+    result = call_api(server, "GET", "/signing")
     if as_json:
-        print_json(view)
+        print_json(result)
         return
-    print(f"version {view['version']}, set {view['updated_at']}")
-    if view["previous_until"] is not None:
-        print(f"the key before signs as well until {view['previous_until']}")
+    print(f"version {result['version']}, set {result['updated_at']}")
+    if result["previous_until"] is not None:
+        print(f"the key before signs as well until {result['previous_until']}")
     print(
         "it was shown; `tocsin signing rotate` makes another one"
-        if view["shown"]
+        if result["shown"]
         else "nobody has seen it yet; `tocsin signing show` shows it once"
     )
 
 
 @signing_app.command("show")
-def show_signing(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
+def show_signing_key(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show the signing key, once."""
-    _print_key("/signing:reveal", {}, server, as_json=as_json)
+    _print_signing_key("/signing:reveal", {}, server, as_json=as_json)
 
 
 @signing_app.command("rotate")
-def rotate_signing(
+def rotate_signing_key(
     overlap: Annotated[
-        str,
-        typer.Option(metavar="DURATION", help="How long the previous key also signs."),
+        str, typer.Option(metavar="DURATION", help="How long the previous key also signs.")
     ] = "24h",
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Create a new signing key and print it."""
-    _print_key("/signing:rotate", {"overlap": overlap}, server, as_json=as_json)
+    _print_signing_key("/signing:rotate", {"overlap": overlap}, server, as_json=as_json)
 
 
-def _print_key(path: str, body: dict[str, str], server: str, *, as_json: bool) -> None:
-    from tocsin.cli.display.output import print_json, print_note
-    from tocsin.cli.remote.client import Client
+def _print_signing_key(path: str, body: dict[str, str], server: str, *, as_json: bool) -> None:
 
-    with Client(server) as client:
-        view = client.call("POST", path, body=body or None)
+    result = call_api(server, "POST", path, body=body or None)
     if as_json:
-        print_json(view)
+        print_json(result)
         return
-    print(view["secret"])
-    if view["previous_until"] is not None:
-        print_note(f"the key before signs as well until {view['previous_until']}")
+    print(result["secret"])
+    if result["previous_until"] is not None:
+        print_note(f"the key before signs as well until {result['previous_until']}")
     print_note("it is not shown again")
 
 
 def _warn_if_unavailable(secret: dict[str, Any]) -> None:
-    from tocsin.cli.display.output import print_note
 
     if secret.get("error"):
         print_note(f"warning: cannot read {secret['name']}: {secret['error']}")
 
 
-def _secret_path(name: str) -> str:
-    return f"/secrets/{quote(name, safe='')}"
-
-
-def _read_value(name: str, file: Path | None) -> str:
-    import sys
-
-    from tocsin.cli.files.text_input import read_input
+def _read_secret_value(name: str, file: Path | None) -> str:
 
     if file is None and sys.stdin.isatty():
         return str(typer.prompt(f"Value of {name}", hide_input=True, confirmation_prompt=True))

@@ -1,15 +1,19 @@
-"""Terminal output for incidents and alert configuration."""
+"""Terminal output for incidents, alert settings and credentials."""
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeAlias
 
 from rich.text import Text
 
 from tocsin.cli.common.times import format_relative_time, now_ms
-from tocsin.cli.display.output import DetailView, ListTable, console, format_timestamp, one_line
-
-Item: TypeAlias = Mapping[str, Any]
-Cells: TypeAlias = Sequence[str | Text]
+from tocsin.cli.display.output import (
+    Cells,
+    DetailView,
+    Item,
+    ListTable,
+    console,
+    format_timestamp,
+    single_line,
+)
 
 
 def print_incident(incident: Item) -> None:
@@ -36,12 +40,12 @@ def print_incident(incident: Item) -> None:
     table.print()
     for subject in incident["subjects"]:
         out.print()
-        _print_subject(subject, now)
+        _print_affected_resource(subject, now)
     if more := incident["subject_count"] - len(incident["subjects"]):
         out.print(f"\nand {more:,} more")
 
 
-def _print_subject(subject: Item, now: int) -> None:
+def _print_affected_resource(subject: Item, now: int) -> None:
     streak = f", {subject['count']:,} in a row" if subject["count"] > 1 else ""
     table = DetailView()
     table.add(subject["kind"].capitalize(), Text(subject["name"], style="bold"))
@@ -51,16 +55,16 @@ def _print_subject(subject: Item, now: int) -> None:
         table.add("Set aside" if subject["set_aside"] else "Recovered", format_timestamp(at, now))
     for field in ("error", "host", "hint", "changed", "owner"):
         if subject.get(field):
-            table.add(field.capitalize(), one_line(subject[field]))
+            table.add(field.capitalize(), single_line(subject[field]))
     for index, line in enumerate((subject.get("output") or "").splitlines()):
-        table.add("" if index else "Output", one_line(line))
+        table.add("" if index else "Output", single_line(line))
     for link in subject["links"]:
-        table.add("Link", one_line(f"{link['title']}: {link['url']}"))
+        table.add("Link", single_line(f"{link['title']}: {link['url']}"))
     table.print()
 
 
-def print_settings(kind: str, items: Sequence[Item]) -> None:
-    """Print a table of one kind of configuration. Rules are in evaluation order."""
+def print_resource_table(kind: str, items: Sequence[Item]) -> None:
+    """Print a table of channels, rules or similar resources, sorted by position and name."""
     headers, cells = _TABLES[kind]
     table = ListTable("NAME", *headers, flexible=(*reversed(headers), "NAME"))
     for one in sorted(items, key=lambda one: (one.get("position", 0), one["name"])):
@@ -75,7 +79,7 @@ def _format_channel_row(one: Item) -> Cells:
     if last is None:
         state = Text("none yet", style="dim")
     elif last["error"]:
-        state = Text(one_line(f"failed: {last['error']}"), style="red")
+        state = Text(single_line(f"failed: {last['error']}"), style="red")
     else:
         state = Text(f"arrived {format_relative_time(last['at'], now_ms())}")
     return one["kind"], "yes" if one["default"] else "no", state
@@ -102,37 +106,37 @@ def _format_silence_row(one: Item) -> Cells:
         state = (
             f"begins {format_relative_time(one['next_at'], now_ms())}" if one["next_at"] else "over"
         )
-    return _format_scope(one["when"]), state, one["passes"] or "nothing", one_line(one["reason"])
+    return _format_scope(one["when"]), state, one["passes"] or "nothing", single_line(one["reason"])
 
 
 def _format_board_row(one: Item) -> Cells:
-    error = Text(one_line(one.get("error") or ""), style="red")
+    error = Text(single_line(one.get("error") or ""), style="red")
     return one["channel"], f"{one['window']} {one['timezone']}", _format_scope(one), error
 
 
 def _format_digest_row(one: Item) -> Cells:
-    error = Text(one_line(one["error"] or ""), style="red")
-    following = format_relative_time(one["next_at"], now_ms()) if one["next_at"] else ""
+    error = Text(single_line(one["error"] or ""), style="red")
+    following = format_relative_time(one["next_at"], now_ms())
     return one["channel"], one["every"], _format_scope(one), following, error
 
 
-def _credential(one: Item) -> Cells:
-    expiry = format_relative_time(one["expires_at"], now_ms()) if one["expires_at"] else ""
-    error = Text(one_line(one["error"] or ""), style="red")
-    return one["type"], one_line(" ".join(one["origins"])), expiry, error
+def _format_credential_row(one: Item) -> Cells:
+    expiry = format_relative_time(one["expires_at"], now_ms())
+    error = Text(single_line(one["error"] or ""), style="red")
+    return one["type"], single_line(" ".join(one["origins"])), expiry, error
 
 
 def _format_scope(when: Item) -> str:
     kinds = [f"{kind}s" for kind in when.get("kinds", ())]
     tags = [f"tag:{tag}" for tag in when["tags"]]
-    return one_line(" ".join((*kinds, *when.get("names", ()), *tags))) or "all"
+    return single_line(" ".join((*kinds, *when.get("names", ()), *tags))) or "all"
 
 
 _TABLES: Mapping[str, tuple[Sequence[str], Callable[[Item], Cells]]] = {
     "channel": (("KIND", "DEFAULT", "LAST MESSAGE"), _format_channel_row),
     "rule": (("FOR", "NOTIFIES", "SETTINGS"), _format_rule_row),
     "silence": (("FOR", "STATE", "PASSES", "REASON"), _format_silence_row),
-    "credential": (("TYPE", "ORIGINS", "EXPIRES", "ERROR"), _credential),
+    "credential": (("TYPE", "ORIGINS", "EXPIRES", "ERROR"), _format_credential_row),
     "board": (("CHANNEL", "WINDOW", "FOR", "ERROR"), _format_board_row),
     "digest": (("CHANNEL", "EVERY", "FOR", "NEXT", "ERROR"), _format_digest_row),
 }

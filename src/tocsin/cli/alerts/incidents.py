@@ -2,18 +2,27 @@
 
 from collections.abc import Mapping
 from typing import Annotated, Any
-from urllib.parse import quote
 
 import typer
+from rich.text import Text
 
+from tocsin.cli.alerts.display import print_incident
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.common.times import now_ms
+from tocsin.cli.display.output import (
+    ListTable,
+    format_age,
+    print_json_lines,
+    print_line,
+    single_line,
+)
+from tocsin.cli.remote.api import call_api, resource_path
+from tocsin.cli.remote.operations import show_item
 
 app = create_command_group("Inspect, acknowledge, silence, retry and close incidents.")
 
-Ref = Annotated[
-    str, typer.Argument(metavar="NUMBER", help="Number or id of the incident.", show_default=False)
-]
+IncidentRef = Annotated[str, typer.Argument(metavar="NUMBER", help="Number or id of the incident.")]
 
 
 @app.command("list")
@@ -23,14 +32,8 @@ def list_incidents(
     as_json: AsJson = False,
 ) -> None:
     """List the open incidents, newest first."""
-    from rich.text import Text
-
-    from tocsin.cli.common.times import now_ms
-    from tocsin.cli.display.output import ListTable, format_age, one_line, print_json_lines
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        items = client.get("/incidents", open=None if every else "true")["items"]
+    params = {"open": None if every else "true"}
+    items = call_api(server, "GET", "/incidents", params=params)["items"]
     if as_json:
         print_json_lines(items)
         return
@@ -47,41 +50,34 @@ def list_incidents(
             Text(incident_title(one), style=style),
             format_age(one["opened_at"], now),
             "closed" if one["closed_at"] else "acknowledged" if one["acknowledged_at"] else "open",
-            one_line(reason),
+            single_line(reason),
         )
     table.print("nothing is down")
 
 
 @app.command("show")
-def show(ref: Ref, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
+def show(ref: IncidentRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show what is down in an incident, since when, and why."""
-    from tocsin.cli.alerts.display import print_incident
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        incident = client.get(f"/incidents/{quote(ref, safe='')}")
-    if as_json:
-        print_json(incident)
-    else:
-        print_incident(incident)
+    show_item(server, resource_path("incidents", ref), print_incident, as_json=as_json)
 
 
 @app.command("acknowledge")
-def acknowledge(ref: Ref, server: Server = DEFAULT_SERVER) -> None:
+def acknowledge(ref: IncidentRef, server: Server = DEFAULT_SERVER) -> None:
     """Acknowledge an incident: suspend reminders and escalations for a day."""
-    _post_action(ref, "acknowledge", "acknowledged", server)
+    incident = _post_action(server, ref, "acknowledge")
+    print_line(f"acknowledged incident {incident['number']}: {incident_title(incident)}")
 
 
 @app.command("close")
-def close(ref: Ref, server: Server = DEFAULT_SERVER) -> None:
+def close(ref: IncidentRef, server: Server = DEFAULT_SERVER) -> None:
     """Close an incident. Another failure opens a new one."""
-    _post_action(ref, "close", "closed", server)
+    incident = _post_action(server, ref, "close")
+    print_line(f"closed incident {incident['number']}: {incident_title(incident)}")
 
 
 @app.command("silence")
 def silence(
-    ref: Ref,
+    ref: IncidentRef,
     duration: Annotated[
         str, typer.Option("--for", metavar="DURATION", help="How long; up to 7d.")
     ] = "1h",
@@ -89,21 +85,14 @@ def silence(
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Silence the alerts of everything that is down in an incident."""
-    from tocsin.cli.display.output import print_line
-    from tocsin.cli.remote.client import Client
-
     body = {"duration": duration, "reason": reason}
-    with Client(server) as client:
-        created = client.call("POST", f"/incidents/{quote(ref, safe='')}/silence", body=body)[
-            "items"
-        ]
-    for one in created:
+    for one in _post_action(server, ref, "silence", body)["items"]:
         print_line(f"silenced until {one['ends_at']}: {one['name']}")
 
 
 @app.command("retry")
 def retry(
-    ref: Ref,
+    ref: IncidentRef,
     latest: Annotated[bool, typer.Option("--latest", help="Only each job's last failure.")] = False,
     interval: Annotated[
         str, typer.Option(metavar="DURATION", help="Time between two retries; up to 1m.")
@@ -112,27 +101,20 @@ def retry(
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Retry the executions that failed during an incident, oldest first."""
-    from tocsin.cli.display.output import print_line
-    from tocsin.cli.remote.client import Client
-
     body = {"latest_only": latest, "interval": interval, "dry_run": dry_run}
-    with Client(server) as client:
-        result = client.call("POST", f"/incidents/{quote(ref, safe='')}/retry", body=body)
+    result = _post_action(server, ref, "retry", body)
     if dry_run:
         print_line(f"to retry: {result['found']:,} (at most once: {result['at_most_once']:,})")
     else:
         print_line(f"retries scheduled: {result['started']:,}, one every {interval}")
+    if result["left_out"]:
+        print_line(f"not scheduled, because their jobs' queues are full: {result['left_out']:,}")
     if result["more"] or result["left_out"]:
         print_line("more remain; run this again when these have finished")
 
 
-def _post_action(ref: str, verb: str, done: str, server: str) -> None:
-    from tocsin.cli.display.output import print_line
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        after = client.call("POST", f"/incidents/{quote(ref, safe='')}/{verb}")
-    print_line(f"{done} incident {after['number']}: {incident_title(after)}")
+def _post_action(server: str, ref: str, action: str, body: Any = None) -> Any:
+    return call_api(server, "POST", resource_path("incidents", ref, action), body=body)
 
 
 def incident_title(incident: Mapping[str, Any]) -> str:

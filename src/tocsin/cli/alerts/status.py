@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 
-def alerting_problems(alerting: Mapping[str, Any]) -> list[str]:
+def describe_delivery_problems(alerting: Mapping[str, Any]) -> list[str]:
     """Return a message for each alert delivery problem in a ``GET /alerting`` response."""
     problems = []
     if count := alerting["undeliverable_count"]:

@@ -1,1 +1,1 @@
-"""Definitions as code: the commands ``apply`` and ``export``."""
+"""The ``apply`` and ``export`` commands, which keep resource definitions in files."""

@@ -5,16 +5,18 @@ from typing import Annotated
 
 import typer
 
+from tocsin.cli.apply.results import ApplyResult
+from tocsin.cli.common.failure import ExitCode, usage_error
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.display.output import print_json_lines, print_note
+from tocsin.cli.plan.steps import PlanAction
+from tocsin.cli.remote.api import connect
 
 
 def apply(
     *,
     files: Annotated[
-        list[str] | None,
-        typer.Argument(
-            metavar="FILE", help="YAML or JSON; - is standard input.", show_default=False
-        ),
+        list[str] | None, typer.Argument(metavar="FILE", help="YAML or JSON; - is standard input.")
     ] = None,
     file: Annotated[
         list[str] | None,
@@ -50,10 +52,6 @@ def apply(
     tocsin apply tocsin.yaml --plan
     """
     from tocsin.cli.apply.file import APPLY_TIMEOUT, fail_if_any_failed, progress_bar
-    from tocsin.cli.apply.results import ApplyResult
-    from tocsin.cli.common.failure import ExitCode
-    from tocsin.cli.display.output import print_json_lines, print_note
-    from tocsin.cli.jobs.definition import option_error
     from tocsin.cli.plan.channels import delivery_warning
     from tocsin.cli.plan.current import CurrentState
     from tocsin.cli.plan.desired import read_desired_state
@@ -61,22 +59,20 @@ def apply(
     from tocsin.cli.plan.owners import Ownership
     from tocsin.cli.plan.planning import make_plan
     from tocsin.cli.plan.render import print_plan, print_results
-    from tocsin.cli.plan.steps import PlanAction
-    from tocsin.cli.remote.client import Client
 
     paths = [*(files or ()), *(file or ())]
     if not paths:
-        raise option_error("missing file: tocsin apply tocsin.yaml")
+        raise usage_error("missing file: tocsin apply tocsin.yaml")
     desired = read_desired_state(paths, owner)
     if (prune or take_over) and desired.owner is None:
         option = "--prune" if prune else "--take-over"
-        raise option_error(
+        raise usage_error(
             f"{option} needs to know whose files these are: --owner NAME, or `owner: NAME`"
         )
-    with Client(server, timeout=APPLY_TIMEOUT) as client:
+    with connect(server, timeout=APPLY_TIMEOUT) as client:
         current = CurrentState(client)
         ownership = Ownership(current, desired.owner)
-        removed = ownership.removed(desired)
+        removed = ownership.plan_deletions(desired)
         steps = make_plan(
             current, desired, ownership, removed if prune else (), take_over=take_over
         )
@@ -89,10 +85,12 @@ def apply(
             print_plan(steps)
         if warning := delivery_warning(current, steps):
             print_note(f"warning: {warning}")
-        changing = [step for step in steps if step.act not in {PlanAction.KEEP, PlanAction.REFUSE}]
+        changing = [
+            step for step in steps if step.action not in {PlanAction.KEEP, PlanAction.REFUSE}
+        ]
         done: list[ApplyResult] = []
         if not (dry_run or check):
-            if any(step.act is PlanAction.DELETE for step in steps) and not yes:
+            if any(step.action is PlanAction.DELETE for step in steps) and not yes:
                 _confirm_deletions()
             with progress_bar(len(changing), quiet=as_json) as advance:
                 done = execute_plan(current, steps, desired.paused, advance)
@@ -104,12 +102,12 @@ def apply(
         )
     elif not (dry_run or check):
         print_results(steps, done)
-    refused = [
+    error = [
         ApplyResult.rejected(step.name, step.singular_kind, step.failure)
         for step in steps
         if step.failure
     ]
-    fail_if_any_failed(done or refused)
+    fail_if_any_failed(done or error)
     if check and changing:
         raise typer.Exit(int(ExitCode.DIFFERS))
 

@@ -1,14 +1,16 @@
 """Local validation of a job definition and comparison with the stored job, without saving."""
 
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from tocsin.cli.apply.results import ApplyOutcome, ApplyResult
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.apply.results import ApplyOutcome, ApplyResult, Definition
+from tocsin.cli.common.failure import validation_error
 from tocsin.cli.common.times import now_ms
-
-if TYPE_CHECKING:
-    from tocsin.domain.errors import InvalidInput
+from tocsin.cli.display.output import Item
+from tocsin.domain.codec import spec_to_json
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.job import JobSpec
+from tocsin.domain.schedule import schedule_from_json
 
 _SERVER_DEFAULTED = {
     "target.timeout",
@@ -19,7 +21,24 @@ _SERVER_DEFAULTED = {
     "retry.jitter",
     "misfire.policy",
 }
-"""Fields whose default is a server setting, so they are not compared if omitted."""
+"""Job fields whose default is a server setting. They are not compared if a file omits them."""
+
+
+def validate_job(definition: Definition, before: Item | None) -> JobSpec:
+    """Validate the new definition of the stored job ``before``, using the server's rules.
+
+    Raises ``CommandFailed`` for an invalid definition.
+    """
+    from tocsin.services.jobs.definitions import JobDefaults, read_definition
+
+    previous = None if before is None else schedule_from_json(before["schedule"])
+    try:
+        parsed = read_definition(
+            definition, defaults=JobDefaults(), now=now_ms(), previous=previous
+        )
+    except InvalidInput as error:
+        raise validation_error("the definition is not valid", error) from None
+    return parsed.spec
 
 
 def find_changed_fields(definition: dict[str, Any], before: Mapping[str, Any] | None) -> list[str]:
@@ -27,33 +46,25 @@ def find_changed_fields(definition: dict[str, Any], before: Mapping[str, Any] | 
 
     Raises ``CommandFailed`` for an invalid definition.
     """
-    from tocsin.domain.codec import spec_to_json
-    from tocsin.domain.errors import InvalidInput
-    from tocsin.domain.schedule import schedule_from_json
-    from tocsin.services.jobs.definitions import JobDefaults, read_definition
-
-    previous = None if before is None else schedule_from_json(before["schedule"])
-    try:
-        read = read_definition(definition, defaults=JobDefaults(), now=now_ms(), previous=previous)
-    except InvalidInput as error:
-        raise invalid_definition_error(error) from None
+    spec = validate_job(definition, before)
     if before is None:
         return []
-    after = spec_to_json(read.spec)
-    given = dict(flatten_fields(definition))
-    old, new = (
-        dict(flatten_fields(_strip_read_only_fields(before))),
-        dict(flatten_fields(after)),
-    )
+    defined = dict(flatten_fields(definition))
+    old = dict(flatten_fields(_strip_read_only_fields(before)))
+    new = dict(flatten_fields(spec_to_json(spec)))
     return [
         name
         for name in sorted(old.keys() | new.keys())
-        if old.get(name) != new.get(name) and not (name in _SERVER_DEFAULTED and name not in given)
+        if old.get(name) != new.get(name)
+        and not (name in _SERVER_DEFAULTED and name not in defined)
     ]
 
 
 def compare_locally(job: dict[str, Any], before: Mapping[str, Any] | None) -> ApplyResult:
-    """Plan a job that the server cannot compare until its dependencies exist."""
+    """Compare a job definition with the stored job, without asking the server.
+
+    The server would reject a job whose secret, pool or credential has not been created yet.
+    """
     if before is None:
         return ApplyResult(name=job["name"], outcome=ApplyOutcome.CREATED)
     changes = find_changed_fields(job, before)
@@ -62,31 +73,19 @@ def compare_locally(job: dict[str, Any], before: Mapping[str, Any] | None) -> Ap
     )
 
 
-def invalid_definition_error(error: "InvalidInput") -> CommandFailed:
-    """Convert validation errors to a usage error."""
-    return CommandFailed(
-        "the definition is not valid",
-        exit_code=ExitCode.USAGE,
-        details=[f"{problem.field}: {problem.message}" for problem in error.problems],
-    )
-
-
-def _strip_read_only_fields(shown: Mapping[str, Any]) -> dict[str, Any]:
-    """Strip the read-only fields from a job response."""
-    from tocsin.domain.job import JobSpec
-
-    job = {name: value for name, value in shown.items() if name in JobSpec.__struct_fields__}
+def _strip_read_only_fields(response: Mapping[str, Any]) -> dict[str, Any]:
+    job = {name: value for name, value in response.items() if name in JobSpec.__struct_fields__}
     job["schedule"] = {
-        name: value for name, value in shown["schedule"].items() if name != "description"
+        name: value for name, value in response["schedule"].items() if name != "description"
     }
     return job
 
 
 def flatten_fields(value: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield each field's dotted path and value."""
+    """Yield the dotted path and value of each field in a nested definition, skipping nulls."""
     for name, item in value.items():
-        place = f"{prefix}{name}"
-        if isinstance(item, dict) and place not in ("target.body", "metadata", "target.headers"):
-            yield from flatten_fields(item, f"{place}.")
+        path = f"{prefix}{name}"
+        if isinstance(item, dict) and path not in ("target.body", "metadata", "target.headers"):
+            yield from flatten_fields(item, f"{path}.")
         elif item is not None:
-            yield place, item
+            yield path, item

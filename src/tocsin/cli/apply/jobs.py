@@ -1,22 +1,23 @@
-"""Saving of job definitions: compares them with the server's, then sends changes in batches."""
+"""Compare job definitions with those on the server, and save the changed ones in batches."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from tocsin.cli.apply.legacy import LegacyApplier
-from tocsin.cli.apply.results import ApplyOutcome, ApplyResult
-from tocsin.cli.remote.client import ApiError, Client, error_from_problem
-
-Definition = dict[str, Any]
+from tocsin.cli.apply.legacy import OldServerApplier
+from tocsin.cli.apply.results import ApplyOutcome, ApplyResult, Definition
+from tocsin.cli.remote.client import Client
+from tocsin.cli.remote.errors import ApiError
 
 BATCH = 1_000
-"""Jobs per request; a full batch of changes can take seconds."""
+"""The number of jobs sent in one request. Saving a full batch can take seconds."""
 
 NO_ROUTE = (404, 405)
-"""Statuses from servers without the bulk upsert route."""
+"""HTTP statuses that mean the server is too old to have the bulk upsert route."""
 
 BATCH_TOO_LARGE = (413, 422)
-"""Statuses from servers with a smaller batch limit."""
+"""HTTP statuses with which a server rejects a batch that exceeds its size limit."""
+
+_TO_SEND = (ApplyOutcome.CREATED, ApplyOutcome.UPDATED)
 
 
 def apply_jobs(
@@ -26,69 +27,48 @@ def apply_jobs(
 
     The progress callback ``advance`` is called after each job.
     """
+    results: dict[str, ApplyResult] = {}
     try:
-        return _BatchApplier(client, advance, dry_run=dry_run).run(jobs)
-    except ApiError as refused:
-        if refused.status not in NO_ROUTE:
+        for result in _send_in_batches(client, "POST", "/jobs:compare", jobs):
+            results[result.name] = result
+            if dry_run or result.outcome not in _TO_SEND:
+                advance()
+        changed = [] if dry_run else [j for j in jobs if results[j["name"]].outcome in _TO_SEND]
+        for result in _send_in_batches(client, "PUT", "/jobs:batch", changed):
+            results[result.name] = result
+            advance()
+    except ApiError as error:
+        if error.status not in NO_ROUTE:
             raise
-    return LegacyApplier(client, advance, dry_run=dry_run).run(jobs)
+        return OldServerApplier(client, advance, dry_run=dry_run).apply(jobs)
+    return [results[job["name"]] for job in jobs]
 
 
-class _BatchApplier:
-    def __init__(self, client: Client, advance: Callable[[], object], *, dry_run: bool) -> None:
-        self._client = client
-        self._advance = advance
-        self._dry_run = dry_run
-
-    def run(self, jobs: Sequence[Definition]) -> list[ApplyResult]:
-        results = self._send_batches("POST", "/jobs:compare", jobs)
-        if not self._dry_run:
-            differing = [job for job in jobs if results[job["name"]].outcome in _TO_SEND]
-            results |= self._send_batches("PUT", "/jobs:batch", differing)
-        return [results[job["name"]] for job in jobs]
-
-    def _send_batches(
-        self, method: str, path: str, jobs: Sequence[Definition]
-    ) -> dict[str, ApplyResult]:
-        """Send jobs in batches and return the results by name."""
-        results: dict[str, ApplyResult] = {}
-        for start in range(0, len(jobs), BATCH):
-            batch = jobs[start : start + BATCH]
-            for job, item in zip(batch, self._send_batch(method, path, batch), strict=True):
-                applied = results[job["name"]] = _parse_result(job["name"], item)
-                if method == "PUT" or self._dry_run or applied.outcome not in _TO_SEND:
-                    self._advance()
-        return results
-
-    def _send_batch(
-        self, method: str, path: str, jobs: Sequence[Definition]
-    ) -> list[dict[str, Any]]:
-        try:
-            items: list[dict[str, Any]] = self._client.call(method, path, body={"jobs": jobs})[
-                "items"
-            ]
-        except ApiError as refused:
-            if refused.status not in BATCH_TOO_LARGE:
-                raise
-            if len(jobs) == 1:
-                return [{"status": refused.status, "problem": refused.problem}]
-        else:
-            return items
-        half = len(jobs) // 2
-        return [
-            part
-            for some in (jobs[:half], jobs[half:])
-            for part in self._send_batch(method, path, some)
-        ]
+def _send_in_batches(
+    client: Client, method: str, path: str, jobs: Sequence[Definition]
+) -> Iterator[ApplyResult]:
+    for start in range(0, len(jobs), BATCH):
+        batch = jobs[start : start + BATCH]
+        for job, item in zip(batch, _send_batch(client, method, path, batch), strict=True):
+            yield _parse_result(job["name"], item)
 
 
-_TO_SEND = (ApplyOutcome.CREATED, ApplyOutcome.UPDATED)
+def _send_batch(client: Client, method: str, path: str, jobs: Sequence[Definition]) -> list[Any]:
+    """Send jobs and return their results; a batch that is too large is split in two."""
+    try:
+        return list(client.call(method, path, body={"jobs": jobs})["items"])
+    except ApiError as error:
+        if error.status not in BATCH_TOO_LARGE:
+            raise
+        if len(jobs) == 1:
+            return [{"status": error.status, "problem": error.problem}]
+    halves = jobs[: len(jobs) // 2], jobs[len(jobs) // 2 :]
+    return [item for half in halves for item in _send_batch(client, method, path, half)]
 
 
 def _parse_result(name: str, item: dict[str, Any]) -> ApplyResult:
     if problem := item.get("problem"):
-        failure = error_from_problem(item["status"], problem)
-        return ApplyResult(name=name, outcome=ApplyOutcome.FAILED, failure=failure)
+        return ApplyResult.rejected(name, "job", ApiError(item["status"], problem))
     return ApplyResult(
         name=name,
         outcome=ApplyOutcome(item["result"]),

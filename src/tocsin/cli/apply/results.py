@@ -1,15 +1,18 @@
 """Results of applying a file's jobs and monitors."""
 
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
 from tocsin.cli.common.failure import CommandFailed
 
+Definition = dict[str, Any]
+"""The definition of one resource, such as a job, as it was read from a YAML or JSON file."""
+
 
 class ApplyOutcome(StrEnum):
-    """The effect of applying a resource."""
+    """What ``tocsin apply`` did to one resource."""
 
     CREATED = "created"
     UPDATED = "updated"
@@ -26,23 +29,28 @@ class ApplyResult:
     kind: str = "job"
     outcome: ApplyOutcome
     changes: Sequence[str] = ()
-    """The fields that differ from before."""
-    failure: CommandFailed | None = field(default=None)
+    """The names of the fields that changed."""
+    failure: CommandFailed | None = None
     id: str | None = None
     """The resource's id, if known."""
 
     @classmethod
     def rejected(cls, name: str, kind: str, failure: CommandFailed) -> "ApplyResult":
-        """Create a failed result."""
+        """Create the result for a resource that could not be applied."""
         return cls(name=name, kind=kind, outcome=ApplyOutcome.FAILED, failure=failure)
 
     def to_json(self) -> dict[str, Any]:
         """Return the result as a dictionary for ``--json`` output."""
-        shown: dict[str, Any] = {"name": self.name, "result": self.outcome.value}
+        fields: dict[str, Any] = {"name": self.name, "result": self.outcome.value}
         if self.kind != "job":
-            shown["kind"] = self.kind
+            fields["kind"] = self.kind
         if self.changes:
-            shown["changes"] = list(self.changes)
+            fields["changes"] = list(self.changes)
         if self.failure is not None:
-            shown["error"] = getattr(self.failure, "problem", {"detail": self.failure.message})
-        return shown
+            fields["error"] = self.failure.problem
+        return fields
+
+
+def format_totals(counts: Mapping[ApplyOutcome, int]) -> str:
+    """Format the number of resources with each outcome, such as ``2 created, 1 failed``."""
+    return ", ".join(f"{counts[outcome]} {outcome}" for outcome in ApplyOutcome if counts[outcome])

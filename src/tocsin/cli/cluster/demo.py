@@ -45,7 +45,7 @@ class _DemoNode:
             )
         print_line(f"{self.name} starts at {self.url}, pid {self.process.pid}")
 
-    def supervise(self) -> None:
+    def restart_if_stopped(self) -> None:
         """Restart a killed or stopped node; raise ``CommandFailed`` if it exited with an error."""
         code = self.process.poll()
         if code is None:
@@ -65,7 +65,7 @@ class _DemoNode:
 
 
 def run_demo(port: int, cluster_port: int) -> None:
-    """Run the nodes until interrupted, and print each change of leader."""
+    """Run a three-node demo cluster until interrupted, and print each change of leader."""
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
     key = f"tcs_{secrets.token_hex(16)}"
@@ -89,11 +89,11 @@ def run_demo(port: int, cluster_port: int) -> None:
             sys.stdout.flush()
             time.sleep(0.5)
             for node in nodes:
-                node.supervise()
+                node.restart_if_stopped()
                 with suppress(httpx.HTTPError):
                     if node is not leader and _is_leader(http, node):
                         if leader is None:
-                            _add_job(http, node, key)
+                            _create_demo_job(http, node, key)
                         leader = node
                         print_line(f"{node.name} leads. To fail over: kill -9 {node.process.pid}")
 
@@ -104,7 +104,7 @@ def _is_leader(http: httpx.Client, node: _DemoNode) -> bool:
     return bool(cluster["replication"]["leader"] == node.name)
 
 
-def _add_job(http: httpx.Client, node: _DemoNode, key: str) -> None:
+def _create_demo_job(http: httpx.Client, node: _DemoNode, key: str) -> None:
     job = {"schedule": {"every": "1s"}, "target": {"log": "tick"}, "misfire": {"policy": "all"}}
     http.put(f"{node.url}/api/v1/jobs/tick", json=job).raise_for_status()
     print_line("The job 'tick' fires every second. Watch it on any node:")

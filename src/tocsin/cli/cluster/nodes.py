@@ -3,28 +3,21 @@
 from collections.abc import Mapping
 from typing import Any
 
+from rich.text import Text
+
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.common.times import format_time_span
+from tocsin.cli.display.output import ListTable, format_state, print_json_lines, print_note
+from tocsin.cli.remote.api import call_api
 
 app = create_command_group("Inspect the nodes of the cluster.")
-
-
-@app.callback()
-def _keep_as_command_group() -> None:
-    """Keep ``list`` a subcommand; typer collapses groups with one command."""
 
 
 @app.command("list")
 def list_nodes(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """List the nodes with their leases and load."""
-    from rich.text import Text
-
-    from tocsin.cli.common.times import format_span
-    from tocsin.cli.display.output import ListTable, format_state, print_json_lines, print_note
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        nodes = client.get("/cluster").get("nodes") or []
+    nodes = call_api(server, "GET", "/cluster").get("nodes") or []
     if as_json:
         print_json_lines(nodes)
         return
@@ -37,17 +30,17 @@ def list_nodes(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None
     lapsed = 0
     for node in nodes:
         lease, load = node.get("lease") or {}, node.get("load") or {}
-        word = str(lease.get("state") or "unknown")
-        lapsed += word == "lapsed"
+        state = str(lease.get("state") or "unknown")
+        lapsed += state == "lapsed"
         table.add(
             Text(str(node.get("name")), style="bold" if node.get("this") else ""),
-            format_state(word),
+            format_state(state),
             _format_lease_end(lease),
             _format_load(load, "in_flight"),
             _format_load(load, "held"),
             _format_clock_offset(node.get("clock_offset_ms")),
             str(node.get("version") or ""),
-            format_span(node.get("uptime_ms") or 0),
+            format_time_span(node.get("uptime_ms") or 0),
             str(node.get("address") or ""),
         )
     table.print("no node holds a lease: nothing fires")
@@ -60,18 +53,18 @@ def list_nodes(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None
 
 def _format_lease_end(lease: Mapping[str, Any]) -> str:
     """Format a node lease's expiry relative to now, such as ``in 4.6s`` or ``12s ago``."""
-    from tocsin.cli.common.times import format_span
-
     remaining = lease.get("remaining_ms")
     if not isinstance(remaining, int):
         return ""
     # Leases last only seconds, so show tenths of a second.
-    span = f"{abs(remaining) / 1_000:.1f}s" if abs(remaining) < 10_000 else format_span(remaining)
+    span = (
+        f"{abs(remaining) / 1_000:.1f}s" if abs(remaining) < 10_000 else format_time_span(remaining)
+    )
     return f"in {span}" if remaining >= 0 else f"{span} ago"
 
 
 def _format_load(load: Mapping[str, Any], name: str) -> str:
-    """Format usage and limit as ``12/1,000``; empty if not reported."""
+    """Format a node's current load and its limit as ``12/1,000``; empty if it reports none."""
     level, limit = load.get(name), load.get(f"max_{name}")
     if not isinstance(level, int):
         return ""

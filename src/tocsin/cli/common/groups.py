@@ -1,4 +1,4 @@
-"""Command groups with aliases and suggestions for other tools' command names."""
+"""Command groups that accept aliases, and suggest a command when an unknown one is typed."""
 
 from difflib import get_close_matches
 from typing import Any
@@ -6,12 +6,12 @@ from typing import Any
 import typer
 from typer.core import TyperGroup
 
-HELP = ["-h", "--help"]
+HELP_OPTIONS = ["-h", "--help"]
 
-READ_PANEL = "Look"
+READ_PANEL = "Inspect"
 WRITE_PANEL = "Define"
-CONTROL_PANEL = "Steer"
-"""The panels in the help of a group."""
+CONTROL_PANEL = "Control"
+"""The headings under which a group's help lists its commands."""
 
 ALIASES = {
     "ls": "list",
@@ -35,7 +35,7 @@ ALIASES = {
     "node": "nodes",
     "key": "keys",
 }
-"""Command aliases, hidden from the help. A real command of that name wins."""
+"""Alternative command names, hidden from the help. A real command takes precedence."""
 
 COMMAND_HINTS = {
     "logs": "executions tail JOB",
@@ -44,7 +44,7 @@ COMMAND_HINTS = {
     "start": "jobs resume JOB' or 'tocsin jobs trigger JOB",
     "stop": "jobs pause JOB' or 'tocsin jobs cancel JOB",
 }
-"""Suggestions for unknown command names."""
+"""The command to suggest when a user types a command name from another tool."""
 
 MONITOR_COMMAND_HINTS = {
     "logs": "monitors output MONITOR",
@@ -53,9 +53,9 @@ MONITOR_COMMAND_HINTS = {
     "start": "monitors resume MONITOR",
     "stop": "monitors pause MONITOR' or 'tocsin monitors cancel MONITOR",
 }
-"""Suggestions under ``tocsin monitors``."""
+"""The command to suggest for an unknown subcommand of ``tocsin monitors``."""
 
-OPTIONS = {
+OPTION_HINTS = {
     "-o": "--json",
     "--output": "--json",
     "--format": "--json",
@@ -70,7 +70,7 @@ OPTIONS = {
 
 
 class AliasGroup(TyperGroup):
-    """A command group that accepts aliases and hides the type of flags in its help."""
+    """A group of CLI commands that can also be called by their aliases."""
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
         """Return the command with this name or alias, or ``None``."""
@@ -87,9 +87,9 @@ class AliasGroup(TyperGroup):
             return super().resolve_command(ctx, args)
         except typer.TyperException as error:
             if "Did you mean" not in error.message and (
-                meant := self._suggest_command(ctx, args[0])
+                suggestion := self._suggest_command(ctx, args[0])
             ):
-                error.message = f"{error.message} Did you mean 'tocsin {meant}'?"
+                error.message = f"{error.message} Did you mean 'tocsin {suggestion}'?"
             raise
 
     def _suggest_command(self, ctx: Any, word: str) -> str | None:
@@ -102,14 +102,14 @@ class AliasGroup(TyperGroup):
         return next((f"{group} {name}" for group in groups), None)
 
 
-def create_command_group(about: str) -> typer.Typer:
+def create_command_group(description: str) -> typer.Typer:
     """Create a subcommand group of ``tocsin`` with alias support and the given help text."""
     return typer.Typer(
         cls=AliasGroup,
-        help=about,
+        help=description,
         no_args_is_help=True,
         rich_markup_mode="rich",
-        context_settings={"help_option_names": HELP},
+        context_settings={"help_option_names": HELP_OPTIONS},
     )
 
 
@@ -118,15 +118,15 @@ def _get_subcommands(group: Any) -> Any:
 
 
 def hide_flag_metavars(command: Any) -> None:
-    """Hide the value placeholder of a command's flags in its help."""
+    """In a command's help, show no value placeholder for options that take no value."""
     # The help option is created once and cached, so the context must supply its names.
-    for option in command.get_params(typer.Context(command, help_option_names=HELP)):
+    for option in command.get_params(typer.Context(command, help_option_names=HELP_OPTIONS)):
         if getattr(option, "is_flag", False) and option.metavar is None:
             option.metavar = ""
 
 
-def similar_option(name: str, known: list[str]) -> str | None:
+def suggest_option(name: str, option_names: list[str]) -> str | None:
     """Return the valid option most similar to a mistyped one, or ``None``."""
-    if (meant := OPTIONS.get(name)) in known:
-        return meant
-    return next(iter(get_close_matches(name, known, n=1)), None)
+    if (suggestion := OPTION_HINTS.get(name)) in option_names:
+        return suggestion
+    return next(iter(get_close_matches(name, option_names, n=1)), None)

@@ -7,8 +7,8 @@ from typing import Annotated, Any, TypeAlias
 
 import typer
 
-from tocsin.cli.common.parameters import COMMON
-from tocsin.cli.common.signatures import with_parameters
+from tocsin.cli.common.parameters import COMMON_PANEL
+from tocsin.cli.common.signatures import keyword_parameter, with_parameters
 
 KEY_VARIABLE = "TOCSIN_KEY"
 NAMESPACE_VARIABLE = "TOCSIN_NAMESPACE"
@@ -20,8 +20,7 @@ Key: TypeAlias = Annotated[
         metavar="KEY",
         help="API key, instead of $TOCSIN_KEY or the saved one. Other users of this machine can "
         "read command lines.",
-        show_default=False,
-        rich_help_panel=COMMON,
+        rich_help_panel=COMMON_PANEL,
     ),
 ]
 Namespace: TypeAlias = Annotated[
@@ -30,37 +29,36 @@ Namespace: TypeAlias = Annotated[
         "--namespace",
         metavar="NAME",
         help="Namespace, instead of $TOCSIN_NAMESPACE or that of the key.",
-        show_default=False,
-        rich_help_panel=COMMON,
+        rich_help_panel=COMMON_PANEL,
     ),
 ]
 
 _OPTIONS: dict[str, Any] = {"key": Key, "namespace": Namespace}
-_typed: dict[str, str] = {}
+_option_values: dict[str, str] = {}
 
 
 def set_identity_options(values: Mapping[str, str | None]) -> None:
-    """Store ``--key`` and ``--namespace`` for the client."""
-    _typed.update({name: value for name, value in values.items() if value is not None})
+    """Store the values of ``--key`` and ``--namespace``, for the API client to use later."""
+    _option_values.update({name: value for name, value in values.items() if value is not None})
 
 
 def clear_identity_options() -> None:
     """Clear the stored ``--key`` and ``--namespace``."""
-    _typed.clear()
+    _option_values.clear()
 
 
-def identity_option(name: str) -> str | None:
+def get_identity_option(name: str) -> str | None:
     """Return the value of ``--key`` or ``--namespace``, if given."""
-    return _typed.get(name)
+    return _option_values.get(name)
 
 
-def with_identity(function: Callable[..., Any]) -> Callable[..., Any]:
+def with_identity_options(function: Callable[..., Any]) -> Callable[..., Any]:
     """Add ``--key`` and ``--namespace`` to a command that lacks them."""
     signature = inspect.signature(function)
     if "server" not in signature.parameters:
         return function
     added = [
-        inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, default=None, annotation=option)
+        keyword_parameter(name, option)
         for name, option in _OPTIONS.items()
         if name not in signature.parameters
     ]
@@ -78,5 +76,5 @@ def add_identity_options(app: typer.Typer) -> typer.Typer:
     """Add ``--key`` and ``--namespace`` to a group's commands."""
     for info in app.registered_commands:
         if info.callback is not None:
-            info.callback = with_identity(info.callback)
+            info.callback = with_identity_options(info.callback)
     return app

@@ -7,9 +7,9 @@ import typer
 
 DEFAULT_SERVER = "http://127.0.0.1:8080"
 
-ABOUT = "Details"
-COMMON = "Common options"
-SCHEDULE = "Schedule (one of --cron, --oncalendar, --every, --at)"
+DETAILS_PANEL = "Details"
+COMMON_PANEL = "Common options"
+SCHEDULE_PANEL = "Schedule (one of --cron, --oncalendar, --every, --at)"
 
 Server: TypeAlias = Annotated[
     str,
@@ -18,7 +18,7 @@ Server: TypeAlias = Annotated[
         envvar="TOCSIN_SERVER",
         metavar="URL",
         help="Address of the server.",
-        rich_help_panel=COMMON,
+        rich_help_panel=COMMON_PANEL,
     ),
 ]
 
@@ -27,22 +27,32 @@ AsJson: TypeAlias = Annotated[
     typer.Option(
         "--json",
         help="Print the API's JSON; lists have one item per line.",
-        rich_help_panel=COMMON,
+        rich_help_panel=COMMON_PANEL,
+    ),
+]
+
+ServerDatabase: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        envvar="TOCSIN_DATABASE",
+        metavar="URL",
+        help="The database, as for 'tocsin serve'.",
+        show_default="sqlite:///tocsin.db",
     ),
 ]
 
 Limit: TypeAlias = Annotated[
     int, typer.Option("--limit", "-n", min=1, help="Maximum number of rows.")
 ]
-Everything: TypeAlias = Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")]
-WithTag: TypeAlias = Annotated[
+ShowAll: TypeAlias = Annotated[bool, typer.Option("--all", "-a", help="Show all rows.")]
+TagFilter: TypeAlias = Annotated[
     list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Filter by tag.")
 ]
 Yes: TypeAlias = Annotated[bool, typer.Option("--yes", "-y", help="Skip confirmation.")]
 Wait: TypeAlias = Annotated[
     bool, typer.Option("--wait", "-w", help="Wait for the result, and fail if the execution fails.")
 ]
-ExecutionKey: TypeAlias = Annotated[
+IdempotencyKey: TypeAlias = Annotated[
     str | None,
     typer.Option(
         metavar="KEY", help="Repeating the command with this key returns the same execution."
@@ -50,15 +60,18 @@ ExecutionKey: TypeAlias = Annotated[
 ]
 
 Description: TypeAlias = Annotated[
-    str | None, typer.Option(help="A short description.", metavar="TEXT", rich_help_panel=ABOUT)
+    str | None,
+    typer.Option(help="A short description.", metavar="TEXT", rich_help_panel=DETAILS_PANEL),
 ]
 Tags: TypeAlias = Annotated[
     list[str] | None,
-    typer.Option("--tag", "-t", help="A tag; repeatable.", metavar="TAG", rich_help_panel=ABOUT),
+    typer.Option(
+        "--tag", "-t", help="A tag; repeatable.", metavar="TAG", rich_help_panel=DETAILS_PANEL
+    ),
 ]
 Metadata: TypeAlias = Annotated[
     list[str] | None,
-    typer.Option(help="Custom metadata; repeatable.", metavar="K=V", rich_help_panel=ABOUT),
+    typer.Option(help="Custom metadata; repeatable.", metavar="K=V", rich_help_panel=DETAILS_PANEL),
 ]
 
 
@@ -72,12 +85,11 @@ def complete_choices(*words: str) -> Callable[[str], list[str]]:
 
 
 ExecutionRef: TypeAlias = Annotated[
-    str, typer.Argument(metavar="EXECUTION", help="Id of the execution.", show_default=False)
+    str, typer.Argument(metavar="EXECUTION", help="Id of the execution.")
 ]
 
 ExecutionRefs: TypeAlias = Annotated[
-    list[str],
-    typer.Argument(metavar="EXECUTION...", help="Ids of executions.", show_default=False),
+    list[str], typer.Argument(metavar="EXECUTION...", help="Ids of executions.")
 ]
 
 
@@ -86,7 +98,7 @@ Cron: TypeAlias = Annotated[
     typer.Option(
         help="Cron expression: 5 fields, 6 with seconds first, or a macro such as @hourly.",
         metavar="EXPR",
-        rich_help_panel=SCHEDULE,
+        rich_help_panel=SCHEDULE_PANEL,
     ),
 ]
 OnCalendar: TypeAlias = Annotated[
@@ -94,13 +106,15 @@ OnCalendar: TypeAlias = Annotated[
     typer.Option(
         help="systemd calendar expression, such as 'Mon..Fri 09:00'.",
         metavar="EXPR",
-        rich_help_panel=SCHEDULE,
+        rich_help_panel=SCHEDULE_PANEL,
     ),
 ]
 Every: TypeAlias = Annotated[
     str | None,
     typer.Option(
-        help="Interval, such as 30s, 15m, 1h30m.", metavar="DURATION", rich_help_panel=SCHEDULE
+        help="Interval, such as 30s, 15m, 1h30m.",
+        metavar="DURATION",
+        rich_help_panel=SCHEDULE_PANEL,
     ),
 ]
 At: TypeAlias = Annotated[
@@ -109,7 +123,7 @@ At: TypeAlias = Annotated[
         help="Fire once: 2026-12-24T18:00:00Z, '2026-12-24 18:00', 18:00 or 'in 15m'. Local times "
         "use --timezone, or this machine's zone.",
         metavar="INSTANT",
-        rich_help_panel=SCHEDULE,
+        rich_help_panel=SCHEDULE_PANEL,
     ),
 ]
 Timezone: TypeAlias = Annotated[
@@ -119,7 +133,7 @@ Timezone: TypeAlias = Annotated[
         "--tz",
         help="IANA time zone, such as Europe/Berlin. Default: UTC.",
         metavar="ZONE",
-        rich_help_panel=SCHEDULE,
+        rich_help_panel=SCHEDULE_PANEL,
     ),
 ]
 Anchor: TypeAlias = Annotated[
@@ -127,21 +141,22 @@ Anchor: TypeAlias = Annotated[
     typer.Option(
         help="With --every: the instant that the interval is counted from.",
         metavar="INSTANT",
-        rich_help_panel=SCHEDULE,
+        rich_help_panel=SCHEDULE_PANEL,
     ),
 ]
 StartsAt: TypeAlias = Annotated[
     str | None,
-    typer.Option(help="Earliest fire time.", metavar="INSTANT", rich_help_panel=SCHEDULE),
+    typer.Option(help="Earliest fire time.", metavar="INSTANT", rich_help_panel=SCHEDULE_PANEL),
 ]
 EndsAt: TypeAlias = Annotated[
-    str | None, typer.Option(help="Latest fire time.", metavar="INSTANT", rich_help_panel=SCHEDULE)
+    str | None,
+    typer.Option(help="Latest fire time.", metavar="INSTANT", rich_help_panel=SCHEDULE_PANEL),
 ]
 Jitter: TypeAlias = Annotated[
     str | None,
     typer.Option(
         help="Maximum delay of a fire. A given fire time always gets the same delay.",
         metavar="DURATION",
-        rich_help_panel=SCHEDULE,
+        rich_help_panel=SCHEDULE_PANEL,
     ),
 ]

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta, tzinfo
 
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.instant import Millis, format_instant, parse_instant
-from tocsin.domain.schedule.rules import local_rules
+from tocsin.domain.schedule.zone_rules import local_rules
 
 _RELATIVE = re.compile(r"(?:in\s+|\+\s*)(.+)", re.IGNORECASE)
 _CLOCK = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d))?")
@@ -19,7 +19,7 @@ def now_ms() -> Millis:
     return time.time_ns() // 1_000_000
 
 
-def read_instant(text: str, *, now: Millis, zone: tzinfo | None = None) -> Millis:
+def parse_user_time(text: str, *, now: Millis, zone: tzinfo | None = None) -> Millis:
     """Parse a user-entered time into Unix milliseconds; raise ``ValueError`` if it is invalid.
 
     Accepts RFC 3339, a local date and time (``2026-12-24 18:00``), a time of day (``18:00``, its
@@ -52,12 +52,12 @@ def read_instant(text: str, *, now: Millis, zone: tzinfo | None = None) -> Milli
         ) from None
 
 
-def read_zone(name: str | None) -> tzinfo | None:
+def load_zone(name: str | None) -> tzinfo | None:
     """Load a time zone by name (``None``: local time); raise ``ValueError`` if it is unknown."""
     if name is None:
         return None
     try:
-        return local_rules().zone(name)
+        return local_rules().load_zone(name)
     except (KeyError, ValueError) as error:
         from tocsin.domain.schedule.zone_hints import check_zone
 
@@ -65,7 +65,7 @@ def read_zone(name: str | None) -> tzinfo | None:
         raise ValueError(str(error)) from None
 
 
-def format_span(ms: float) -> str:
+def format_time_span(ms: float) -> str:
     """Format a duration with at most two units, such as ``3m``, ``2h 5m`` or ``12d``."""
     whole = int(abs(ms))
     for index, (unit, size) in enumerate(_STEPS):
@@ -87,7 +87,7 @@ def format_relative_time(instant: str | None, now: Millis) -> str:
     distance = parse_instant(instant) - now
     if abs(distance) < 1_000:
         return "now"
-    span = format_span(distance)
+    span = format_time_span(distance)
     return f"in {span}" if distance > 0 else f"{span} ago"
 
 

@@ -7,8 +7,12 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.parameters import DEFAULT_SERVER, Server
+from tocsin.cli.common.times import now_ms
+from tocsin.cli.display.output import print_note
+from tocsin.cli.display.terminal import write_utf8
+from tocsin.importers.errors import InvalidFile
 
 if TYPE_CHECKING:
     from tocsin.importers.discovery.results import Machine, ScanResult
@@ -18,7 +22,6 @@ UserColumn = Annotated[
     typer.Option(
         "--user-column/--no-user-column",
         help="Whether crontab lines name a user, as in /etc/cron.d. Default: detected.",
-        show_default=False,
     ),
 ]
 
@@ -30,7 +33,6 @@ def discover(
         typer.Argument(
             metavar="FILE",
             help="Crontabs and .timer units; - is standard input. Default: this machine's.",
-            show_default=False,
         ),
     ] = None,
     tables: Annotated[
@@ -42,8 +44,7 @@ def discover(
     host: Annotated[
         str | None,
         typer.Option(
-            metavar="NAME",
-            help="Prefix of monitor names; '' for none. Default: the host name.",
+            metavar="NAME", help="Prefix of monitor names; '' for none. Default: the host name."
         ),
     ] = None,
     timezone: Annotated[
@@ -68,26 +69,24 @@ def discover(
 
     tocsin discover > monitors.yaml && tocsin apply -f monitors.yaml
     """
-    from tocsin.cli.discover.output import render_monitors, render_replacements, write_utf8
-    from tocsin.cli.display.output import print_note
-    from tocsin.importers.errors import InvalidFile
+    from tocsin.cli.discover.output import render_monitors, render_rewritten_lines
 
-    machine = _describe_machine(host, timezone, server)
+    machine = _detect_machine(host, timezone, server)
     try:
         sources = _scan_crontabs_and_timers(
             files, machine, everything=everything, user_column=user_column
         )
     except InvalidFile as error:
-        raise CommandFailed(str(error), exit_code=ExitCode.USAGE, hint=error.hint) from None
+        raise usage_error(str(error), hint=error.hint) from None
     found = [one for source in sources for one in source.found]
     if tables:
-        shown = [source for source in sources if source.text.strip()]
-        heads = [f"# {source.edit}\n" if len(shown) > 1 else "" for source in shown]
-        texts = [source.text.rstrip() for source in shown]
-        write_utf8("\n\n".join(map("".join, zip(heads, texts, strict=True))), sys.stdout)
+        non_empty = [source for source in sources if source.text.strip()]
+        headings = [f"# {source.edit}\n" if len(non_empty) > 1 else "" for source in non_empty]
+        texts = [source.text.rstrip() for source in non_empty]
+        write_utf8("\n\n".join(map("".join, zip(headings, texts, strict=True))), sys.stdout)
     elif found:
         write_utf8(render_monitors(sources, machine.host), sys.stdout)
-        lines = [text for source in sources if (text := render_replacements(source))]
+        lines = [text for source in sources if (text := render_rewritten_lines(source))]
         if lines:
             write_utf8("\n".join(["", *lines]), sys.stderr)
     for source in sources:
@@ -105,15 +104,14 @@ def discover(
         print_note(f"Each user needs a key; run 'tocsin login' as {', '.join(users)}")
 
 
-def _describe_machine(host: str | None, timezone: str | None, server: str) -> "Machine":
-    from tocsin.cli.common.times import now_ms
+def _detect_machine(host: str | None, timezone: str | None, server: str) -> "Machine":
     from tocsin.importers.discovery.results import Machine
-    from tocsin.standalone.exec.reports import machine_zone
+    from tocsin.standalone.exec.reports import system_timezone
 
     program = Path(sys.argv[0]).absolute()
     return Machine(
         host=socket.gethostname().partition(".")[0].lower() if host is None else host,
-        zone=timezone or machine_zone(),
+        zone=timezone or system_timezone(),
         program=str(program) if program.name == "tocsin" else "/usr/local/bin/tocsin",
         server=None if server.rstrip("/") == DEFAULT_SERVER else server,
         now=now_ms(),
@@ -125,7 +123,7 @@ def _scan_crontabs_and_timers(
 ) -> "list[ScanResult]":
     from tocsin.cli.discover.sources import load_crontab, load_timer, local_crontabs, local_timers
     from tocsin.importers.discovery.crontab import scan_crontab
-    from tocsin.importers.discovery.rewrite import existing_monitors
+    from tocsin.importers.discovery.rewrite import find_monitor_names
     from tocsin.importers.discovery.timers import scan_timer
     from tocsin.importers.names import NameAllocator
 
@@ -140,7 +138,7 @@ def _scan_crontabs_and_timers(
         timers, tables = list(local_timers(everything=everything)), list(local_crontabs())
     names = NameAllocator(machine.host)
     for text in (*(table.text for table in tables), *(timer.service for timer in timers)):
-        for name in existing_monitors(text):
+        for name in find_monitor_names(text):
             names.reserve(name)
     return [
         *(scan_crontab(table, names, machine) for table in tables),

@@ -1,7 +1,6 @@
 """Output of ``tocsin discover``: monitor definitions, and rewritten crontab and unit lines."""
 
 from collections.abc import Iterator, Sequence
-from typing import TextIO
 
 from tocsin.cli.display.terminal import sanitize
 from tocsin.cli.display.yaml_text import yaml_scalar
@@ -39,17 +38,9 @@ def _render_monitor(found: ScheduledCommand, host: str) -> Iterator[str]:
         yield f"    tags: [{yaml_scalar(host)}]"
 
 
-def render_replacements(source: ScanResult) -> str:
-    """Return the lines of a crontab or unit rewritten to use ``tocsin exec``, with a heading."""
+def render_rewritten_lines(source: ScanResult) -> str:
+    """Return the crontab or systemd lines that were rewritten to use ``tocsin exec``."""
     replacement = [one.replacement for one in source.found if one.replacement is not None]
     if not replacement:
         return ""
     return "\n".join([f"# {source.edit}", *source.settings.splitlines(), *replacement])
-
-
-def write_utf8(text: str, stream: TextIO) -> None:
-    """Print text as UTF-8 in any locale. On a terminal, replace control characters."""
-    stream.flush()
-    shown = sanitize(text) if stream.isatty() else text
-    stream.buffer.write(f"{shown}\n".encode())
-    stream.flush()

@@ -7,9 +7,9 @@ import subprocess
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from tocsin.cli.common.failure import CommandFailed
+from tocsin.cli.common.failure import CommandFailed, usage_error
 from tocsin.cli.display.output import print_note
-from tocsin.cli.files.text_input import read_input, usage_error
+from tocsin.cli.files.text_input import read_input
 from tocsin.importers.discovery.crontab import Crontab, make_crontab
 from tocsin.importers.discovery.timers import Timer, service_name
 
@@ -28,17 +28,21 @@ def local_crontabs(root: Path = Path("/")) -> Iterator[Crontab]:
     if os.geteuid() == 0 and spool is not None:
         for path in sorted(path for path in spool.iterdir() if path.is_file()):
             title = f"crontab of {path.name}"
-            yield from _load_if_readable(path, title, f"crontab -u {path.name} -e", users=False)
+            yield from _load_if_readable(
+                path, title, f"crontab -u {path.name} -e", has_user_column=False
+            )
     elif text := command_output("crontab", "-l"):
         user = pwd.getpwuid(os.geteuid()).pw_name
-        yield Crontab(title=f"crontab of {user}", edit="crontab -e", text=text, users=False)
+        yield Crontab(
+            title=f"crontab of {user}", edit="crontab -e", text=text, has_user_column=False
+        )
     folder = root / "etc" / "cron.d"
     system = sorted(folder.iterdir()) if folder.is_dir() else []
     for path in (root / "etc" / "crontab", *system):
         if path.is_file() and not path.name.startswith("."):
             if path.name.endswith("~") or any(end in path.name for end in BACKUP_SUFFIXES):
                 continue
-            yield from _load_if_readable(path, str(path), str(path), users=True)
+            yield from _load_if_readable(path, str(path), str(path), has_user_column=True)
 
 
 def load_crontab(path: str, *, user_column: bool | None) -> Crontab:
@@ -47,7 +51,7 @@ def load_crontab(path: str, *, user_column: bool | None) -> Crontab:
 
 
 def local_timers(*, everything: bool) -> Iterator[Timer]:
-    """Yield the system's and user's systemd timers; packaged ones only if ``everything``."""
+    """Yield the local systemd timers, skipping those from packages unless ``everything`` is set."""
     for manager in (("systemctl",), ("systemctl", "--user")):
         listed = command_output(
             *manager, "list-timers", "--all", "--plain", "--no-legend", "--no-pager"
@@ -96,9 +100,15 @@ def command_output(*command: str) -> str:
     return done.stdout.decode(errors="replace") if done.returncode == 0 else ""
 
 
-def _load_if_readable(path: Path, title: str, edit: str, *, users: bool) -> Sequence[Crontab]:
+def _load_if_readable(
+    path: Path, title: str, edit: str, *, has_user_column: bool
+) -> Sequence[Crontab]:
     try:
-        return [Crontab(title=title, edit=edit, text=read_input(str(path)), users=users)]
+        return [
+            Crontab(
+                title=title, edit=edit, text=read_input(str(path)), has_user_column=has_user_column
+            )
+        ]
     except CommandFailed as failure:
         print_note(failure.message)
         return []

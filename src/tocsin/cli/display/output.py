@@ -2,22 +2,27 @@
 
 import sys
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, TypeAlias
 
 from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
-from tocsin.cli.common.times import format_elapsed, format_relative_time, format_span
-from tocsin.cli.display.terminal import SanitizingConsole, discard_output, json_line
+from tocsin.cli.common.times import format_elapsed, format_relative_time, format_time_span
+from tocsin.cli.display.terminal import SanitizingConsole, discard_output, to_safe_json
 from tocsin.domain.instant import Millis, parse_instant
 
-UNLIMITED = 10_000
+Item: TypeAlias = Mapping[str, Any]
+"""An object in an API response."""
+
+Cells: TypeAlias = Sequence[str | Text]
+
+UNLIMITED_WIDTH = 10_000
 """Output width when not on a terminal, so that values are not truncated."""
 
-NARROW = 20
-NARROWEST = 8
-"""Preferred and absolute minimum widths of a flexible column."""
+PREFERRED_MIN_WIDTH = 20
+MIN_WIDTH = 8
+"""A column is shortened to ``PREFERRED_MIN_WIDTH`` first, and to this only as a last resort."""
 
 STATE_STYLES = {
     "succeeded": "green",
@@ -47,7 +52,7 @@ def console() -> SanitizingConsole:
     plain = SanitizingConsole(highlight=False, emoji=False)
     if plain.is_terminal or "COLUMNS" in plain._environ:
         return plain
-    return SanitizingConsole(highlight=False, emoji=False, width=UNLIMITED)
+    return SanitizingConsole(highlight=False, emoji=False, width=UNLIMITED_WIDTH)
 
 
 def error_console() -> Console:
@@ -58,14 +63,14 @@ def error_console() -> Console:
 def print_json(value: Any) -> None:
     """Print JSON: indented on a terminal, otherwise on one line."""
     indent = 2 if sys.stdout.isatty() else None
-    print(json_line(value, indent=indent))
+    print(to_safe_json(value, indent=indent))
 
 
 def print_json_lines(values: Iterable[Any]) -> bool:
     """Stream values as JSON Lines; return false if the pipe was closed."""
     try:
         for value in values:
-            print(json_line(value), flush=True)
+            print(to_safe_json(value), flush=True)
     except BrokenPipeError:
         discard_output(sys.stdout)
         return False
@@ -73,20 +78,20 @@ def print_json_lines(values: Iterable[Any]) -> bool:
 
 
 def print_line(text: str) -> None:
-    """Print a line of possibly untrusted text."""
+    """Print a line on standard output, without interpreting markup or control characters."""
     console().print(text, markup=False, soft_wrap=True)
 
 
 def print_note(text: str) -> None:
-    """Print a note on standard error, to keep it out of pipes."""
+    """Print a note on standard error, so that it does not mix with piped output."""
     error_console().print(text, markup=False, style="dim")
 
 
 class ListTable:
     """A borderless table that fits the terminal's width.
 
-    If it is too wide, the ``flexible`` columns are shortened and then the ``spare`` columns are
-    hidden, each in the order given.
+    If the table is too wide, the columns named in ``flexible`` are shortened. If it is still too
+    wide, those named in ``spare`` are hidden. Both lists are processed in order.
     """
 
     def __init__(
@@ -103,13 +108,13 @@ class ListTable:
         self._rows: list[tuple[str | Text, ...]] = []
 
     def add(self, *cells: str | Text) -> None:
-        """Add a row."""
+        """Add a row with one cell for each column."""
         self._rows.append(cells)
 
-    def print(self, nothing: str) -> None:
-        """Print the table or, if it has no rows, the given fallback message."""
+    def print(self, empty_message: str = "") -> None:
+        """Print the table or, if it has no rows, ``empty_message``."""
         if not self._rows:
-            print_note(nothing)
+            print_note(empty_message)
             return
         out = console()
         widths = self._fit_column_widths(out.width)
@@ -122,7 +127,7 @@ class ListTable:
         for name, cell, width in zip(self._columns, row, widths, strict=True):
             if width == 0:
                 continue
-            text = Text(one_line(cell)) if isinstance(cell, str) else cell.copy()
+            text = Text(single_line(cell)) if isinstance(cell, str) else cell.copy()
             text.truncate(width, overflow="ellipsis")
             missing = width - text.cell_len
             if name in self._right:
@@ -138,31 +143,31 @@ class ListTable:
         widths = [
             max(map(_cell_width, column)) for column in zip(self._columns, *self._rows, strict=True)
         ]
-        fitting, excess = self._shrink_columns(widths, available, NARROW)
+        fitting, excess = self._shrink_columns(widths, available, PREFERRED_MIN_WIDTH)
         for spare in self._spare:
             if excess <= 0:
                 break
             widths[spare] = 0
-            fitting, excess = self._shrink_columns(widths, available, NARROW)
-        return self._shrink_columns(fitting, available, NARROWEST)[0]
+            fitting, excess = self._shrink_columns(widths, available, PREFERRED_MIN_WIDTH)
+        return self._shrink_columns(fitting, available, MIN_WIDTH)[0]
 
     def _shrink_columns(
-        self, widths: Sequence[int], available: int, narrow: int
+        self, widths: Sequence[int], available: int, min_width: int
     ) -> tuple[list[int], int]:
-        """Shrink flexible columns to fit, but not below ``narrow`` characters each.
+        """Narrow the shrinkable columns until the table fits, keeping ``min_width`` each.
 
         Returns the new widths and the number of characters by which the table is still too wide.
         """
-        cut = list(widths)
-        excess = sum(cut) + 2 * (sum(map(bool, cut)) - 1) - available
+        result = list(widths)
+        excess = sum(result) + 2 * (sum(map(bool, result)) - 1) - available
         for index in self._flexible:
-            less = max(0, min(excess, cut[index] - narrow))
-            cut[index] -= less
-            excess -= less
-        return cut, excess
+            reduction = max(0, min(excess, result[index] - min_width))
+            result[index] -= reduction
+            excess -= reduction
+        return result, excess
 
 
-def one_line(text: str) -> str:
+def single_line(text: str) -> str:
     """Replace newlines and control characters with spaces."""
     return "".join(char if char.isprintable() else " " for char in text)
 
@@ -176,6 +181,13 @@ class DetailView:
     def add(self, name: str, value: str | Text) -> None:
         """Add a labelled value; with an empty label, the value continues the previous row."""
         self._rows.append((name, Text(value) if isinstance(value, str) else value))
+
+    def add_identity(self, item: Item, now: Millis) -> None:
+        """Add a resource's id, version and creation time."""
+        updated = format_timestamp(item.get("updated_at"), now)
+        self.add("Id", str(item.get("id")))
+        self.add("Version", f"{item.get('version')}, of {updated}")
+        self.add("Created", format_timestamp(item.get("created_at"), now))
 
     def print(self) -> None:
         """Print the rows, wrapping long values."""
@@ -194,7 +206,7 @@ def format_state(name: str) -> Text:
     return Text(name, style=STATE_STYLES.get(name, ""))
 
 
-def format_outcome(execution: Mapping[str, Any], now: Millis) -> Text:
+def format_outcome(execution: Item, now: Millis) -> Text:
     """Summarize an execution's result: ``succeeded 200``, ``failed timeout``."""
     name = execution.get("state") or "unknown"
     text = format_state(name)
@@ -218,13 +230,13 @@ def format_outcome(execution: Mapping[str, Any], now: Millis) -> Text:
     return text.append(f" {extra}") if extra else text
 
 
-def failure_cause(execution: Mapping[str, Any]) -> str:
+def failure_cause(execution: Item) -> str:
     """Return the HTTP status code or error kind with which the last attempt failed."""
     kind = execution.get("error_kind") or ""
     return str(execution.get("http_status")) if kind == "http_status" else str(kind)
 
 
-def format_schedule(schedule: Mapping[str, Any]) -> str:
+def format_schedule(schedule: Item) -> str:
     """Summarize a schedule: ``0 2 * * * Europe/Berlin``, ``every 15m``."""
     zone = schedule.get("timezone")
     if expression := schedule.get("cron") or schedule.get("oncalendar"):
@@ -235,21 +247,11 @@ def format_schedule(schedule: Mapping[str, Any]) -> str:
     return f"at {schedule.get('at', '?')}"
 
 
-def format_target(target: Mapping[str, Any]) -> str:
+def format_target(target: Item) -> str:
     """Summarize a target: ``POST https://…``, ``log: text``."""
     if "url" in target:
         return f"{target.get('method', 'POST')} {target['url']}"
     return next((f"{kind}: {value}" for kind, value in target.items()), "?")
-
-
-def format_run_time(execution: Mapping[str, Any]) -> str:
-    """Format an execution's duration."""
-    return format_elapsed(execution.get("duration_ms"))
-
-
-def format_lateness(execution: Mapping[str, Any]) -> str:
-    """Format an execution's start delay."""
-    return format_elapsed(execution.get("lateness_ms"))
 
 
 def format_timestamp(instant: str | None, now: Millis) -> str:
@@ -259,7 +261,7 @@ def format_timestamp(instant: str | None, now: Millis) -> str:
 
 def format_age(instant: str | None, now: Millis) -> str:
     """Format the time since an instant: ``2h 5m``."""
-    return format_span(now - parse_instant(instant)) if instant else ""
+    return format_time_span(now - parse_instant(instant)) if instant else ""
 
 
 _PHASES = (
@@ -271,8 +273,8 @@ _PHASES = (
 )
 
 
-def attempts_table(attempts: Sequence[Mapping[str, Any]]) -> ListTable:
-    """Build a table of attempts with their phase timings."""
+def build_attempts_table(attempts: Sequence[Item]) -> ListTable:
+    """Build a table of an execution's attempts, with the time spent on DNS, TLS and so on."""
     timings = [attempt.get("timings") or {} for attempt in attempts]
     phases = [
         (name, phase)

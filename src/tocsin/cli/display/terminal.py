@@ -1,9 +1,9 @@
-"""Removal of terminal control sequences from output, much of which is untrusted."""
+"""Remove terminal control sequences from output, which often contains untrusted text."""
 
 import json
 import os
 from collections.abc import Iterable
-from typing import IO, Any
+from typing import IO, Any, TextIO
 
 from rich.console import Console, ConsoleOptions, RenderableType
 from rich.segment import Segment
@@ -16,7 +16,7 @@ def sanitize(text: str) -> str:
     return CONTROL_CHARACTERS.sub("\ufffd", text)
 
 
-def json_line(value: Any, *, indent: int | None = None) -> str:
+def to_safe_json(value: Any, *, indent: int | None = None) -> str:
     """Serialize a value as JSON with terminal control characters escaped."""
     return escape_controls(json.dumps(value, ensure_ascii=False, indent=indent))
 
@@ -24,6 +24,14 @@ def json_line(value: Any, *, indent: int | None = None) -> str:
 def escape_controls(text: str) -> str:
     """Escape terminal control characters in JSON text."""
     return CONTROL_CHARACTERS.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
+
+
+def write_utf8(text: str, stream: TextIO) -> None:
+    """Print text as UTF-8 in any locale. On a terminal, replace control characters."""
+    stream.flush()
+    safe = sanitize(text) if stream.isatty() else text
+    stream.buffer.write(f"{safe}\n".encode())
+    stream.flush()
 
 
 def discard_output(stream: IO[str]) -> None:
@@ -34,14 +42,14 @@ def discard_output(stream: IO[str]) -> None:
 class SanitizingConsole(Console):
     """A console that replaces control characters in printed text.
 
-    A broken pipe sets ``reader_left`` instead of ending the command.
+    A broken pipe sets ``pipe_closed`` instead of ending the command.
     """
 
-    reader_left = False
+    pipe_closed = False
 
     def on_broken_pipe(self) -> None:
-        """Discard further output."""
-        self.reader_left = True
+        """Record that the pipe's reader has exited, and discard further output."""
+        self.pipe_closed = True
         discard_output(self.file)
 
     def render(

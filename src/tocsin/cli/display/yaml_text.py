@@ -1,4 +1,4 @@
-"""Readable YAML output that is unambiguous to all parsers."""
+"""Formatting of values as readable YAML that YAML 1.1 and 1.2 parsers read the same way."""
 
 import json
 import re
@@ -46,11 +46,8 @@ def _render_mapping_lines(value: Mapping[str, Any], indent: str) -> Iterator[str
 def yaml_inline(value: Any) -> str:
     """Format a value as one-line YAML."""
     if isinstance(value, Mapping):
-        return (
-            "{"
-            + ", ".join(f"{yaml_scalar(key)}: {yaml_inline(one)}" for key, one in value.items())
-            + "}"
-        )
+        pairs = (f"{yaml_scalar(key)}: {yaml_inline(one)}" for key, one in value.items())
+        return f"{{{', '.join(pairs)}}}"
     if isinstance(value, list | tuple):
         return f"[{', '.join(map(yaml_inline, value))}]"
     return yaml_scalar(value)

@@ -1,30 +1,28 @@
-"""The typer definition of ``tocsin exec``.
+"""The Typer definition of ``tocsin exec``.
 
-It is used only to show help, or if global options precede ``exec``. Otherwise its
-``wrapper`` module parses the same options without typer, to start faster.
+It is used only to show help, or if global options precede ``exec``. Otherwise
+``standalone.exec.wrapper`` parses the same options without Typer, to start faster.
 """
 
 from typing import Annotated
 
 import typer
 
+from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.identity import get_identity_option
 from tocsin.cli.common.parameters import DEFAULT_SERVER, Server
+from tocsin.cli.jobs.definition import without_none
 
 MONITOR = "Monitor"
 
 CONTEXT = {"allow_interspersed_args": False}
-"""Arguments after the command are passed to it."""
+"""Makes typer pass everything after the wrapped command's name to that command."""
 
 
 def exec_command(
     *,
     command: Annotated[
-        list[str] | None,
-        typer.Argument(
-            metavar="COMMAND",
-            help="The command and its arguments.",
-            show_default=False,
-        ),
+        list[str] | None, typer.Argument(metavar="COMMAND", help="The command and its arguments.")
     ] = None,
     monitor: Annotated[
         str | None,
@@ -79,6 +77,12 @@ def exec_command(
     no_output: Annotated[
         bool, typer.Option("--no-output", help="Do not report the command's output.")
     ] = False,
+    no_background: Annotated[
+        bool,
+        typer.Option(
+            "--no-background", help="Leave no process behind to retry undelivered reports."
+        ),
+    ] = False,
     send_kept: Annotated[
         bool, typer.Option("--send-kept", help="Send undelivered reports and exit.")
     ] = False,
@@ -87,19 +91,15 @@ def exec_command(
     """Run a command, and report its start and its end to a monitor.
 
     Output, signals and exit status pass through. The command runs even if the server is
-    unreachable; the next run then sends the reports.
+    unreachable; a background process then retries the reports.
 
     tocsin exec --monitor backup --cron "0 2 * * *" -- /opt/backup.sh --all
     """
-    from tocsin.cli.common.failure import CommandFailed, ExitCode
-    from tocsin.cli.common.identity import identity_option
     from tocsin.standalone.exec.wrapper import ExecOptions, find_option_error, run
 
     if not command and not send_kept:
-        raise CommandFailed(
-            "say what to run: tocsin exec --monitor NAME -- COMMAND", exit_code=ExitCode.USAGE
-        )
-    given = {
+        raise usage_error("say what to run: tocsin exec --monitor NAME -- COMMAND")
+    options = {
         "--monitor": monitor,
         "--cron": cron,
         "--every": every,
@@ -108,10 +108,11 @@ def exec_command(
         "--timezone": timezone,
         "--grace": grace,
         "--server": server,
-        "--key": identity_option("key"),
-        "--namespace": identity_option("namespace"),
+        "--key": get_identity_option("key"),
+        "--namespace": get_identity_option("namespace"),
     }
-    values = {name: value for name, value in given.items() if value is not None}
-    switches = {"--no-output"} if no_output else set()
-    mistake = find_option_error(values) if command else None
-    raise typer.Exit(run(ExecOptions(values, switches, command or [], mistake)))
+    values = without_none(options)
+    flags = {"--no-output": no_output, "--no-background": no_background}
+    switches = {name for name, given in flags.items() if given}
+    option_error = find_option_error(values) if command else None
+    raise typer.Exit(run(ExecOptions(values, switches, command or [], option_error)))

@@ -8,27 +8,33 @@ from tocsin.cli.common.groups import CONTROL_PANEL, READ_PANEL, create_command_g
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     AsJson,
-    Everything,
-    ExecutionKey,
     ExecutionRef,
     ExecutionRefs,
+    IdempotencyKey,
     Limit,
     Server,
+    ShowAll,
     Wait,
     complete_choices,
+)
+from tocsin.cli.common.times import format_elapsed, format_relative_time
+from tocsin.cli.display.output import (
+    Cells,
+    Item,
+    ListTable,
+    format_outcome,
+    print_json,
+    print_line,
+    print_note,
 )
 from tocsin.cli.executions.logs import logs
 from tocsin.cli.executions.tail import tail
 from tocsin.cli.jobs.commands import print_new_execution
-from tocsin.cli.jobs.parameters import JobOption, OfJob, resolve_job_argument
-from tocsin.cli.remote.operations import (
-    NEWEST,
-    Cells,
-    Item,
-    list_items,
-    run_for_each_resource,
-    show_item,
-)
+from tocsin.cli.jobs.definition import parse_past_time_option
+from tocsin.cli.jobs.details import print_execution
+from tocsin.cli.jobs.parameters import JobFilter, JobOption, resolve_job_argument
+from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.operations import NEWEST_NOTE, list_items, run_for_each_resource, show_item
 
 app = create_command_group("Inspect, cancel and retry executions.")
 
@@ -36,11 +42,10 @@ app = create_command_group("Inspect, cancel and retry executions.")
 @app.command("list", rich_help_panel=READ_PANEL)
 def list_executions(
     *,
-    job: OfJob = None,
+    job: JobFilter = None,
     job_option: JobOption = None,
     tag: Annotated[
-        list[str] | None,
-        typer.Option("--tag", "-t", metavar="TAG", help="Filter by job tag."),
+        list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Filter by job tag.")
     ] = None,
     state: Annotated[
         list[str] | None,
@@ -68,19 +73,14 @@ def list_executions(
         ),
     ] = None,
     until: Annotated[
-        str | None,
-        typer.Option(metavar="INSTANT|DURATION", help="Latest fire time, exclusive."),
+        str | None, typer.Option(metavar="INSTANT|DURATION", help="Latest fire time, exclusive.")
     ] = None,
     limit: Limit = 25,
-    everything: Everything = False,
+    everything: ShowAll = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """List executions, newest first."""
-    from tocsin.cli.common.times import format_relative_time
-    from tocsin.cli.display.output import ListTable, format_outcome, format_run_time
-    from tocsin.cli.jobs.definition import parse_past_time_option
-
     params = {
         "job": resolve_job_argument(job, job_option),
         "tag": tag,
@@ -90,14 +90,14 @@ def list_executions(
         "until": parse_past_time_option("--until", until),
     }
 
-    def row(execution: Item, now: int) -> Cells:
+    def format_row(execution: Item, now: int) -> Cells:
         return (
             execution["id"],
             execution["job_name"],
             format_relative_time(execution["fire_time"], now),
             format_outcome(execution, now),
             str(execution.get("attempt_count") or ""),
-            format_run_time(execution),
+            format_elapsed(execution.get("duration_ms")),
         )
 
     table = ListTable(
@@ -105,19 +105,16 @@ def list_executions(
         flexible=("JOB", "RESULT"), spare=("TRIES", "TOOK"), right=("TRIES", "TOOK"),
     )  # fmt: skip
     list_items(
-        server, "/executions", params, table, row,
+        server, "/executions", params, table, format_row,
         limit=None if everything else limit, as_json=as_json,
-        nothing="there are no such executions", cut=NEWEST,
+        empty_message="there are no such executions", limit_note=NEWEST_NOTE,
     )  # fmt: skip
 
 
 @app.command(rich_help_panel=READ_PANEL)
 def show(execution: ExecutionRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show an execution with its attempts, timings and last response."""
-    from tocsin.cli.jobs.details import print_execution
-    from tocsin.cli.remote.client import execution_path
-
-    show_item(server, execution_path(execution), print_execution, as_json=as_json)
+    show_item(server, resource_path("executions", execution), print_execution, as_json=as_json)
 
 
 app.command(rich_help_panel=READ_PANEL)(logs)
@@ -135,14 +132,11 @@ def cancel(
     as_json: AsJson = False,
 ) -> None:
     """Cancel unfinished executions and abort their calls."""
-    from tocsin.cli.display.output import print_json, print_line, print_note
-    from tocsin.cli.remote.client import Client, execution_path
-
-    with Client(server) as client:
+    with connect(server) as client:
 
         def cancel_one(ref: str) -> None:
             params = {"force": force or None}
-            ended = client.call("POST", f"{execution_path(ref)}/cancel", params=params)
+            ended = client.call("POST", resource_path("executions", ref, "cancel"), params=params)
             if as_json:
                 print_json(ended)
             elif ended.get("state") == "claimed":
@@ -158,14 +152,12 @@ def cancel(
 def retry(
     execution: ExecutionRef,
     wait: Wait = False,
-    idempotency_key: ExecutionKey = None,
+    idempotency_key: IdempotencyKey = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Retry a finished execution as a new one."""
-    from tocsin.cli.remote.client import Client, execution_path
-
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
-    with Client(server) as client:
-        new = client.call("POST", f"{execution_path(execution)}/retry", headers=headers)
+    with connect(server) as client:
+        new = client.call("POST", resource_path("executions", execution, "retry"), headers=headers)
         print_new_execution(client, new, wait=wait, as_json=as_json)

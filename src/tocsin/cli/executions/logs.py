@@ -10,6 +10,9 @@ import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, ExecutionRef, Server
+from tocsin.cli.display.output import print_json_lines, print_note
+from tocsin.cli.display.terminal import discard_output, sanitize
+from tocsin.cli.remote.api import connect, resource_path
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -34,13 +37,9 @@ def logs(
     as_json: AsJson = False,
 ) -> None:
     """Print the output of an execution."""
-    from tocsin.cli.display.output import print_json_lines, print_note
-    from tocsin.cli.display.terminal import discard_output
-    from tocsin.cli.remote.client import Client, execution_path
-
-    printer = _Printer()
-    with Client(server) as client:
-        for page in _read_pages(client, f"{execution_path(execution)}/output", follow=follow):
+    printer, path = _OutputPrinter(), resource_path("executions", execution, "output")
+    with connect(server) as client:
+        for page in _read_output_pages(client, path, follow=follow):
             try:
                 if not as_json:
                     printer.print(page["items"])
@@ -57,10 +56,12 @@ def logs(
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def _read_pages(client: "Client", path: str, *, follow: bool) -> Iterator[dict[str, Any]]:
-    """Yield pages of output. Once it has begun, following outlasts a restart of the server."""
-    from tocsin.cli.display.output import print_note
+def _read_output_pages(client: "Client", path: str, *, follow: bool) -> Iterator[dict[str, Any]]:
+    """Yield pages of an execution's output.
 
+    With ``follow``, poll until the execution ends, retrying if the server becomes unreachable
+    after the first page.
+    """
     page, interrupted = client.get(path), False
     yield page
     while page["more"] or (follow and page["state"] in _LIVE):
@@ -80,16 +81,14 @@ def _read_pages(client: "Client", path: str, *, follow: bool) -> Iterator[dict[s
             yield page
 
 
-class _Printer:
-    """Writes output to standard output, and notes on gaps and retries to standard error."""
+class _OutputPrinter:
+    """Prints an execution's output, noting on standard error where it has gaps or a retry began."""
 
     def __init__(self) -> None:
         self._attempt = 1
         self._in_line = False
 
     def print(self, items: list[dict[str, Any]]) -> None:
-        from tocsin.cli.display.output import print_note
-        from tocsin.cli.display.terminal import sanitize
 
         for item in items:
             if item["omitted"]:

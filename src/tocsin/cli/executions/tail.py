@@ -6,30 +6,41 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
+from rich.text import Text
 
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server, complete_choices
-from tocsin.cli.jobs.parameters import JobOption, OfJob, resolve_job_argument
+from tocsin.cli.common.times import format_elapsed, now_ms
+from tocsin.cli.display.output import (
+    UNLIMITED_WIDTH,
+    console,
+    failure_cause,
+    format_outcome,
+    print_json_lines,
+    print_note,
+    single_line,
+)
+from tocsin.cli.jobs.parameters import JobFilter, JobOption, resolve_job_argument
+from tocsin.cli.remote.api import connect
+from tocsin.domain.instant import parse_instant
 
 if TYPE_CHECKING:
-    from rich.text import Text
-
     from tocsin.cli.remote.client import Client
 
 MAX_SEEN = 10_000
-"""Results remembered for deduplication."""
+"""How many printed results are remembered, so that none is printed twice."""
 
 FIXED_WIDTH = 82
-"""Characters of a line without the name of its job, up to the id."""
+"""The width that a line needs for everything except the job name and the error message."""
 
-SHORTEST_ERROR = 16
-"""Minimum free width at which an error message is shown."""
+MIN_ERROR_WIDTH = 16
+"""An error message is shown only if more than this many columns remain on the line."""
 
 _ENDED = ("succeeded", "failed", "cancelled", "skipped")
 
 
 def tail(
     *,
-    job: OfJob = None,
+    job: JobFilter = None,
     job_option: JobOption = None,
     state: Annotated[
         list[str] | None,
@@ -57,9 +68,7 @@ def tail(
 
     Reconnects automatically and fills gaps from the history.
     """
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
+    with connect(server) as client:
         tailing = ExecutionTail(
             client,
             job=resolve_job_argument(job, job_option),
@@ -72,7 +81,7 @@ def tail(
             except KeyboardInterrupt:
                 raise typer.Exit from None  # Ctrl-C is the normal exit
         else:
-            tailing.history(lines)
+            tailing.print_history(lines)
 
 
 class ExecutionTail:
@@ -88,12 +97,12 @@ class ExecutionTail:
         self._seen: OrderedDict[tuple[Any, ...], None] = OrderedDict()
         self._name_width = 16
 
-    def history(self, count: int) -> None:
+    def print_history(self, count: int) -> None:
         """Print recent results, oldest first."""
         if count == 0:
             return
-        wanted = [state for state in self._states if state in _ENDED] or list(_ENDED)
-        recent = self._client.pages("/executions", limit=count, job=self._job, state=wanted)
+        states = [state for state in self._states if state in _ENDED] or list(_ENDED)
+        recent = self._client.pages("/executions", limit=count, job=self._job, state=states)
         ended = sorted(recent, key=lambda execution: execution.get("finished_at") or "")
         names = [str(execution.get("job_name")) for execution in ended]
         self._name_width = max([self._name_width, *map(len, names)])
@@ -102,24 +111,23 @@ class ExecutionTail:
 
     def follow(self, count: int) -> None:
         """Print recent results, then stream new ones."""
-        from tocsin.cli.display.output import print_note
 
-        def connected(first: bool) -> None:
+        def on_connect(first: bool) -> None:
             # Load the history after connecting, so that no result is missed.
             if first:
-                self.history(count)
+                self.print_history(count)
             else:
                 print_note("connected again")
 
-        def lost(why: str) -> None:
-            print_note(f"connection lost ({why}); connecting again …")
+        def on_disconnect(reason: str) -> None:
+            print_note(f"connection lost ({reason}); connecting again …")
 
         for event in self._client.events(
-            "execution", job=self._job, on_connect=connected, on_disconnect=lost
+            "execution", job=self._job, on_connect=on_connect, on_disconnect=on_disconnect
         ):
             if event.type == "reset":
                 print_note("some events were missed; the last outcomes were:")
-                self.history(max(count, 50))
+                self.print_history(max(count, 50))
             elif "fire_time" in event.data:
                 self._print_if_new(event.data)
 
@@ -138,68 +146,47 @@ class ExecutionTail:
         if len(self._seen) > MAX_SEEN:
             self._seen.popitem(last=False)
         if self._as_json:
-            from tocsin.cli.display.output import print_json_lines
-
-            read = print_json_lines([execution])
+            has_reader = print_json_lines([execution])
         else:
-            from tocsin.cli.display.output import console
-
             out = console()
             out.print(self._format_line(execution, out.width), soft_wrap=True)
-            read = not out.reader_left
-        if not read:
+            has_reader = not out.pipe_closed
+        if not has_reader:
             raise typer.Exit
 
-    def _format_line(self, execution: Mapping[str, Any], width: int) -> "Text":
+    def _format_line(self, execution: Mapping[str, Any], width: int) -> Text:
         """Format an execution as one line, omitting delay, error or id if they do not fit."""
-        from rich.text import Text
-
-        from tocsin.cli.common.times import now_ms
-        from tocsin.cli.display.output import (
-            UNLIMITED,
-            failure_cause,
-            format_lateness,
-            format_outcome,
-            format_run_time,
-            one_line,
-        )
-
         name = str(execution.get("job_name") or execution.get("job_id"))
         self._name_width = max(self._name_width, len(name))
-        line = Text(_format_time(execution), style="dim").append("  ")
-        shown = Text(name)
-        most = width if width >= UNLIMITED else max(12, min(30, width - FIXED_WIDTH))
-        shown.truncate(min(self._name_width, most), overflow="ellipsis", pad=True)
-        line.append_text(shown).append("  ")
+        line = Text(_format_finish_time(execution), style="dim").append("  ")
+        name_cell = Text(name)
+        max_width = width if width >= UNLIMITED_WIDTH else max(12, min(30, width - FIXED_WIDTH))
+        name_cell.truncate(min(self._name_width, max_width), overflow="ellipsis", pad=True)
+        line.append_text(name_cell).append("  ")
         if execution.get("finished_at") is None:
             result = Text(f"retrying {failure_cause(execution)}", style="yellow")
         else:
             result = format_outcome(execution, now_ms())
         result.pad_right(max(0, 18 - result.cell_len))
         line.append_text(result)
-        line.append(f"  {format_run_time(execution):>7}")
+        line.append(f"  {format_elapsed(execution.get('duration_ms')):>7}")
         ref = f"  {execution.get('id')}"
-        delay = (
-            f"  {format_lateness(execution) + ' late':<11}" if format_lateness(execution) else ""
-        )
+        lateness = format_elapsed(execution.get("lateness_ms"))
+        delay = f"  {lateness + ' late':<11}" if lateness else ""
         if line.cell_len + len(delay) + len(ref) <= width:
             line.append(delay, style="dim")
         if line.cell_len + len(ref) <= width:
             line.append(ref, style="dim")
         error = str(execution.get("error") or "")
-        if error and width - line.cell_len > SHORTEST_ERROR:
-            line.append(f"  {one_line(error)}", style="red")
+        if error and width - line.cell_len > MIN_ERROR_WIDTH:
+            line.append(f"  {single_line(error)}", style="red")
             line.truncate(width, overflow="ellipsis")
         line.rstrip()
         return line
 
 
-def _format_time(execution: Mapping[str, Any]) -> str:
-    from tocsin.domain.instant import parse_instant
+def _format_finish_time(execution: Mapping[str, Any]) -> str:
 
     at = execution.get("finished_at")
-    if at is None:
-        moment = datetime.now().astimezone()
-    else:
-        moment = datetime.fromtimestamp(parse_instant(at) / 1_000).astimezone()
+    moment = datetime.fromtimestamp((parse_instant(at) if at else now_ms()) / 1_000).astimezone()
     return f"{moment:%H:%M:%S}.{moment.microsecond // 1_000:03}"

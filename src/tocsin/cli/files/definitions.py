@@ -7,14 +7,15 @@ from typing import Any
 
 import yaml  # type: ignore[import-untyped]
 
-from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.files.text_input import input_name, read_input, usage_error
+from tocsin.cli.common.failure import CommandFailed, usage_error
+from tocsin.cli.display.output import print_note
+from tocsin.cli.files.text_input import input_name, read_input
 from tocsin.cli.files.yaml_errors import explain_yaml_error
 from tocsin.cli.files.yaml_values import ParseError, ParseErrors, is_json_number, yaml_documents
 from tocsin.domain.json_errors import (
     RepeatedKey,
-    explain_foreign_syntax,
     explain_json_error,
+    explain_non_json_syntax,
     reject_repeated_keys,
 )
 
@@ -44,6 +45,7 @@ READ_ONLY_FIELDS = {
         "due_at",
         "deadline_at",
         "paused_until",
+        "ignored_fields",
         "last_report_at",
         "last_duration_ms",
         "runs",
@@ -69,23 +71,21 @@ _SPACE = re.compile(r"\s*")
 _LONG_NUMBER = re.compile(r"[0-9]{19}")
 
 
-def read_definitions(path: str, *, bare: str = JOBS) -> dict[str, list[dict[str, Any]]]:
+def read_definitions(path: str, *, default_kind: str = JOBS) -> dict[str, list[dict[str, Any]]]:
     """Read uniquely named jobs and monitors from a file or standard input (``-``).
 
     Definitions outside a ``jobs`` or ``monitors`` list are taken to be of the kind given by
-    ``bare``. Invalid input raises ``CommandFailed`` with the error's location.
+    ``default_kind``. Invalid input raises ``CommandFailed`` with the error's location.
     """
     where = input_name(path)
     found: dict[str, list[dict[str, Any]]] = {JOBS: [], MONITORS: []}
     names: set[tuple[str, str]] = set()
     documents = parse_documents(read_input(path), where)
     if any(isinstance(one, dict) and "owner" in one and one.keys() & found for one in documents):
-        from tocsin.cli.display.output import print_note
-
         print_note(
             "warning: `owner` is ignored; only 'tocsin apply' protects other owners' resources"
         )
-    for kind, item in iter_definitions(documents, where, bare):
+    for kind, item in iter_definitions(documents, where, default_kind):
         one = kind.removesuffix("s")
         definition = clean_definition(item, kind, f"{one} {len(found[kind]) + 1} of {where}")
         name = definition["name"]
@@ -94,7 +94,7 @@ def read_definitions(path: str, *, bare: str = JOBS) -> dict[str, list[dict[str,
         names.add((kind, name))
         found[kind].append(definition)
     if not names:
-        raise usage_error(f"there are no {bare} in {where}")
+        raise usage_error(f"there are no {default_kind} in {where}")
     return found
 
 
@@ -119,7 +119,7 @@ def parse_documents(text: str, where: str) -> list[Any]:
         except RecursionError:
             pass  # the YAML parser reports the depth limit
         if isinstance(json_error, _UnrecoverableJsonError) or len(text) > MAX_YAML_FALLBACK:
-            raise _usage_error(where, [json_error or ParseError("it is nested too deep", 1, 1)])
+            raise _syntax_error(where, [json_error or ParseError("it is nested too deep", 1, 1)])
     try:
         return list(yaml_documents(text, _print_warning))
     except ParseErrors as problems:
@@ -129,26 +129,25 @@ def parse_documents(text: str, where: str) -> list[Any]:
     if json_error is not None and _BEGINS_AS_JSON.match(text):
         # For a duplicate key, the YAML parser has the exact line.
         found = [one for one in found if one.message == json_error.message] or [json_error]
-    raise _usage_error(where, found)
+    raise _syntax_error(where, found)
 
 
 def _print_warning(location: ParseError) -> None:
-    from tocsin.cli.display.output import print_note
 
     print_note(f"line {location.line}: {location.message}")
 
 
-def _usage_error(where: str, found: list[ParseError]) -> CommandFailed:
+def _syntax_error(where: str, found: list[ParseError]) -> CommandFailed:
     first, *others = [f"line {one.line}, column {one.column}: {one.message}" for one in found]
-    return CommandFailed(f"{where}, {first}", exit_code=ExitCode.USAGE, details=others)
+    return usage_error(f"{where}, {first}", details=others)
 
 
 class _UnrecoverableJsonError(ParseError):
-    """A JSON error that parsing the text as YAML would not resolve."""
+    """A JSON syntax error after which there is no point in trying to parse the text as YAML."""
 
 
 def _iter_json_values(text: str) -> Iterator[Any]:
-    """Yield consecutive JSON values, such as one job per line."""
+    """Yield each JSON value of a text that holds several in a row, such as JSON Lines."""
     decoder = json.JSONDecoder(object_pairs_hook=reject_repeated_keys)
     at = _skip_space(text, 0)
     while at < len(text):
@@ -168,21 +167,20 @@ def _iter_json_values(text: str) -> Iterator[Any]:
 
 
 def _skip_space(text: str, at: int) -> int:
-    """Return the position of the next character that is not white space."""
     found = _SPACE.match(text, at)
     return at if found is None else found.end()
 
 
 def _explain_json_error(error: json.JSONDecodeError) -> ParseError:
     location = error.lineno, error.colno
-    if foreign := explain_foreign_syntax(error.doc, error.pos):
+    if foreign := explain_non_json_syntax(error.doc, error.pos):
         return _UnrecoverableJsonError(foreign, *location)
     reason = explain_json_error(error.doc, error.pos) or error.msg[:1].lower() + error.msg[1:]
     return ParseError(f"it is not JSON: {reason}", *location)
 
 
 def iter_definitions(
-    documents: list[Any], where: str, bare: str, kinds: Sequence[str] = (JOBS, MONITORS)
+    documents: list[Any], where: str, default_kind: str, kinds: Sequence[str] = (JOBS, MONITORS)
 ) -> Iterator[tuple[str, Any]]:
     """Yield the resource kind and content of each definition in parsed documents.
 
@@ -190,7 +188,7 @@ def iter_definitions(
     """
     for document in documents:
         if isinstance(document, list):
-            yield from ((bare, item) for item in document)
+            yield from ((default_kind, item) for item in document)
         elif (
             isinstance(document, dict)
             and document.keys() & set(kinds)
@@ -202,7 +200,7 @@ def iter_definitions(
                     raise usage_error(f"`{kind}` of {where} is not a list")
                 yield from ((kind, item) for item in items)
         else:
-            yield bare, document
+            yield default_kind, document
 
 
 def clean_definition(item: Any, kind: str, location: str) -> dict[str, Any]:

@@ -8,7 +8,8 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import BinaryIO
 
-from tocsin.cli.files.text_input import input_name, usage_error
+from tocsin.cli.common.failure import usage_error
+from tocsin.cli.files.text_input import input_name
 from tocsin.cli.remote.duplex import CHUNK_SIZE, run_in_daemon_thread
 
 _FIELD = re.compile(r"(- +)*[\w.-]+:( |$)|---")
@@ -28,7 +29,7 @@ def open_unbuffered(path: str) -> BinaryIO:
 
 
 async def read_chunks(source: BinaryIO, path: str) -> AsyncIterator[bytes]:
-    """Yield the content as UTF-8 without a byte-order mark.
+    """Yield a file's content in chunks, converted to UTF-8 without a byte-order mark.
 
     Raises ``CommandFailed`` if it is a single document rather than JSON Lines.
     """
@@ -59,7 +60,7 @@ async def read_chunks(source: BinaryIO, path: str) -> AsyncIterator[bytes]:
 
 
 def is_single_document(start: str) -> bool:
-    """Return whether the text starts a multi-line document or a list, rather than JSON Lines."""
+    """Return whether an input begins like one multi-line document or list, not like JSON Lines."""
     lines = [line.strip() for line in start.splitlines() if line.strip()[:1] not in {"", "#"}]
     if not lines:
         return False

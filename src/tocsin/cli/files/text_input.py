@@ -4,11 +4,11 @@ import json
 import sys
 from pathlib import Path
 
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.failure import usage_error
 from tocsin.domain.json_errors import locate_decode_error
 
 MAX_BYTES = 128 * 1024 * 1024
-"""The largest input. Parsing it takes several times as much memory."""
+"""The maximum size of an input file. Parsing takes several times as much memory."""
 
 
 def read_input(path: str, what: str = "") -> str:
@@ -29,7 +29,7 @@ def read_input(path: str, what: str = "") -> str:
         raise usage_error(
             f"{what}{where} is larger than {MAX_BYTES // 1024**2} MiB; split it into smaller files"
         )
-    return decode_text(data, f"{what}{where}")
+    return _decode_text(data, f"{what}{where}")
 
 
 def input_name(path: str) -> str:
@@ -37,7 +37,7 @@ def input_name(path: str) -> str:
     return "standard input" if path == "-" else path
 
 
-def decode_text(data: bytes, where: str) -> str:
+def _decode_text(data: bytes, where: str) -> str:
     """Decode bytes, detecting the encoding from a byte-order mark or the position of zero bytes."""
     encoding = json.detect_encoding(data[:4])
     try:
@@ -45,14 +45,8 @@ def decode_text(data: bytes, where: str) -> str:
     except UnicodeDecodeError as error:
         line, column = locate_decode_error(error)
         name = "UTF-8" if encoding.startswith("utf-8") else encoding.upper()
-        raise CommandFailed(
+        raise usage_error(
             f"{where}, line {line}, column {column}: it is not {name}",
-            exit_code=ExitCode.USAGE,
             hint="Save it as UTF-8. For a file from Windows, try: iconv -f WINDOWS-1252 -t UTF-8",
         ) from None
     return text.replace("\r\n", "\n").replace("\r", "\n") if "\r" in text else text
-
-
-def usage_error(message: str) -> CommandFailed:
-    """Return the error for invalid input to a command."""
-    return CommandFailed(message, exit_code=ExitCode.USAGE)

@@ -1,4 +1,4 @@
-"""YAML syntax errors, explained with their fixes."""
+"""Conversion of PyYAML's syntax errors to messages that say how to fix the file."""
 
 import re
 from typing import Any
@@ -28,7 +28,7 @@ _EXPLANATIONS = {
 def explain_yaml_error(error: yaml.YAMLError, text: str) -> ParseError:
     """Convert a PyYAML error to one that names the likely cause and its fix."""
     if not isinstance(error, yaml.MarkedYAMLError) or error.problem_mark is None:
-        return _character_error(error, text)
+        return _explain_control_character(error, text)
     # The parser reports some errors several lines after their cause.
     late = error.problem in _REPORTED_LATE and error.context_mark is not None
     mark: Any = error.context_mark if late else error.problem_mark
@@ -50,7 +50,7 @@ def explain_yaml_error(error: yaml.YAMLError, text: str) -> ParseError:
         if f":{character}" in line and character != "\t":
             position = line.index(f":{character}") + 2
             return ParseError(f"{name} follows the colon; use a plain space", number, position)
-    begin = mark.column if late else _start_column(error)
+    begin = mark.column if late else _token_start_column(error)
     value = line[begin:].rstrip()
     if "{" in line[:begin] or "[" in line[:begin]:
         value = _IN_BRACES.split(value)[0].rstrip()
@@ -62,7 +62,7 @@ def explain_yaml_error(error: yaml.YAMLError, text: str) -> ParseError:
     return ParseError(_EXPLANATIONS.get(error.problem, str(error.problem)), number, column)
 
 
-def _start_column(error: Any) -> int:
+def _token_start_column(error: Any) -> int:
     """Return the column where the token that failed to parse begins."""
     begun, stopped = error.context_mark, error.problem_mark
     scanned = begun is not None and begun.line == stopped.line and "scanning" in error.context
@@ -74,7 +74,7 @@ def _quote_value(value: str) -> str:
     return f"'{value}'" if '"' in value or "\\" in value else f'"{value}"'
 
 
-def _character_error(error: Any, text: str) -> ParseError:
+def _explain_control_character(error: Any, text: str) -> ParseError:
     position = getattr(error, "position", None)
     if not isinstance(position, int):
         return ParseError(str(error), 1, 1)

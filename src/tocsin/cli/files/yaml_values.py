@@ -16,13 +16,13 @@ import yaml  # type: ignore[import-untyped]
 UNQUOTED_PLACEHOLDER = 'a value with {{ … }} needs quotes around all of it: "{{ … }}"'
 
 MAX_DEPTH = 200
-"""The maximum nesting depth."""
+"""How deeply lists and mappings may be nested in a YAML document."""
 
 MAX_ALIASED_VALUES = 2_000_000
-"""How many values aliases may repeat. A few lines of aliases could otherwise exhaust memory."""
+"""How many values YAML aliases may repeat. A few aliases could otherwise exhaust memory."""
 
 MAX_ALIASED_LENGTH = 32 * 1024 * 1024
-"""The same limit for the characters of keys and strings."""
+"""How many characters of keys and strings YAML aliases may repeat in total."""
 
 MAX_NUMBER_LENGTH = 40
 """The longest number, in characters; the server could not store a longer one."""
@@ -41,7 +41,7 @@ _FLOAT = re.compile(
     r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?|[-+]?\.(inf|Inf|INF)|\.(nan|NaN|NAN)"
 )
 _PLAIN = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?|0[ox][0-9a-fA-F]+")
-"""Numbers that are unlikely to be a postal code, telephone number or hash."""
+"""Matches numbers that are unlikely to be an unquoted postal code, phone number or hash."""
 _TAGS = {
     f"tag:yaml.org,2002:{name}" for name in ("str", "map", "seq", "int", "float", "bool", "null")
 }
@@ -85,7 +85,7 @@ def yaml_documents(text: str, warn: Callable[[ParseError], None]) -> Iterator[An
 
 
 class _DocumentBuilder:
-    """Builds Python values from YAML parser events, limiting total alias expansion per file."""
+    """Builds Python values from YAML parser events, and limits how much aliases may expand."""
 
     def __init__(self, parser: Any, warn: Callable[[ParseError], None]) -> None:
         self._next = parser.get_event
@@ -93,9 +93,9 @@ class _DocumentBuilder:
         self._path: list[str | int] = []
         self._anchors: dict[str, tuple[Any, int, int]] = {}
         self._count = 0
-        """Values so far."""
+        """The number of values built so far, including those that aliases repeat."""
         self._length = 0
-        """Characters so far."""
+        """The total length of the keys and strings built so far."""
         self._repeated = 0
         self._repeated_length = 0
         self._errors: list[ParseError] = []
@@ -118,12 +118,12 @@ class _DocumentBuilder:
         self._count += 1
         before, length_before = self._count, self._length
         if event.tag is not None and event.tag not in _TAGS and event.tag != "!":
-            raise _error_at(event, f"the tag {event.tag!r} is not supported; remove it")
+            raise _error_at_event(event, f"the tag {event.tag!r} is not supported; remove it")
         if isinstance(event, yaml.ScalarEvent):
             self._length += len(event.value)
             value = self._parse_scalar(event)
         elif len(self._path) > MAX_DEPTH:
-            raise _error_at(event, f"values are nested deeper than {MAX_DEPTH} levels")
+            raise _error_at_event(event, f"values are nested deeper than {MAX_DEPTH} levels")
         elif isinstance(event, yaml.MappingStartEvent):
             value = self._build_mapping()
         else:
@@ -137,22 +137,24 @@ class _DocumentBuilder:
         return value
 
     def _resolve_alias(self, event: Any) -> Any:
-        known = self._anchors.get(event.anchor)
-        if known is None:
-            raise _error_at(
+        anchor = self._anchors.get(event.anchor)
+        if anchor is None:
+            raise _error_at_event(
                 event,
                 f"a value that begins with * repeats another one, and there is no &{event.anchor} "
                 f'before it; for text put it in quotes: "*{event.anchor}"',
             )
-        value, size, length = known
+        value, size, length = anchor
         self._length += length
         self._repeated_length += length
         if self._repeated_length > MAX_ALIASED_LENGTH:
-            raise _error_at(event, f"aliases repeat more than {MAX_ALIASED_LENGTH:,} characters")
+            raise _error_at_event(
+                event, f"aliases repeat more than {MAX_ALIASED_LENGTH:,} characters"
+            )
         self._count += size
         self._repeated += size
         if self._repeated > MAX_ALIASED_VALUES:
-            raise _error_at(event, f"aliases repeat more than {MAX_ALIASED_VALUES:,} values")
+            raise _error_at_event(event, f"aliases repeat more than {MAX_ALIASED_VALUES:,} values")
         return value
 
     def _build_sequence(self) -> list[Any]:
@@ -174,13 +176,13 @@ class _DocumentBuilder:
             if not isinstance(event, yaml.ScalarEvent):
                 # To YAML, {{ x }} is a mapping whose key is a mapping.
                 placeholder = isinstance(event, yaml.MappingStartEvent)
-                raise _error_at(
+                raise _error_at_event(
                     event, UNQUOTED_PLACEHOLDER if placeholder else "a field's name must be text"
                 )
             key = event.value
             self._length += len(key)
             if not key[:1].isascii() and not (key[0].isprintable() and not key[0].isspace()):
-                raise _error_at(
+                raise _error_at_event(
                     event, f"an invisible character (U+{ord(key[0]):04X}) is not allowed here"
                 )
             path[-1] = key
@@ -188,7 +190,7 @@ class _DocumentBuilder:
                 merged.append(self._resolve_merge_key(self._next()))
                 continue
             if key in values:
-                raise _error_at(event, f"{key!r} is given twice")
+                raise _error_at_event(event, f"{key!r} is given twice")
             values[key] = self._build_value(self._next())
         path.pop()
         if not merged:
@@ -199,7 +201,7 @@ class _DocumentBuilder:
         value = self._build_value(event)
         parts = value if isinstance(value, list) else [value]
         if not all(isinstance(part, dict) for part in parts):
-            raise _error_at(event, "<< takes mappings, such as *base")
+            raise _error_at_event(event, "<< takes mappings, such as *base")
         return {name: one for part in reversed(parts) for name, one in part.items()}
 
     def _parse_scalar(self, event: Any) -> Any:
@@ -224,7 +226,7 @@ class _DocumentBuilder:
         if is_json_number(value) and self._field_path() != "name":
             if not self._is_unambiguous_number(value, text):
                 self._warn(
-                    _error_at(
+                    _error_at_event(
                         event,
                         f"{self._field_path()}: {text} is read as the number "
                         f"{json.dumps(value)}; "
@@ -232,10 +234,10 @@ class _DocumentBuilder:
                     )
                 )
         else:
-            shown = text[:MAX_NUMBER_LENGTH]
-            problem = _error_at(
+            excerpt = text[:MAX_NUMBER_LENGTH]
+            problem = _error_at_event(
                 event,
-                f'{self._field_path()}: {shown} would be a number; put it in quotes: "{shown}"',
+                f'{self._field_path()}: {excerpt} would be a number; put it in quotes: "{excerpt}"',
             )
             if len(self._errors) == MAX_ERRORS - 1:
                 raise problem
@@ -243,7 +245,7 @@ class _DocumentBuilder:
         return value
 
     def _is_unambiguous_number(self, value: float, text: str) -> bool:
-        """Return whether a YAML number is unlikely to be an unquoted string, such as ``007``."""
+        """Return false for a number that the author may have meant as text, such as ``007``."""
         if "metadata" in self._path:
             return json.dumps(value) == text
         return "body" not in self._path or _PLAIN.fullmatch(text) is not None
@@ -255,10 +257,10 @@ class _DocumentBuilder:
 
 
 def is_json_number(value: float) -> bool:
-    """Return whether JSON can represent the number and the server stores it exactly."""
+    """Return whether a number can be sent as JSON and stored without losing precision."""
     return -(2**63) <= value < 2**64 if isinstance(value, int) else math.isfinite(value)
 
 
-def _error_at(event: Any, message: str) -> ParseError:
+def _error_at_event(event: Any, message: str) -> ParseError:
     mark = event.start_mark
     return ParseError(message, mark.line + 1, mark.column + 1)

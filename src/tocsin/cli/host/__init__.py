@@ -1,1 +1,1 @@
-"""Commands for the machine that runs a node."""
+"""Commands that run on a server's own machine, such as ``serve`` and ``migrate``."""

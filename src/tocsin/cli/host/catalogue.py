@@ -40,16 +40,16 @@ class SettingKind(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Setting:
-    """Display metadata of a setting."""
+    """A server setting's name, type, default and range, for help and documentation."""
 
     name: str
     group: str
     kind: SettingKind
     description: str
     default: str
-    """In command-line syntax; empty if there is none."""
-    lowest: str | None
-    highest: str | None
+    """The default value as it would be typed on the command line; empty if there is none."""
+    minimum: str | None
+    maximum: str | None
     choices: tuple[str, ...]
     secret: bool
 
@@ -71,22 +71,22 @@ class Setting:
         return self.default
 
     @property
-    def accepted(self) -> str:
-        """The allowed range or choices; empty if unrestricted."""
+    def accepted_values(self) -> str:
+        """The setting's allowed range or choices as text; empty if it is unrestricted."""
         if self.choices:
             return " | ".join(self.choices)
-        if self.lowest is not None and self.highest is not None:
-            return f"{self.lowest} to {self.highest}"
-        if self.lowest is not None:
-            return f"at least {self.lowest}"
-        if self.highest is not None:
-            return f"at most {self.highest}"
+        if self.minimum is not None and self.maximum is not None:
+            return f"{self.minimum} to {self.maximum}"
+        if self.minimum is not None:
+            return f"at least {self.minimum}"
+        if self.maximum is not None:
+            return f"at most {self.maximum}"
         return ""
 
 
 @lru_cache(maxsize=1)
 def settings_catalogue() -> tuple[Setting, ...]:
-    """Every setting, in the order of ``Settings`` and then of its parts."""
+    """Return the description of every server setting, in declaration order."""
     groups = _read_setting_groups()
     return tuple(
         _describe_setting(name, groups.get(name, "Settings"), Settings.model_fields[name])
@@ -108,17 +108,9 @@ def format_value(setting: Setting, value: Any) -> str:
         return ""
     if setting.secret:
         return "********"
-    match setting.kind:
-        case SettingKind.DURATION:
-            return format_duration(value)
-        case SettingKind.BYTES:
-            return format_size(value)
-        case SettingKind.SWITCH:
-            return "true" if value else "false"
-        case SettingKind.NUMBER:
-            return f"{value:g}"
-        case _:
-            return hide_password(str(value))
+    if setting.kind is SettingKind.BYTES:
+        return format_size(value)
+    return hide_password(_format_setting_value(setting.kind, value))
 
 
 def hide_password(text: str) -> str:
@@ -128,13 +120,13 @@ def hide_password(text: str) -> str:
 
 
 def format_size(size: int) -> str:
-    """Format a byte count, adding a larger unit if it divides evenly."""
-    human = human_bytes(size)
+    """Format a byte count as ``2048 (2 KiB)``, or as a plain number if no unit divides it."""
+    human = format_binary_size(size)
     return str(size) if human == str(size) else f"{size} ({human})"
 
 
-def human_bytes(size: int) -> str:
-    """Format a byte count in the largest of GiB, MiB and KiB that divides it, if any does."""
+def format_binary_size(size: int) -> str:
+    """Format a byte count in whole GiB, MiB or KiB if possible, or else as a plain number."""
     for unit, factor in _UNITS:
         if size >= factor and size % factor == 0:
             return f"{size // factor} {unit}"
@@ -159,24 +151,21 @@ def _read_setting_groups() -> dict[str, str]:
 
 def _describe_setting(name: str, group: str, field: FieldInfo) -> Setting:
     kind, choices = _infer_setting_kind(field)
-    lowest, highest = _format_bounds(kind, field)
-    description = field.description or ""
+    minimum, maximum = _format_bounds(kind, field)
     if field.default_factory is not None or field.default is None:
         default = ""
+    elif kind is SettingKind.BYTES:
+        default = str(field.default)
     else:
-        default = (
-            str(field.default)
-            if kind is SettingKind.BYTES
-            else _format_by_kind(kind, field.default)
-        )
+        default = _format_setting_value(kind, field.default)
     return Setting(
         name=name,
         group=group,
         kind=kind,
-        description=description,
+        description=field.description or "",
         default=default,
-        lowest=lowest,
-        highest=highest,
+        minimum=minimum,
+        maximum=maximum,
         choices=choices,
         secret=not field.repr,
     )
@@ -199,32 +188,32 @@ def _infer_setting_kind(field: FieldInfo) -> tuple[SettingKind, tuple[str, ...]]
 
 def _unwrap_optional(annotation: Any) -> Any:
     if get_origin(annotation) in (Union, types.UnionType):
-        given = [part for part in get_args(annotation) if part is not types.NoneType]
-        return given[0] if len(given) == 1 else annotation
+        members = [part for part in get_args(annotation) if part is not types.NoneType]
+        return members[0] if len(members) == 1 else annotation
     return annotation
 
 
 def _format_bounds(kind: SettingKind, field: FieldInfo) -> tuple[str | None, str | None]:
-    lowest = highest = None
+    minimum = maximum = None
     for rule in field.metadata:
         match rule:
             case Ge(ge=bound):
-                lowest = _format_by_kind(kind, bound)
+                minimum = _format_setting_value(kind, bound)
             case Le(le=bound):
-                highest = _format_by_kind(kind, bound)
+                maximum = _format_setting_value(kind, bound)
             case MinLen(min_length=length):
-                lowest = str(length)
+                minimum = str(length)
             case MaxLen(max_length=length):
-                highest = f"{length} characters"
-    return lowest, highest
+                maximum = f"{length} characters"
+    return minimum, maximum
 
 
-def _format_by_kind(kind: SettingKind, value: Any) -> str:
+def _format_setting_value(kind: SettingKind, value: Any) -> str:
     match kind:
         case SettingKind.DURATION:
             return format_duration(value)
         case SettingKind.BYTES:
-            return human_bytes(value)
+            return format_binary_size(value)
         case SettingKind.SWITCH:
             return "true" if value else "false"
         case SettingKind.NUMBER:

@@ -6,8 +6,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.failure import CommandFailed, ExitCode, usage_error
 from tocsin.cli.common.groups import create_command_group
+from tocsin.cli.display.output import print_line, print_note
+from tocsin.domain.errors import Conflict, InvalidInput, TocsinError
 
 if TYPE_CHECKING:
     from tocsin.store.transfer.endpoints import TransferEndpoint
@@ -23,10 +25,8 @@ def copy(
     target: Annotated[str, typer.Argument(help="A new file or an empty database, as a URL.")],
 ) -> None:
     """Copy everything into an empty database, and verify it."""
-    from tocsin.cli.display.output import print_line, print_note
-    from tocsin.domain.errors import Conflict, TocsinError
     from tocsin.node import databases
-    from tocsin.node.replication.home import NodeDirectory
+    from tocsin.node.replication.directory import NodeDirectory
     from tocsin.store.transfer.rows import copy_all_tables
 
     old, new = _parse_endpoint(source, "SOURCE"), _parse_endpoint(target, "TARGET")
@@ -38,7 +38,7 @@ def copy(
         )
     counts: dict[str, int] = {}
 
-    def copied(table: str, count: int) -> None:
+    def report_table(table: str, count: int) -> None:
         counts[table] = count
         if count:
             print_note(f"{count:>13,}  {table}")
@@ -51,7 +51,7 @@ def copy(
             if databases.is_replica(source)
             else nullcontext()
         ):
-            copy_all_tables(old, new, copied=copied)
+            copy_all_tables(old, new, copied=report_table)
     except (TocsinError, OSError) as error:
         code = ExitCode.CONFLICT if isinstance(error, Conflict) else ExitCode.FAILED
         raise CommandFailed(str(error), exit_code=code, hint="Nothing was copied.") from error
@@ -66,7 +66,6 @@ def copy(
 
 
 def _parse_endpoint(url: str, argument: str) -> "TransferEndpoint":
-    from tocsin.domain.errors import InvalidInput
     from tocsin.node import databases
     from tocsin.store.transfer.endpoints import PostgresEndpoint, SqliteEndpoint
 
@@ -74,5 +73,4 @@ def _parse_endpoint(url: str, argument: str) -> "TransferEndpoint":
         file = databases.sqlite_path(url)
         return PostgresEndpoint(url) if file is None else SqliteEndpoint(file)
     except InvalidInput as error:
-        message = f"{argument}: {error.problems[0].message}"
-        raise CommandFailed(message, exit_code=ExitCode.USAGE) from None
+        raise usage_error(f"{argument}: {error.problems[0].message}") from None

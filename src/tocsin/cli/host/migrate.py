@@ -4,26 +4,19 @@ from typing import Annotated
 
 import typer
 
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.failure import CommandFailed
+from tocsin.cli.common.parameters import ServerDatabase
+from tocsin.domain.errors import InvalidInput, TocsinError
 
 
 def migrate(
     check: Annotated[
         bool, typer.Option("--check", help="Change nothing; fail if a migration is due.")
     ] = False,
-    database: Annotated[
-        str | None,
-        typer.Option(
-            envvar="TOCSIN_DATABASE",
-            metavar="URL",
-            help="The database, as for 'tocsin serve'.",
-            show_default="sqlite:///tocsin.db",
-        ),
-    ] = None,
+    database: ServerDatabase = None,
 ) -> None:
     """Migrate the database to this version of Tocsin."""
-    from tocsin.cli.host.effective import effective_settings, invalid_settings_error
-    from tocsin.domain.errors import InvalidInput, TocsinError
+    from tocsin.cli.host.settings import effective_settings, invalid_settings_error
 
     settings = effective_settings({} if database is None else {"database": database})
 
@@ -37,5 +30,5 @@ def migrate(
     except InvalidInput as error:
         raise invalid_settings_error(error) from None
     except TocsinError as error:
-        raise CommandFailed(str(error), exit_code=ExitCode.FAILED) from error
+        raise CommandFailed(str(error)) from error
     print("the database is up to date")

@@ -5,8 +5,10 @@ import sys
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
+from typer.core import TyperCommand
 
-from tocsin.cli.common.signatures import with_parameters
+from tocsin.cli.common.signatures import keyword_parameter, with_parameters
+from tocsin.domain.errors import InvalidInput
 
 if TYPE_CHECKING:
     from tocsin.cli.host.catalogue import Setting
@@ -20,39 +22,53 @@ _DETAILS = (
 )
 
 
-def placeholder() -> None:
-    """List ``serve`` in the help without loading the settings."""
+def serve_placeholder() -> None:
+    """Represent ``serve`` in ``tocsin --help``, which avoids loading the server's settings."""
+
+
+class _ServeCommand(TyperCommand):
+    """Prints plain help in sections, because Rich's tables cut long names at 80 columns."""
+
+    def format_options(self, ctx: Any, formatter: Any) -> None:
+        sections: dict[str, list[Any]] = {}
+        for option in self.get_params(ctx):
+            group = getattr(option, "rich_help_panel", None) or "Help"
+            sections.setdefault(group, []).append(option.get_help_record(ctx))
+        for group, rows in sections.items():
+            with formatter.section(group):
+                formatter.write_dl(rows, col_max=4)
 
 
 def build_serve_command() -> Any:
     """Build the ``serve`` command, with one option per setting."""
-    app = typer.Typer(
-        add_completion=False,
-        rich_markup_mode="rich",
-        context_settings={"help_option_names": ["-h", "--help"]},
+    from tocsin.cli.host.catalogue import settings_catalogue
+
+    context = keyword_parameter("context", typer.Context, inspect.Parameter.empty)
+    options = map(_setting_parameter, settings_catalogue())
+    app = typer.Typer(add_completion=False, rich_markup_mode=None)
+    app.command("serve", cls=_ServeCommand, help=_DETAILS)(
+        with_parameters(_serve, [context, *options])
     )
-    app.command("serve", help=_DETAILS)(_add_setting_options(_serve))
     return typer.main.get_command(app)
 
 
 def _serve(context: typer.Context, **_: Any) -> None:
-    from tocsin.cli.host.effective import (
+    from tocsin.cli.host.settings import (
         effective_settings,
         invalid_settings_error,
-        unknown_variables,
+        unknown_variable_warnings,
     )
 
     # Settings reads the environment variables itself.
-    given = {
+    options = {
         name: value
         for name, value in context.params.items()
         if getattr(context.get_parameter_source(name), "name", "") == "COMMANDLINE"
     }
-    settings = effective_settings(given)
-    for sentence in unknown_variables():
-        print(f"Warning: {sentence}", file=sys.stderr)
+    settings = effective_settings(options)
+    for warning in unknown_variable_warnings():
+        print(f"Warning: {warning}", file=sys.stderr)
 
-    from tocsin.domain.errors import InvalidInput
     from tocsin.node.start import run
 
     try:
@@ -62,48 +78,24 @@ def _serve(context: typer.Context, **_: Any) -> None:
     raise typer.Exit(exit_code)
 
 
-def _add_setting_options(function: Any) -> Any:
-    """Wrap a function with one typer option per setting."""
-    from tocsin.cli.host.catalogue import SettingKind, settings_catalogue
-
-    def serve(context: typer.Context, **values: Any) -> None:
-        function(context, **values)
-
-    parameters = [
-        inspect.Parameter(
-            "context", inspect.Parameter.POSITIONAL_OR_KEYWORD, annotation=typer.Context
-        )
-    ]
-    for setting in settings_catalogue():
-        is_switch = setting.kind is SettingKind.SWITCH
-        annotation: Any = Annotated[
-            bool | None if is_switch else str | None,
-            typer.Option(
-                setting.option if not is_switch else f"{setting.option}/--no-{setting.option[2:]}",
-                help=_format_option_help(setting),
-                envvar=setting.variable,
-                show_envvar=False,
-                show_default=False,
-                metavar=None if is_switch else setting.kind.upper(),
-                rich_help_panel=setting.group,
-            ),
-        ]
-        parameters.append(
-            inspect.Parameter(
-                setting.name,
-                inspect.Parameter.KEYWORD_ONLY,
-                default=None,
-                annotation=annotation,
-            )
-        )
-    return with_parameters(serve, parameters)
+def _setting_parameter(setting: "Setting") -> inspect.Parameter:
+    is_switch = setting.kind == "switch"
+    option = typer.Option(
+        f"{setting.option}/--no-{setting.option[2:]}" if is_switch else setting.option,
+        help=_format_option_help(setting),
+        envvar=setting.variable,
+        show_envvar=False,
+        metavar=None if is_switch else setting.kind.upper(),
+        rich_help_panel=setting.group,
+    )
+    kind: Any = bool | None if is_switch else str | None
+    return keyword_parameter(setting.name, Annotated[kind, option])
 
 
 def _format_option_help(setting: "Setting") -> str:
-    """Return a setting's help text with its default, range and variable, as rich markup."""
-    facts = [f"default {setting.formatted_default}"] if setting.default else []
-    if setting.accepted:
-        facts.append(setting.accepted)
-    facts.append(setting.variable)
-    description = setting.description.replace("[", r"\[").replace("`", "")
-    return f"{description}\n\n[dim]{' · '.join(facts)}[/]"
+    """Return a setting's help text with its default, range and variable."""
+    parts = [f"default {setting.formatted_default}"] if setting.default else []
+    if setting.accepted_values:
+        parts.append(setting.accepted_values)
+    parts.append(setting.variable)
+    return f"{setting.description.replace('`', '')} [{' · '.join(parts)}]"

@@ -6,26 +6,21 @@ import sqlite3
 from importlib.metadata import version as installed_version
 
 from tocsin.cli.common.parameters import AsJson
-from tocsin.domain.schedule.rules import local_rules
+from tocsin.domain.schedule.zone_rules import local_rules
 
 
 def version(as_json: AsJson = False) -> None:
     """Show the versions of Tocsin and its runtime."""
-    print_version(as_json=as_json)
-
-
-def print_version(*, as_json: bool) -> None:
-    """Print the versions of Tocsin, Python, SQLite and the time zone rules."""
-    facts = {
+    parts = {
         "tocsin": installed_version("tocsin"),
         "python": platform.python_version(),
         "sqlite": sqlite3.sqlite_version,
         "zone_rules": local_rules().version,
     }
     if as_json:
-        print(json.dumps(facts))
+        print(json.dumps(parts))
     else:
         print(
-            f"tocsin {facts['tocsin']} (Python {facts['python']}, SQLite {facts['sqlite']}, "
-            f"time zones {facts['zone_rules'] or 'of an unknown version'})"
+            f"tocsin {parts['tocsin']} (Python {parts['python']}, SQLite {parts['sqlite']}, "
+            f"time zones {parts['zone_rules'] or 'of an unknown version'})"
         )

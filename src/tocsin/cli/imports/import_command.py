@@ -9,8 +9,13 @@ from typing import Annotated
 
 import typer
 
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.times import now_ms
 from tocsin.cli.discover.command import UserColumn
+from tocsin.cli.display.output import print_note
+from tocsin.cli.display.terminal import write_utf8
+from tocsin.cli.files.text_input import input_name, read_input
+from tocsin.importers.errors import InvalidFile, SkippedEntry
 
 KINDS = (
     *("crontab", "systemd", "kubernetes", "app-engine", "vercel", "dkron"),
@@ -24,7 +29,6 @@ def import_command(
         typer.Argument(
             metavar="[KIND] FILE",
             help=f"KIND is detected, or one of {', '.join(KINDS)}; - is standard input.",
-            show_default=False,
         ),
     ],
     *,
@@ -79,8 +83,7 @@ def import_command(
         ),
     ] = None,
     user: Annotated[
-        str | None,
-        typer.Option(metavar="NAME", help="User of commands whose entry names none."),
+        str | None, typer.Option(metavar="NAME", help="User of commands whose entry names none.")
     ] = None,
 ) -> None:
     """Print the jobs of another scheduler as a file for 'tocsin apply'.
@@ -89,43 +92,38 @@ def import_command(
 
     tocsin import crontab.txt > jobs.yaml && tocsin apply jobs.yaml
     """
-    from tocsin.cli.common.times import now_ms
-    from tocsin.cli.discover.output import write_utf8
-    from tocsin.cli.display.output import print_note
     from tocsin.cli.files.definitions import parse_documents
-    from tocsin.cli.files.text_input import input_name, read_input
-    from tocsin.cli.imports.commands import current_user, read_units, update_runner_file
-    from tocsin.cli.imports.printing import render_file
+    from tocsin.cli.imports.render import render_file
+    from tocsin.cli.imports.runner_files import current_user, read_timer_units, update_runner_file
     from tocsin.domain.schedule.zone_hints import check_zone
-    from tocsin.importers.errors import InvalidFile
     from tocsin.importers.reader import Format, import_file
-    from tocsin.importers.results import ImportOptions, SkippedImport
+    from tocsin.importers.results import ImportOptions
     from tocsin.services.jobs.schemas import NAME_PATTERN
     from tocsin.services.jobs.targets.http_schema import SECRET_PATTERN
-    from tocsin.standalone.exec.reports import machine_zone
+    from tocsin.standalone.exec.reports import system_timezone
 
     kind, path = _parse_format_and_path(words)
     if timezone is not None:
         try:
             check_zone(timezone)
         except ValueError as error:
-            raise CommandFailed(f"--timezone: {error}", exit_code=ExitCode.USAGE) from None
-    _check_name(
+            raise usage_error(f"--timezone: {error}") from None
+    _check_option(
         "--owner", owner, NAME_PATTERN, "up to 100 of a-z, 0-9, '.', '_' and '-', such as shop"
     )
-    _check_name(
+    _check_option(
         "--prefix",
         prefix,
         r"[a-z0-9][a-z0-9._-]{0,39}",
         "up to 40 of a-z, 0-9, '.', '_' and '-', such as shop",
     )
-    _check_name("--bearer", bearer, SECRET_PATTERN, "the name of a secret, such as CRON_SECRET")
+    _check_option("--bearer", bearer, SECRET_PATTERN, "the name of a secret, such as CRON_SECRET")
     if runner_file is None and (runner or user):
-        raise CommandFailed("--runner and --user need --runner-file", exit_code=ExitCode.USAGE)
+        raise usage_error("--runner and --user need --runner-file")
     options = ImportOptions(
         now=now_ms(),
         base=_parse_base_url(base),
-        zone=timezone or machine_zone(),
+        zone=timezone or system_timezone(),
         variables=_parse_variables(variables or []),
         prefix=prefix or "",
         bearer=bearer,
@@ -139,18 +137,16 @@ def import_command(
     where = input_name(path)
     try:
         detected, result = import_file(
-            read_units(path) if runner_file and path.endswith(".timer") else read_input(path),
+            read_timer_units(path) if runner_file and path.endswith(".timer") else read_input(path),
             Format(kind) if kind else None,
             options,
             path=path,
             parse=partial(parse_documents, where=where),
         )
     except InvalidFile as error:
-        raise CommandFailed(
-            f"{where}: {error}", exit_code=ExitCode.USAGE, hint=error.hint
-        ) from None
+        raise usage_error(f"{where}: {error}", hint=error.hint) from None
     skipped = [
-        f"{one.location}: {one.reason}" for one in result.entries if isinstance(one, SkippedImport)
+        f"{one.location}: {one.reason}" for one in result.entries if isinstance(one, SkippedEntry)
     ]
     zone = options.zone if detected in {Format.CRONTAB, Format.SYSTEMD, Format.DKRON} else None
     if zone is None and timezone not in {None, "UTC"}:
@@ -160,9 +156,8 @@ def import_command(
     for warning in result.warnings:
         print_note(f"Warning: {warning}")
     if len(skipped) == len(result.entries):
-        raise CommandFailed(
+        raise usage_error(
             f"nothing can be imported from {where} (as {detected})",
-            exit_code=ExitCode.USAGE,
             details=skipped or ["nothing in it has a schedule"],
         )
     if runner_file is not None:
@@ -172,14 +167,14 @@ def import_command(
         print_note(f"Not imported: {line}")
 
 
-def _check_name(option: str, value: str | None, pattern: str, expected: str) -> None:
+def _check_option(option: str, value: str | None, pattern: str, expected: str) -> None:
     if value is not None and not re.fullmatch(pattern, value):
-        raise CommandFailed(f"{option} must be {expected}", exit_code=ExitCode.USAGE)
+        raise usage_error(f"{option} must be {expected}")
 
 
 def _parse_variables(assignments: list[str]) -> dict[str, str]:
     for assignment in assignments:
-        _check_name(
+        _check_option(
             "--set", assignment, r"(?s)[^=]+=.*", "NAME=VALUE, such as HOST=shop.example.com"
         )
     return dict(assignment.split("=", 1) for assignment in assignments)
@@ -190,15 +185,12 @@ def _parse_format_and_path(words: list[str]) -> tuple[str | None, str]:
         return None, words[0]
     kind, path, *more = words
     if more:
-        raise CommandFailed(
-            "one file at a time",
-            exit_code=ExitCode.USAGE,
-            hint="For several files: cat *.tf | tocsin import -",
+        raise usage_error(
+            "one file at a time", hint="For several files: cat *.tf | tocsin import -"
         )
     if kind not in KINDS:
-        raise CommandFailed(
+        raise usage_error(
             f"{kind!r} is not a supported format",
-            exit_code=ExitCode.USAGE,
             hint=f"Use one of {', '.join(KINDS)}, or omit it.",
         )
     return kind, path
@@ -209,8 +201,5 @@ def _parse_base_url(text: str | None) -> str | None:
         return None
     url = text.rstrip("/")
     if not url.startswith(("http://", "https://")):
-        raise CommandFailed(
-            f"--base {text!r} is not a URL such as https://shop.example.com",
-            exit_code=ExitCode.USAGE,
-        )
+        raise usage_error(f"--base {text!r} is not a URL such as https://shop.example.com")
     return url

@@ -11,25 +11,39 @@ from tocsin.cli.common.groups import CONTROL_PANEL, READ_PANEL, WRITE_PANEL, cre
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     AsJson,
-    Everything,
-    ExecutionKey,
+    IdempotencyKey,
     Limit,
     Server,
+    ShowAll,
+    TagFilter,
     Wait,
-    WithTag,
     Yes,
     complete_choices,
 )
-from tocsin.cli.jobs.create import create
-from tocsin.cli.jobs.parameters import JobRef, JobRefs
-from tocsin.cli.jobs.preview import preview
-from tocsin.cli.jobs.stream import import_jobs
-from tocsin.cli.jobs.update import update
-from tocsin.cli.remote.operations import (
-    FIRST,
+from tocsin.cli.common.times import format_relative_time
+from tocsin.cli.display.output import (
     Cells,
     Item,
-    delete_each,
+    ListTable,
+    format_outcome,
+    format_schedule,
+    format_state,
+    format_target,
+    print_json,
+    print_line,
+)
+from tocsin.cli.jobs.create import create
+from tocsin.cli.jobs.definition import read_json_option
+from tocsin.cli.jobs.details import print_confirmation, print_execution, print_job
+from tocsin.cli.jobs.ndjson_import import import_jobs
+from tocsin.cli.jobs.parameters import JobRef, JobRefs
+from tocsin.cli.jobs.preview import preview
+from tocsin.cli.jobs.update import update
+from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.errors import ApiError
+from tocsin.cli.remote.operations import (
+    FIRST_NOTE,
+    delete_resources,
     list_items,
     run_for_each_resource,
     show_item,
@@ -45,12 +59,7 @@ app = create_command_group("Create, inspect and change jobs.")
 def list_jobs(
     *,
     text: Annotated[
-        str | None,
-        typer.Argument(
-            metavar="TEXT",
-            help="Search name, description and target.",
-            show_default=False,
-        ),
+        str | None, typer.Argument(metavar="TEXT", help="Search name, description and target.")
     ] = None,
     status: Annotated[
         list[str] | None,
@@ -62,7 +71,7 @@ def list_jobs(
             autocompletion=complete_choices("active", "paused", "completed", "cancelled"),
         ),
     ] = None,
-    tag: WithTag = None,
+    tag: TagFilter = None,
     kind: Annotated[
         str | None,
         typer.Option(
@@ -88,20 +97,11 @@ def list_jobs(
         ),
     ] = None,
     limit: Limit = 100,
-    everything: Everything = False,
+    everything: ShowAll = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """List jobs."""
-    from tocsin.cli.common.times import format_relative_time
-    from tocsin.cli.display.output import (
-        ListTable,
-        format_outcome,
-        format_schedule,
-        format_state,
-        format_target,
-    )
-
     params = {
         "text": text,
         "status": status,
@@ -111,7 +111,7 @@ def list_jobs(
         "sort": sort,
     }
 
-    def row(job: Item, now: int) -> Cells:
+    def format_row(job: Item, now: int) -> Cells:
         return (
             job["name"],
             format_state(job["status"]),
@@ -126,19 +126,16 @@ def list_jobs(
         flexible=("TARGET", "SCHEDULE", "NAME"), spare=("TARGET",),
     )  # fmt: skip
     list_items(
-        server, "/jobs", params, table, row,
+        server, "/jobs", params, table, format_row,
         limit=None if everything else limit, as_json=as_json,
-        nothing="there are no such jobs", cut=FIRST,
+        empty_message="there are no such jobs", limit_note=FIRST_NOTE,
     )  # fmt: skip
 
 
 @app.command(rich_help_panel=READ_PANEL)
 def show(job: JobRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a job with its schedule, policies and last result."""
-    from tocsin.cli.jobs.details import print_job
-    from tocsin.cli.remote.client import job_path
-
-    show_item(server, job_path(job), print_job, as_json=as_json)
+    show_item(server, resource_path("jobs", job), print_job, as_json=as_json)
 
 
 app.command(rich_help_panel=READ_PANEL)(preview)
@@ -151,31 +148,25 @@ app.command("import", rich_help_panel=WRITE_PANEL)(import_jobs)
 @app.command(rich_help_panel=CONTROL_PANEL)
 def pause(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Pause jobs and cancel their pending executions."""
-    _run_action(server, jobs, "pause", "paused", as_json)
+    _post_job_action(server, jobs, "pause", "paused", as_json)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
 def resume(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Resume paused jobs. Fires missed during the pause do not run."""
-    _run_action(server, jobs, "resume", "resumed", as_json)
+    _post_job_action(server, jobs, "resume", "resumed", as_json)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
 def cancel(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Cancel jobs and their pending executions. Definitions and history are kept."""
-    _run_action(server, jobs, "cancel", "cancelled", as_json)
+    _post_job_action(server, jobs, "cancel", "cancelled", as_json)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
-def delete(
-    jobs: JobRefs,
-    yes: Yes = False,
-    server: Server = DEFAULT_SERVER,
-) -> None:
+def delete(jobs: JobRefs, yes: Yes = False, server: Server = DEFAULT_SERVER) -> None:
     """Delete jobs. Asks for confirmation on a terminal."""
-    from tocsin.cli.remote.client import job_path
-
-    delete_each(server, jobs, job_path, "jobs", yes=yes)
+    delete_resources(server, "jobs", jobs, yes=yes)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
@@ -192,19 +183,16 @@ def trigger(
         ),
     ] = None,
     wait: Wait = False,
-    idempotency_key: ExecutionKey = None,
+    idempotency_key: IdempotencyKey = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Run a job now, without changing its schedule. Alias: jobs run."""
-    from tocsin.cli.jobs.definition import read_json
-    from tocsin.cli.remote.client import Client, job_path
-
-    sent = {} if body is None else {"body": read_json("--body", body)}
+    payload = {} if body is None else {"body": read_json_option("--body", body)}
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
-    with Client(server) as client:
-        path = f"{job_path(job)}/trigger"
-        execution = client.call("POST", path, body=sent, headers=headers)
+    with connect(server) as client:
+        path = resource_path("jobs", job, "trigger")
+        execution = client.call("POST", path, body=payload, headers=headers)
         print_new_execution(client, execution, wait=wait, as_json=as_json)
 
 
@@ -215,11 +203,8 @@ def print_new_execution(
 
     With ``wait``, wait for the result and print that instead, exiting with 1 unless it succeeded.
     """
-    from tocsin.cli.display.output import print_json, print_line
-    from tocsin.cli.jobs.details import print_execution
-
     if wait:
-        execution = wait_for_end(client, execution)
+        execution = wait_for_execution(client, execution)
     if as_json:
         print_json(execution)
     elif wait:
@@ -230,38 +215,30 @@ def print_new_execution(
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def wait_for_end(client: "Client", execution: dict[str, Any]) -> dict[str, Any]:
+def wait_for_execution(client: "Client", execution: dict[str, Any]) -> dict[str, Any]:
     """Poll an execution until it ends, and return it."""
-    from tocsin.cli.remote.client import execution_path
-
     pause_s = 0.05
     while execution.get("finished_at") is None:
         time.sleep(pause_s)
         pause_s = min(pause_s * 1.5, 1.0)
-        execution = client.get(execution_path(execution["id"]))
+        execution = client.get(resource_path("executions", execution["id"]))
     return execution
 
 
-def _run_action(server: str, refs: list[str], action: str, done: str, as_json: bool) -> None:
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.jobs.details import print_saved
-    from tocsin.cli.remote.client import ApiError, Client, job_path
+def _post_job_action(server: str, refs: list[str], action: str, verb: str, as_json: bool) -> None:
 
-    with Client(server) as client:
+    with connect(server) as client:
 
-        def act(ref: str) -> None:
+        def post_action(ref: str) -> None:
             try:
-                job = client.call("POST", f"{job_path(ref)}/{action}")
-            except ApiError as refused:
-                if action == "resume" and refused.problem.get("code") == "wrong_status":
-                    refused.hint = (
+                job = client.call("POST", resource_path("jobs", ref, action))
+            except ApiError as error:
+                if action == "resume" and error.problem.get("code") == "wrong_status":
+                    error.hint = (
                         f"'tocsin jobs update {ref} --every 1h' gives it a new schedule, "
                         "--cron and --at do as well."
                     )
                 raise
-            if as_json:
-                print_json(job)
-            else:
-                print_saved(done, job)
+            print_confirmation(verb, job, as_json=as_json)
 
-        run_for_each_resource(refs, act)
+        run_for_each_resource(refs, post_action)

@@ -6,8 +6,8 @@ from typing import Annotated
 import typer
 
 from tocsin.cli.common.parameters import (
-    ABOUT,
     DEFAULT_SERVER,
+    DETAILS_PANEL,
     Anchor,
     AsJson,
     At,
@@ -24,6 +24,10 @@ from tocsin.cli.common.parameters import (
     Timezone,
     complete_choices,
 )
+from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
+from tocsin.cli.jobs.details import print_confirmation
+from tocsin.cli.remote.api import call_api
+from tocsin.cli.remote.errors import errors_with_option_names
 
 _target = partial(
     typer.Option,
@@ -36,10 +40,7 @@ _policy = partial(typer.Option, rich_help_panel="Policies")
 def create(
     *,
     name: Annotated[
-        str | None,
-        typer.Argument(
-            metavar="NAME", help="Unique name. Default: the job's id.", show_default=False
-        ),
+        str | None, typer.Argument(metavar="NAME", help="Unique name. Default: the job's id.")
     ] = None,
     cron: Cron = None,
     oncalendar: OnCalendar = None,
@@ -158,9 +159,7 @@ def create(
     all_runners: Annotated[
         bool | None,
         _command(
-            "--all-runners/--one-runner",
-            help="Run on every matching runner. Default: on one.",
-            show_default=False,
+            "--all-runners/--one-runner", help="Run on every matching runner. Default: on one."
         ),
     ] = None,
     shell: Annotated[
@@ -270,7 +269,7 @@ def create(
         typer.Option(
             help="Repeating the command with this key returns the same job.",
             metavar="KEY",
-            rich_help_panel=ABOUT,
+            rich_help_panel=DETAILS_PANEL,
         ),
     ] = None,
     server: Server = DEFAULT_SERVER,
@@ -280,20 +279,8 @@ def create(
 
     tocsin jobs create ping --every 30s --url https://example.com/hook --body '{"hello": "world"}'
     """
-    given = dict(locals())
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
-    from tocsin.cli.jobs.details import print_saved
-    from tocsin.cli.remote.client import ApiError, Client
-
-    definition = build_job_definition(given)
+    definition = build_job_definition(locals())
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
-    with Client(server) as client:
-        try:
-            job = client.call("POST", "/jobs", body=definition, headers=headers)
-        except ApiError as refused:
-            raise refused.rename_fields(OPTIONS) from None
-    if as_json:
-        print_json(job)
-    else:
-        print_saved("created", job)
+    with errors_with_option_names(OPTIONS):
+        job = call_api(server, "POST", "/jobs", body=definition, headers=headers)
+    print_confirmation("created", job, as_json=as_json)

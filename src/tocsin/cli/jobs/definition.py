@@ -6,8 +6,9 @@ from dataclasses import dataclass, fields
 from functools import partial
 from typing import Any
 
-from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.times import now_ms, read_instant, read_zone
+from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.times import load_zone, now_ms, parse_user_time
+from tocsin.cli.files.text_input import read_input
 from tocsin.domain.duration import NoFixedLengthError, parse_duration
 from tocsin.domain.instant import format_instant
 from tocsin.domain.json_errors import RepeatedKey, explain_json_error, reject_repeated_keys
@@ -80,8 +81,8 @@ OPTIONS = {
 }
 """The option that sets each field. Used to build a definition, and to name options in errors."""
 
-SILENCE_FIELDS = ("heartbeat_timeout", "on_silence")
-"""Fields of both a command target and ``target.deferred``."""
+HEARTBEAT_FIELDS = ("heartbeat_timeout", "on_silence")
+"""Heartbeat fields, which a command target has directly and a URL target under ``deferred``."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -99,20 +100,20 @@ class ScheduleOptions:
     jitter: str | None = None
 
     @classmethod
-    def from_options(cls, given: Mapping[str, Any]) -> "ScheduleOptions":
-        """Pick the schedule options from a command's options."""
-        return cls(**{field.name: given[field.name] for field in fields(cls)})
+    def from_options(cls, options: Mapping[str, Any]) -> "ScheduleOptions":
+        """Create the schedule options from all of a command's option values."""
+        return cls(**{field.name: options[field.name] for field in fields(cls)})
 
     @property
-    def given(self) -> bool:
-        """Whether any kind of schedule was given."""
+    def has_schedule(self) -> bool:
+        """Whether ``--cron``, ``--oncalendar``, ``--every`` or ``--at`` was given."""
         return any(kind is not None for kind in (self.cron, self.oncalendar, self.every, self.at))
 
-    def to_json(self, *, partly: bool = False) -> dict[str, Any]:
+    def to_json(self, *, as_patch: bool = False) -> dict[str, Any]:
         """Build the API's schedule object from the options.
 
         Raises ``CommandFailed`` unless exactly one of ``--cron``, ``--oncalendar``, ``--every`` and
-        ``--at`` is set. A partial update (``partly``) may omit all four.
+        ``--at`` is set. A partial update (``as_patch``) may omit all four.
         """
         kinds = [
             ("--cron", self.cron),
@@ -120,11 +121,11 @@ class ScheduleOptions:
             ("--every", self.every),
             ("--at", self.at),
         ]
-        given = [option for option, value in kinds if value is not None]
-        if len(given) != 1 and (given or not partly):
-            raise option_error(
-                f"{' and '.join(given)} exclude each other: a job has one schedule"
-                if given
+        options = [option for option, value in kinds if value is not None]
+        if len(options) != 1 and (options or not as_patch):
+            raise usage_error(
+                f"{' and '.join(options)} exclude each other: a job has one schedule"
+                if options
                 else "missing schedule: use --cron, --every or --at"
             )
         return without_none(
@@ -142,13 +143,8 @@ class ScheduleOptions:
         )
 
 
-def option_error(message: str) -> CommandFailed:
-    """Build the error for invalid options."""
-    return CommandFailed(message, exit_code=ExitCode.USAGE)
-
-
 def without_none(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Drop ``None`` values."""
+    """Return a copy of a mapping without its ``None`` values."""
     return {name: value for name, value in values.items() if value is not None}
 
 
@@ -157,13 +153,13 @@ def parse_time_option(option: str, text: str | None, timezone: str | None) -> st
     if text is None:
         return None
     try:
-        zone = read_zone(timezone)
+        zone = load_zone(timezone)
     except ValueError as error:
-        raise option_error(f"--timezone: {error}") from None
+        raise usage_error(f"--timezone: {error}") from None
     try:
-        return format_instant(read_instant(text, now=now_ms(), zone=zone))
+        return format_instant(parse_user_time(text, now=now_ms(), zone=zone))
     except ValueError as error:
-        raise option_error(f"{option}: {error}") from None
+        raise usage_error(f"{option}: {error}") from None
 
 
 def parse_past_time_option(option: str, text: str | None) -> str | None:
@@ -173,36 +169,35 @@ def parse_past_time_option(option: str, text: str | None) -> str | None:
     try:
         return format_instant(now_ms() - parse_duration(text))
     except NoFixedLengthError as error:
-        raise option_error(f"{option}: {error}") from None
+        raise usage_error(f"{option}: {error}") from None
     except ValueError:
         return parse_time_option(option, text, None)
 
 
-def read_json(option: str, text: str) -> Any:
+def read_json_option(option: str, text: str) -> Any:
     """Parse an option's JSON value, given inline or as ``@FILE`` (``@-``: standard input)."""
-    source = read_text(option, text)
+    source = read_text_option(option, text)
     try:
         return json.loads(source, object_pairs_hook=reject_repeated_keys)
     except RepeatedKey as repeated:
-        raise option_error(
+        raise usage_error(
             f"{option}: {repeated.args[0]!r} is given twice; remove one of them"
         ) from None
     except ValueError as error:
         reason = str(error)
         if isinstance(error, json.JSONDecodeError) and (
-            known := explain_json_error(source, error.pos)
+            explanation := explain_json_error(source, error.pos)
         ):
-            reason = f"line {error.lineno}, column {error.colno}: {known}"
+            reason = f"line {error.lineno}, column {error.colno}: {explanation}"
         elif option == "--body" and not text.startswith("@"):
             reason += "; --body-text sends text, @FILE reads a file"
-        raise option_error(f"{option} is not JSON: {reason}") from None
+        raise usage_error(f"{option} is not JSON: {reason}") from None
 
 
-def read_text(option: str, text: str) -> str:
+def read_text_option(option: str, text: str) -> str:
     """Return an option's text, given inline or as ``@FILE`` (``@-``: standard input)."""
     if not text.startswith("@"):
         return text
-    from tocsin.cli.files.text_input import read_input
 
     return read_input(text[1:], f"{option}: ")
 
@@ -215,7 +210,7 @@ def parse_pairs(option: str, values: Sequence[str] | None, separator: str) -> di
     for text in values:
         name, found, value = text.partition(separator)
         if not found or not name.strip():
-            raise option_error(f"{option} {text!r}: write it as NAME{separator}VALUE")
+            raise usage_error(f"{option} {text!r}: write it as NAME{separator}VALUE")
         result[name.strip()] = value.strip()
     return result
 
@@ -223,7 +218,7 @@ def parse_pairs(option: str, values: Sequence[str] | None, separator: str) -> di
 def build_target_auth(bearer: str | None, basic: str | None) -> dict[str, str] | None:
     """Build a job's ``auth`` object from ``--bearer`` or ``--basic``, which name a secret."""
     if bearer is not None and basic is not None:
-        raise option_error(
+        raise usage_error(
             "--bearer and --basic exclude each other: a call has one Authorization header"
         )
     if bearer is not None:
@@ -232,12 +227,12 @@ def build_target_auth(bearer: str | None, basic: str | None) -> dict[str, str] |
         return None
     name, found, secret = basic.rpartition(":")
     if not found or not secret:
-        raise option_error(f"--basic {basic!r}: write it as USER:SECRET, with the name of a secret")
+        raise usage_error(f"--basic {basic!r}: write it as USER:SECRET, with the name of a secret")
     return {"type": "basic", "username": name, "password": f"{{{{ secret.{secret} }}}}"}
 
 
 def split_commas(values: Sequence[str] | None) -> list[str] | None:
-    """Flatten a repeated, comma-separated option."""
+    """Split the values of a repeatable option at commas, and return them as one list."""
     if not values:
         return None
     return [word.strip() for value in values for word in value.split(",") if word.strip()]
@@ -247,18 +242,18 @@ def _parse_exit_codes(option: str, values: Sequence[str]) -> list[int]:
     try:
         return [int(word) for word in split_commas(values) or ()]
     except ValueError:
-        raise option_error(f"{option} {','.join(values)!r}: write numbers, such as 0,24") from None
+        raise usage_error(f"{option} {','.join(values)!r}: write numbers, such as 0,24") from None
 
 
 _PARSERS: dict[str, Callable[[str, Any], Any]] = {
     "--method": lambda _, text: text.upper(),
     "--header": partial(parse_pairs, separator=":"),
-    "--body": read_json,
-    "--body-text": read_text,
-    "--body-base64": read_text,
+    "--body": read_json_option,
+    "--body-text": read_text_option,
+    "--body-base64": read_text_option,
     "--runner": lambda _, values: split_commas(values),
     "--env": partial(parse_pairs, separator="="),
-    "--stdin": read_text,
+    "--stdin": read_text_option,
     "--exit-codes": _parse_exit_codes,
     "--retry-on": lambda _, values: split_commas(values),
     "--success": lambda _, values: split_commas(values),
@@ -267,20 +262,20 @@ _PARSERS: dict[str, Callable[[str, Any], Any]] = {
 }
 
 
-def build_job_definition(given: Mapping[str, Any], *, partly: bool = False) -> dict[str, Any]:
-    """Build a job definition from command-line options, or a merge patch if ``partly``."""
+def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) -> dict[str, Any]:
+    """Build a job definition from command-line options, or a merge patch if ``as_patch``."""
     values: dict[str, Any] = {
-        "schedule": ScheduleOptions.from_options(given).to_json(partly=partly) or None,
-        "target.auth": build_target_auth(given["bearer"], given["basic"]),
+        "schedule": ScheduleOptions.from_options(options).to_json(as_patch=as_patch) or None,
+        "target.auth": build_target_auth(options["bearer"], options["basic"]),
     }
-    unused = ["deferred."] if given["deferred"] is None else SILENCE_FIELDS
+    unused = ["deferred."] if options["deferred"] is None else HEARTBEAT_FIELDS
     grouped = (*values, *(f"target.{name}" for name in unused))
     for path, option in OPTIONS.items():
         if not path.startswith(grouped):
-            value = given[option.lstrip("-").replace("-", "_").lower()]
+            value = options[option.lstrip("-").replace("-", "_").lower()]
             if value not in (None, [], ()):
                 values[path] = _PARSERS[option](option, value) if option in _PARSERS else value
-    definition: dict[str, Any] = {} if partly else {"target": {}}
+    definition: dict[str, Any] = {} if as_patch else {"target": {}}
     for path, value in without_none(values).items():
         *parents, name = path.split(".")
         part = definition
@@ -289,6 +284,6 @@ def build_job_definition(given: Mapping[str, Any], *, partly: bool = False) -> d
         part[name] = value
     if definition.get("pool") == "":
         definition["pool"] = None
-    if given["deferred"] == "off":
+    if options["deferred"] == "off":
         definition["target"]["deferred"] = None
     return definition

@@ -1,9 +1,7 @@
 """Detail views of jobs and executions."""
 
 import json
-from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any
 
 from rich.text import Text
 
@@ -11,18 +9,20 @@ from tocsin.cli.common.times import (
     format_elapsed,
     format_in_zone,
     format_relative_time,
+    load_zone,
     now_ms,
-    read_zone,
 )
 from tocsin.cli.display.output import (
     DetailView,
-    attempts_table,
+    Item,
+    build_attempts_table,
     console,
     format_outcome,
     format_schedule,
     format_state,
     format_target,
     format_timestamp,
+    print_json,
 )
 from tocsin.cli.runners.results import is_command_result, print_command_result
 from tocsin.domain.instant import Millis
@@ -30,11 +30,14 @@ from tocsin.domain.instant import Millis
 _MAX_BODY = 2_000
 
 
-def print_saved(what: str, job: Mapping[str, Any]) -> None:
-    """Print a confirmation with the job's next fire time."""
-    line = Text(f"{what} ", style="green").append(str(job.get("name")), style="bold")
-    if sentence := job.get("schedule", {}).get("description"):
-        line.append(f"  {sentence}", style="")
+def print_confirmation(verb: str, job: Item, *, as_json: bool) -> None:
+    """Print that a job was created or changed, with its next fire time."""
+    if as_json:
+        print_json(job)
+        return
+    line = Text(f"{verb} ", style="green").append(str(job.get("name")), style="bold")
+    if description := job.get("schedule", {}).get("description"):
+        line.append(f"  {description}", style="")
     out = console()
     out.print(line, soft_wrap=True)
     if next_fire := job.get("next_fire_at"):
@@ -49,7 +52,7 @@ def print_saved(what: str, job: Mapping[str, Any]) -> None:
         )
 
 
-def print_job(job: Mapping[str, Any]) -> None:
+def print_job(job: Item) -> None:
     """Print a job with its policies."""
     now = now_ms()
     out = console()
@@ -64,8 +67,8 @@ def print_job(job: Mapping[str, Any]) -> None:
     table.add("", Text(_format_schedule_details(schedule), style="dim"))
     for line in _format_next_fire(job, now):
         table.add(*line)
-    _add_target(table, job.get("target") or {})
-    _add_policies(table, job)
+    _add_target_rows(table, job.get("target") or {})
+    _add_policy_rows(table, job)
     if tags := job.get("tags"):
         table.add("Tags", ", ".join(tags))
     if metadata := job.get("metadata"):
@@ -79,13 +82,11 @@ def print_job(job: Mapping[str, Any]) -> None:
                 f"  {last.get('id', '')}", style="dim"
             ),
         )
-    table.add("Id", str(job.get("id")))
-    table.add("Version", f"{job.get('version')}, of {format_timestamp(job.get('updated_at'), now)}")
-    table.add("Created", format_timestamp(job.get("created_at"), now))
+    table.add_identity(job, now)
     table.print()
 
 
-def print_execution(execution: Mapping[str, Any]) -> None:
+def print_execution(execution: Item) -> None:
     """Print an execution with its attempts."""
     now = now_ms()
     out = console()
@@ -102,8 +103,8 @@ def print_execution(execution: Mapping[str, Any]) -> None:
     if execution.get("due") != execution.get("fire_time"):
         table.add("Due", format_timestamp(execution.get("due"), now))
     trigger = {"schedule": "its schedule", "manual": "a request", "retry": "a request to retry"}
-    asked = str(execution.get("trigger"))
-    table.add("Triggered by", trigger.get(asked, asked))
+    trigger_name = str(execution.get("trigger"))
+    table.add("Triggered by", trigger.get(trigger_name, trigger_name))
     if of := execution.get("retry_of"):
         table.add("Retry of", str(of))
     if reason := execution.get("reason"):
@@ -121,18 +122,18 @@ def print_execution(execution: Mapping[str, Any]) -> None:
             f"{format_timestamp(at, now)}, {format_elapsed(execution.get('lateness_ms'))} late",
         )
     if attempt := execution.get("open_attempt"):
-        _add_open_attempt(table, attempt, now)
+        _add_open_attempt_rows(table, attempt, now)
     if at := execution.get("finished_at"):
         table.add("Ended", format_timestamp(at, now))
-    if (took := execution.get("duration_ms")) is not None:
-        table.add("Took", format_elapsed(took))
+    if (duration_ms := execution.get("duration_ms")) is not None:
+        table.add("Took", format_elapsed(duration_ms))
     if error := execution.get("error"):
         table.add("Error", Text(str(error), style="red"))
     table.print()
     attempts = execution.get("attempts") or []
     if attempts:
         out.print()
-        attempts_table(attempts).print("")
+        build_attempts_table(attempts).print()
         for attempt in attempts:
             _print_redirects(attempt)
         _print_response(attempts[-1])
@@ -143,11 +144,16 @@ def print_execution(execution: Mapping[str, Any]) -> None:
         for name, value in details.items():
             out.print(Text(f"\n{_format_field_label(name)}:", style="bold"))
             out.print(Text(_format_field_value(value).rstrip()), soft_wrap=True)
+    current = (execution.get("open_attempt") or {}).get("details", {})
+    if "runners" in current and is_command_result(current):
+        print_command_result(current)
 
 
-def _add_open_attempt(table: DetailView, attempt: Mapping[str, Any], now: Millis) -> None:
-    doing = f"waiting for {attempt['waits_for']}" if attempt.get("waits_for") else attempt["phase"]
-    table.add(f"Attempt {attempt['number']}", Text(doing))
+def _add_open_attempt_rows(table: DetailView, attempt: Item, now: Millis) -> None:
+    state = f"waiting for {attempt['waits_for']}" if attempt.get("waits_for") else attempt["phase"]
+    if worker := attempt.get("details", {}).get("worker"):
+        state += f" on {worker}"
+    table.add(f"Attempt {attempt['number']}", Text(state))
     table.add("Since", format_timestamp(attempt["started_at"], now))
     if at := attempt.get("heartbeat_at"):
         table.add("Last report", format_timestamp(at, now))
@@ -157,7 +163,7 @@ def _add_open_attempt(table: DetailView, attempt: Mapping[str, Any], now: Millis
         table.add("Deadline", format_timestamp(at, now))
 
 
-def _print_redirects(attempt: Mapping[str, Any]) -> None:
+def _print_redirects(attempt: Item) -> None:
     steps = attempt.get("steps") or []
     if not steps:
         return
@@ -168,7 +174,7 @@ def _print_redirects(attempt: Mapping[str, Any]) -> None:
         out.print(Text(f"{step.get('method')} {step.get('url')}  {response}"), soft_wrap=True)
 
 
-def _print_response(attempt: Mapping[str, Any]) -> None:
+def _print_response(attempt: Item) -> None:
     response = attempt.get("response") or {}
     excerpt = str(response.get("excerpt") or "")
     if not excerpt.strip():
@@ -179,17 +185,17 @@ def _print_response(attempt: Mapping[str, Any]) -> None:
     out.print(Text(excerpt), soft_wrap=True)
 
 
-def _format_schedule_details(schedule: Mapping[str, Any]) -> str:
-    facts = [format_schedule(schedule)]
+def _format_schedule_details(schedule: Item) -> str:
+    parts = [format_schedule(schedule)]
     for name, word in (("anchor", "from"), ("starts_at", "starts"), ("ends_at", "ends")):
         if value := schedule.get(name):
-            facts.append(f"{word} {value}")
+            parts.append(f"{word} {value}")
     if schedule.get("jitter") not in (None, "0s"):
-        facts.append(f"jitter {schedule['jitter']}")
-    return ", ".join(facts)
+        parts.append(f"jitter {schedule['jitter']}")
+    return ", ".join(parts)
 
 
-def _format_next_fire(job: Mapping[str, Any], now: Millis) -> list[tuple[str, str | Text]]:
+def _format_next_fire(job: Item, now: Millis) -> list[tuple[str, str | Text]]:
     at = job.get("next_fire_at")
     if at is None:
         return [("Next fire", Text("none", style="dim"))]
@@ -197,11 +203,11 @@ def _format_next_fire(job: Mapping[str, Any], now: Millis) -> list[tuple[str, st
     zone = (job.get("schedule") or {}).get("timezone")
     if zone and zone != "UTC":
         with suppress(ValueError):  # a zone that this machine does not know
-            lines.append(("", Text(format_in_zone(at, read_zone(zone)), style="dim")))
+            lines.append(("", Text(format_in_zone(at, load_zone(zone)), style="dim")))
     return lines
 
 
-def _add_target(table: DetailView, target: Mapping[str, Any]) -> None:
+def _add_target_rows(table: DetailView, target: Item) -> None:
     """Add rows that describe a job's target, such as its URL and headers, to a detail view."""
     table.add("Target", Text(format_target(target)))
     summarized = {"url", "method", "redirects"} if "url" in target else list(target)[:1]
@@ -219,6 +225,10 @@ def _add_target(table: DetailView, target: Mapping[str, Any]) -> None:
                 table.add("Deferred", f"202 means running; the result is due within {deadline}")
                 if timeout := value.get("heartbeat_timeout"):
                     table.add("", f"heartbeat timeout {timeout}, then {value.get('on_silence')}")
+            case "runner" | "exit_codes", list():
+                table.add(_format_field_label(name), ", ".join(map(str, value)))
+            case "all_runners", bool():
+                table.add("Runs on", "every matching runner" if value else "one matching runner")
             case "timeout", _ if "url" in target:
                 limit = f"up to {target['redirects']}" if target.get("redirects") else "no"
                 table.add("Timeout", f"{value} per attempt, {limit} redirects")
@@ -243,7 +253,17 @@ def _format_field_value(value: object) -> str:
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
 
 
-def _add_policies(table: DetailView, job: Mapping[str, Any]) -> None:
+def _format_retry_conditions(job: Item) -> str:
+    """Describe the failures that are retried. Of ``retry.on``, a command's result has only exit."""
+    conditions, target = job["retry"].get("on") or (), job.get("target") or {}
+    if "command" not in target:
+        return f"on {', '.join(conditions)}"
+    causes = ["exit, timeout"] * ("exit" in conditions)
+    causes += ["silence"] * (target.get("on_silence") == "retry")
+    return f"on {', '.join(causes)}" if causes else "not if the command fails; see --retry-on exit"
+
+
+def _add_policy_rows(table: DetailView, job: Item) -> None:
     retry = job.get("retry") or {}
     if attempts := retry.get("max_attempts"):
         text = f"up to {attempts} attempts"
@@ -253,7 +273,7 @@ def _add_policies(table: DetailView, job: Mapping[str, Any]) -> None:
                 f"{retry.get('max')}, ±{100 * (retry.get('jitter') or 0):g} %"
             )
             table.add("Retry", text)
-            table.add("", Text(f"on {', '.join(retry.get('on') or ())}", style="dim"))
+            table.add("", Text(_format_retry_conditions(job), style="dim"))
         else:
             table.add("Retry", "never")
     misfire = job.get("misfire") or {}

@@ -4,43 +4,35 @@ from typing import Annotated, TypeAlias
 
 import typer
 
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.failure import usage_error
 from tocsin.cli.remote.operations import name_completer
 
-job_names = name_completer("/jobs")
+complete_job_names = name_completer("/jobs")
 
 JobRef: TypeAlias = Annotated[
     str,
-    typer.Argument(
-        metavar="JOB", help="Name or id of the job.", autocompletion=job_names, show_default=False
-    ),
+    typer.Argument(metavar="JOB", help="Name or id of the job.", autocompletion=complete_job_names),
 ]
 
-OneJobOrNone: TypeAlias = Annotated[
+OptionalJobRef: TypeAlias = Annotated[
     str | None,
     typer.Argument(
         metavar="JOB",
         help="Name or id of the job. Omit it to select jobs by --tag.",
-        autocompletion=job_names,
-        show_default=False,
+        autocompletion=complete_job_names,
     ),
 ]
 
 JobRefs: TypeAlias = Annotated[
     list[str],
     typer.Argument(
-        metavar="JOB...",
-        help="Names or ids of jobs.",
-        autocompletion=job_names,
-        show_default=False,
+        metavar="JOB...", help="Names or ids of jobs.", autocompletion=complete_job_names
     ),
 ]
 
-OfJob: TypeAlias = Annotated[
+JobFilter: TypeAlias = Annotated[
     str | None,
-    typer.Argument(
-        metavar="JOB", help="Filter by job.", autocompletion=job_names, show_default=False
-    ),
+    typer.Argument(metavar="JOB", help="Filter by job.", autocompletion=complete_job_names),
 ]
 
 JobOption: TypeAlias = Annotated[
@@ -50,7 +42,7 @@ JobOption: TypeAlias = Annotated[
         "-j",
         metavar="JOB",
         help="The job, as an alternative to the argument.",
-        autocompletion=job_names,
+        autocompletion=complete_job_names,
     ),
 ]
 
@@ -58,5 +50,5 @@ JobOption: TypeAlias = Annotated[
 def resolve_job_argument(argument: str | None, option: str | None) -> str | None:
     """Return the job named by the argument or by ``--job``; fail if they name different jobs."""
     if argument is not None and option not in {None, argument}:
-        raise CommandFailed("name one job, not two", exit_code=ExitCode.USAGE)
+        raise usage_error("name one job, not two")
     return argument or option

@@ -5,6 +5,7 @@ from typing import Annotated, Any
 
 import typer
 
+from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     Anchor,
@@ -19,7 +20,12 @@ from tocsin.cli.common.parameters import (
     StartsAt,
     Timezone,
 )
-from tocsin.cli.jobs.parameters import job_names
+from tocsin.cli.common.times import format_in_zone, format_relative_time, load_zone, now_ms
+from tocsin.cli.display.output import ListTable, console, print_json, print_note
+from tocsin.cli.jobs.definition import OPTIONS, ScheduleOptions, parse_time_option
+from tocsin.cli.jobs.parameters import complete_job_names
+from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.errors import errors_with_option_names
 
 
 def preview(
@@ -29,16 +35,14 @@ def preview(
         typer.Argument(
             metavar="JOB",
             help="Name or id of a saved job. Omit it to preview a schedule.",
-            autocompletion=job_names,
-            show_default=False,
+            autocompletion=complete_job_names,
         ),
     ] = None,
     count: Annotated[
         int, typer.Option("--count", "-n", min=1, max=100, help="Number of fire times.")
     ] = 10,
     after: Annotated[
-        str | None,
-        typer.Option(metavar="INSTANT", help="Start of the preview. Default: now."),
+        str | None, typer.Option(metavar="INSTANT", help="Start of the preview. Default: now.")
     ] = None,
     cron: Cron = None,
     oncalendar: OnCalendar = None,
@@ -56,51 +60,39 @@ def preview(
 
     tocsin jobs preview --cron "0 9 * * MON-FRI" --timezone Europe/Berlin -n 5
     """
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.jobs.definition import OPTIONS, ScheduleOptions, option_error, parse_time_option
-    from tocsin.cli.remote.client import ApiError, Client, job_path
-
     schedule = ScheduleOptions.from_options(locals())
-    if job is not None and schedule.given:
-        raise option_error("a job or a schedule, not both")
-    if job is None and not schedule.given:
-        raise option_error(
-            "nothing to preview: name a job, or give one of --cron, --every and --at"
-        )
+    if job is not None and schedule.has_schedule:
+        raise usage_error("a job or a schedule, not both")
+    if job is None and not schedule.has_schedule:
+        raise usage_error("nothing to preview: name a job, or give one of --cron, --every and --at")
     start = parse_time_option("--after", after, timezone)
-    with Client(server) as client:
+    with connect(server) as client:
         if job is not None:
-            shown = client.get(f"{job_path(job)}/preview", count=count, after=start)
+            response = client.get(resource_path("jobs", job, "preview"), count=count, after=start)
         else:
             body = {"schedule": schedule.to_json(), "count": count, "after": start}
-            try:
-                shown = client.call("POST", "/schedules:preview", body=body)
-            except ApiError as refused:
-                raise refused.rename_fields(OPTIONS) from None
+            with errors_with_option_names(OPTIONS):
+                response = client.call("POST", "/schedules:preview", body=body)
     if as_json:
-        print_json(shown)
+        print_json(response)
     else:
-        print_preview(shown)
+        print_preview(response)
 
 
-def print_preview(shown: dict[str, Any]) -> None:
-    """Print fire times in their zone and in UTC."""
-    from tocsin.cli.common.times import format_in_zone, format_relative_time, now_ms, read_zone
-    from tocsin.cli.display.output import ListTable, console, print_note
-    from tocsin.cli.jobs.definition import OPTIONS
-
+def print_preview(response: dict[str, Any]) -> None:
+    """Print a schedule's next fire times, in the schedule's time zone and in UTC."""
     now = now_ms()
-    name = shown.get("timezone") or "UTC"
+    name = response.get("timezone") or "UTC"
     try:
-        zone = read_zone(name)
+        zone = load_zone(name)
     except ValueError:  # the server knows zones that this machine does not
         name, zone = "UTC", UTC
-    if description := shown.get("description"):
+    if description := response.get("description"):
         console().print(description, markup=False, style="bold")
     is_utc = name == "UTC"
     table = ListTable(*(["UTC"] if is_utc else [name, "UTC"]), "FROM NOW")
     clock_changes = False
-    for fire in shown["items"]:
+    for fire in response["items"]:
         at = fire["fire_time"]
         local = format_in_zone(at, zone)
         if fire.get("offset_changed"):
@@ -110,6 +102,6 @@ def print_preview(shown: dict[str, Any]) -> None:
     table.print("it never fires again")
     if clock_changes:
         print_note("* the clocks have changed since the fire time before")
-    for error in shown.get("errors") or ():
+    for error in response.get("errors") or ():
         field = OPTIONS.get(error["field"], error["field"])
         print_note(f"a new job would be refused: {field}: {error['message']}")

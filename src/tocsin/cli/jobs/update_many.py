@@ -2,23 +2,27 @@
 
 import sys
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import typer
 
-from tocsin.cli.apply.file import fail_if_any_failed, print_applied, progress_bar
+from tocsin.cli.apply.file import progress_bar
 from tocsin.cli.apply.results import ApplyOutcome, ApplyResult
 from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.display.output import print_json_lines, print_line, print_note
-from tocsin.cli.jobs.patch import change_job
-from tocsin.cli.remote.client import Client, job_path
+from tocsin.cli.display.output import print_line, print_note
+from tocsin.cli.jobs.patch import patch_job
+
+if TYPE_CHECKING:
+    from tocsin.cli.remote.client import Client
+from tocsin.cli.apply.file import report_results
+from tocsin.cli.remote.api import resource_path
 
 MAX_NAMED = 10
-"""Maximum job names in the confirmation prompt."""
+"""The maximum number of job names shown in the confirmation prompt."""
 
 
-def update_all(
-    client: Client,
+def update_tagged_jobs(
+    client: "Client",
     tags: Sequence[str],
     change: dict[str, Any],
     *,
@@ -45,21 +49,17 @@ def update_all(
     print_note(summary)
     if not yes and sys.stdin.isatty() and not typer.confirm("Change them?", err=True):
         raise typer.Abort
-    done: list[ApplyResult] = []
+    results: list[ApplyResult] = []
     with progress_bar(len(jobs), quiet=as_json) as advance:
         for job in jobs:
-            done.append(_update_job(client, job, change))
+            results.append(_update_job(client, job, change))
             advance()
-    if as_json:
-        print_json_lines(one.to_json() for one in done)
-    else:
-        print_applied(done, dry_run=False)
-    fail_if_any_failed(done)
+    report_results(results, dry_run=False, as_json=as_json)
 
 
-def _update_job(client: Client, job: dict[str, Any], change: dict[str, Any]) -> ApplyResult:
+def _update_job(client: "Client", job: dict[str, Any], change: dict[str, Any]) -> ApplyResult:
     try:
-        after = change_job(client, job_path(job["id"]), change)
+        after = patch_job(client, resource_path("jobs", job["id"]), change)
     except CommandFailed as failure:
         if failure.exit_code is ExitCode.UNREACHABLE:
             raise

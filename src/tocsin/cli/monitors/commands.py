@@ -4,29 +4,41 @@ from typing import Annotated, Any
 
 import typer
 
-from tocsin.cli.apply.file import apply_as_monitors
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.apply.file import apply_monitors_command
+from tocsin.cli.common.failure import CommandFailed, usage_error
 from tocsin.cli.common.groups import CONTROL_PANEL, READ_PANEL, WRITE_PANEL, create_command_group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     AsJson,
-    Everything,
     Limit,
     Server,
-    WithTag,
+    ShowAll,
+    TagFilter,
     Yes,
     complete_choices,
 )
-from tocsin.cli.monitors.create import create, update
-from tocsin.cli.monitors.healthchecks import import_healthchecks
-from tocsin.cli.monitors.ndjson_import import import_monitors
-from tocsin.cli.monitors.parameters import MonitorRef, MonitorRefs, monitor_path
-from tocsin.cli.monitors.reports import output, reports, transitions
-from tocsin.cli.remote.operations import (
-    FIRST,
+from tocsin.cli.common.times import format_relative_time
+from tocsin.cli.display.output import (
     Cells,
     Item,
-    delete_each,
+    ListTable,
+    format_age,
+    format_schedule,
+    print_json,
+)
+from tocsin.cli.jobs.definition import parse_time_option
+from tocsin.cli.jobs.preview import print_preview
+from tocsin.cli.monitors.create import create, update
+from tocsin.cli.monitors.details import format_health, print_confirmation, print_monitor
+from tocsin.cli.monitors.healthchecks import import_healthchecks
+from tocsin.cli.monitors.ndjson_import import import_monitors
+from tocsin.cli.monitors.parameters import MonitorRef, MonitorRefs
+from tocsin.cli.monitors.reports import output, reports, transitions
+from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.errors import errors_with_option_names
+from tocsin.cli.remote.operations import (
+    FIRST_NOTE,
+    delete_resources,
     list_items,
     run_for_each_resource,
     show_item,
@@ -41,8 +53,7 @@ app = create_command_group("Monitor jobs that run elsewhere.")
 def list_monitors(
     *,
     text: Annotated[
-        str | None,
-        typer.Argument(metavar="TEXT", help="Search name and description.", show_default=False),
+        str | None, typer.Argument(metavar="TEXT", help="Search name and description.")
     ] = None,
     health: Annotated[
         list[str] | None,
@@ -54,7 +65,7 @@ def list_monitors(
             autocompletion=complete_choices(*HEALTHS),
         ),
     ] = None,
-    tag: WithTag = None,
+    tag: TagFilter = None,
     sort: Annotated[
         str | None,
         typer.Option(
@@ -64,22 +75,18 @@ def list_monitors(
         ),
     ] = None,
     limit: Limit = 100,
-    everything: Everything = False,
+    everything: ShowAll = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """List monitors."""
-    from tocsin.cli.common.times import format_relative_time
-    from tocsin.cli.display.output import ListTable, format_age, format_schedule
-    from tocsin.cli.monitors import details as monitor_details
-
     params = {"text": text, "health": health, "tag": tag, "sort": sort}
 
-    def row(monitor: Item, now: int) -> Cells:
+    def format_row(monitor: Item, now: int) -> Cells:
         schedule = monitor.get("schedule")
         return (
             monitor["name"],
-            monitor_details.format_health(monitor),
+            format_health(monitor),
             format_age(monitor.get("since"), now),
             format_schedule(schedule) if schedule else "",
             format_relative_time(monitor.get("due_at"), now),
@@ -91,18 +98,16 @@ def list_monitors(
         flexible=("SCHEDULE", "NAME"), spare=("LAST REPORT", "SCHEDULE"),
     )  # fmt: skip
     list_items(
-        server, "/monitors", params, table, row,
+        server, "/monitors", params, table, format_row,
         limit=None if everything else limit, as_json=as_json,
-        nothing="there are no such monitors", cut=FIRST,
+        empty_message="there are no such monitors", limit_note=FIRST_NOTE,
     )  # fmt: skip
 
 
 @app.command(rich_help_panel=READ_PANEL)
 def show(monitor: MonitorRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a monitor's schedule, health and live runs."""
-    from tocsin.cli.monitors.details import print_monitor
-
-    show_item(server, monitor_path(monitor), print_monitor, as_json=as_json)
+    show_item(server, resource_path("monitors", monitor), print_monitor, as_json=as_json)
 
 
 @app.command(rich_help_panel=READ_PANEL)
@@ -115,26 +120,22 @@ def preview(
     as_json: AsJson = False,
 ) -> None:
     """Show when a monitor's next runs are expected."""
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.jobs.preview import print_preview
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        found = client.get(monitor_path(monitor))
+    with connect(server) as client:
+        found = client.get(resource_path("monitors", monitor))
         schedule = found["schedule"]
         if schedule is None:
             raise CommandFailed(f"{found['name']} has no schedule, so no run is expected")
         if schedule.get("every") and found["due_at"]:
             # An interval counts from the last report.
             schedule |= {"anchor": found["due_at"], "starts_at": found["due_at"]}
-        shown = client.call(
+        response = client.call(
             "POST", "/schedules:preview", body={"schedule": schedule, "count": count}
         )
-    shown["errors"] = []  # These errors apply only to jobs.
+    response["errors"] = []  # These errors apply only to jobs.
     if as_json:
-        print_json(shown)
+        print_json(response)
     else:
-        print_preview(shown)
+        print_preview(response)
 
 
 app.command(rich_help_panel=READ_PANEL)(reports)
@@ -142,7 +143,7 @@ app.command(rich_help_panel=READ_PANEL)(output)
 app.command(rich_help_panel=READ_PANEL)(transitions)
 app.command(rich_help_panel=WRITE_PANEL)(create)
 app.command("update", rich_help_panel=WRITE_PANEL)(update)
-app.command("apply", rich_help_panel=WRITE_PANEL)(apply_as_monitors)
+app.command("apply", rich_help_panel=WRITE_PANEL)(apply_monitors_command)
 app.command("import", rich_help_panel=WRITE_PANEL)(import_monitors)
 app.command("import-healthchecks", rich_help_panel=WRITE_PANEL)(import_healthchecks)
 
@@ -160,16 +161,14 @@ def pause(
     as_json: AsJson = False,
 ) -> None:
     """Pause monitors: expect no reports and send no alerts."""
-    from tocsin.cli.jobs.definition import parse_time_option
-
     body = {} if until is None else {"until": parse_time_option("--until", until, None)}
-    _run_action(server, monitors, "pause", "paused", body=body, as_json=as_json)
+    _post_monitor_action(server, monitors, "pause", "paused", body=body, as_json=as_json)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
 def resume(monitors: MonitorRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Resume paused monitors. The next report or deadline sets their health."""
-    _run_action(server, monitors, "resume", "resumed", body=None, as_json=as_json)
+    _post_monitor_action(server, monitors, "resume", "resumed", body=None, as_json=as_json)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
@@ -180,8 +179,8 @@ def cancel(
     as_json: AsJson = False,
 ) -> None:
     """Stop waiting for live runs, so that they raise no alarm; the program is not stopped."""
-    done = "cancelled the live runs of" if run is None else "cancelled a run of"
-    _run_action(server, monitors, "cancel", done, body=None, as_json=as_json, run=run)
+    verb = "cancelled the live runs of" if run is None else "cancelled a run of"
+    _post_monitor_action(server, monitors, "cancel", verb, body=None, as_json=as_json, run=run)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
@@ -208,48 +207,37 @@ def trigger(
     as_json: AsJson = False,
 ) -> None:
     """Report a run by hand: one that you made yourself, or a failure to try the alerts."""
-    from tocsin.cli.remote.client import ApiError
-
     if status is None:
         # No default: a user who expects this to start a backup must not mark it as done.
-        raise CommandFailed(
+        raise usage_error(
             f"{monitor} runs elsewhere, so Tocsin cannot start it",
-            exit_code=ExitCode.USAGE,
             hint=f"Run it:           tocsin exec --monitor {monitor} -- COMMAND\n"
             f"Report manually:  tocsin monitors trigger {monitor} --status succeeded",
         )
     error = (message or "reported by hand") if status == "failed" else None
     body = {"status": status, "message": message, "error": error}
-    try:
-        _run_action(server, [monitor], "reports", "reported to", body=body, as_json=as_json)
-    except ApiError as refused:
-        raise refused.rename_fields({"status": "--status", "error": "--message"}) from None
+    with errors_with_option_names({"status": "--status", "error": "--message"}):
+        _post_monitor_action(
+            server, [monitor], "reports", "reported to", body=body, as_json=as_json
+        )
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
-def delete(
-    monitors: MonitorRefs,
-    yes: Yes = False,
-    server: Server = DEFAULT_SERVER,
-) -> None:
+def delete(monitors: MonitorRefs, yes: Yes = False, server: Server = DEFAULT_SERVER) -> None:
     """Delete monitors and their history. Asks for confirmation on a terminal."""
-    delete_each(server, monitors, monitor_path, "monitors", yes=yes)
+    delete_resources(server, "monitors", monitors, yes=yes)
 
 
-def _run_action(
-    server: str, refs: list[str], action: str, done: str, *, body: Any, as_json: bool, **params: Any
+def _post_monitor_action(
+    server: str, refs: list[str], action: str, verb: str, *, body: Any, as_json: bool, **params: Any
 ) -> None:
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.monitors.details import print_saved
-    from tocsin.cli.remote.client import Client
 
-    with Client(server) as client:
+    with connect(server) as client:
 
-        def act(ref: str) -> None:
-            monitor = client.call("POST", f"{monitor_path(ref)}/{action}", body=body, params=params)
-            if as_json:
-                print_json(monitor)
-            else:
-                print_saved(done, monitor)
+        def post_action(ref: str) -> None:
+            monitor = client.call(
+                "POST", resource_path("monitors", ref, action), body=body, params=params
+            )
+            print_confirmation(verb, monitor, as_json=as_json)
 
-        run_for_each_resource(refs, act)
+        run_for_each_resource(refs, post_action)

@@ -1,18 +1,18 @@
 """Detail and summary views of a monitor."""
 
 import json
-from collections.abc import Mapping
-from typing import Any
 
 from rich.text import Text
 
 from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms
 from tocsin.cli.display.output import (
     DetailView,
+    Item,
     console,
     format_schedule,
     format_timestamp,
-    one_line,
+    print_json,
+    single_line,
 )
 from tocsin.cli.monitors.parameters import DURATIONS
 
@@ -26,27 +26,30 @@ HEALTH_STYLES = {
 }
 
 
-def format_health(monitor: Mapping[str, Any]) -> Text:
-    """Format a monitor's health and reason: ``down missed``."""
+def format_health(monitor: Item) -> Text:
+    """Format a monitor's health followed by the reason for it, such as ``down missed``."""
     name = str(monitor.get("health"))
     reason = str(monitor.get("reason") or "").replace("_", " ")
     return Text(f"{name} {reason}".rstrip(), style=HEALTH_STYLES.get(name, ""))
 
 
-def print_saved(what: str, monitor: Mapping[str, Any]) -> None:
-    """Print a confirmation with the monitor's due time and reporting instructions."""
-    line = Text(f"{what} ", style="green").append(str(monitor.get("name")), style="bold")
-    if sentence := (monitor.get("schedule") or {}).get("description"):
-        line.append(f"  {sentence}", style="")
+def print_confirmation(verb: str, monitor: Item, *, as_json: bool) -> None:
+    """Print that a monitor was created or changed, with its due time and how to report to it."""
+    if as_json:
+        print_json(monitor)
+        return
+    line = Text(f"{verb} ", style="green").append(str(monitor.get("name")), style="bold")
+    if description := (monitor.get("schedule") or {}).get("description"):
+        line.append(f"  {description}", style="")
     out = console()
     out.print(line, soft_wrap=True)
     if due := monitor.get("due_at"):
         out.print(f"due {format_timestamp(due, now_ms())}", soft_wrap=True)
     if until := monitor.get("paused_until"):
         out.print(f"paused until {format_timestamp(until, now_ms())}", soft_wrap=True)
-    if what == "reported to":
+    if verb == "reported to":
         out.print(Text("health: ").append_text(format_health(monitor)))
-    if what == "created":
+    if verb == "created":
         command = f"tocsin exec --monitor {monitor.get('name')} -- COMMAND"
         out.print(f"report with   {command}", markup=False, soft_wrap=True)
         if address := monitor.get("ping_url"):
@@ -54,7 +57,7 @@ def print_saved(what: str, monitor: Mapping[str, Any]) -> None:
             out.print(f"or {request:11}{address}", markup=False, soft_wrap=True)
 
 
-def print_monitor(monitor: Mapping[str, Any]) -> None:
+def print_monitor(monitor: Item) -> None:
     """Print a monitor's state and settings."""
     now = now_ms()
     out = console()
@@ -66,8 +69,8 @@ def print_monitor(monitor: Mapping[str, Any]) -> None:
     if monitor.get("since"):
         title.append(f"  since {format_timestamp(monitor['since'], now)}", style="dim")
     out.print(title, soft_wrap=True)
-    for words in filter(None, (monitor.get("title"), monitor.get("description"))):
-        out.print(str(words), markup=False)
+    for text in filter(None, (monitor.get("title"), monitor.get("description"))):
+        out.print(str(text), markup=False)
     out.print()
     table = DetailView()
     if error := monitor.get("error"):
@@ -85,32 +88,27 @@ def print_monitor(monitor: Mapping[str, Any]) -> None:
         table.add("", Text(f"at the latest {monitor.get('deadline_at')}", style="dim"))
     if until := monitor.get("paused_until"):
         table.add("Paused until", format_timestamp(until, now))
-    _add_limits(table, monitor)
-    _add_filters(table, monitor)
+    _add_limit_rows(table, monitor)
+    _add_success_rule_rows(table, monitor)
     for run in monitor.get("runs") or ():
         last_seen = format_relative_time(run.get("heard_at"), now)
         table.add(
             "Running", f"since {format_timestamp(run.get('started_at'), now)}, heard {last_seen}"
         )
         if run.get("run"):
-            table.add("", Text(f"run {one_line(run['run'])}", style="dim"))
+            table.add("", Text(f"run {single_line(run['run'])}", style="dim"))
     if at := monitor.get("last_report_at"):
-        took = monitor.get("last_duration_ms")
-        spent = f", a run took {format_elapsed(took)}" if took is not None else ""
+        duration_ms = monitor.get("last_duration_ms")
+        spent = f", a run took {format_elapsed(duration_ms)}" if duration_ms is not None else ""
         table.add("Last report", f"{format_timestamp(at, now)}{spent}")
-    _add_contacts_and_tags(table, monitor)
+    _add_contact_and_tag_rows(table, monitor)
     if address := monitor.get("ping_url"):
         table.add("Address", str(address))
-    table.add("Id", str(monitor.get("id")))
-    table.add(
-        "Version",
-        f"{monitor.get('version')}, of {format_timestamp(monitor.get('updated_at'), now)}",
-    )
-    table.add("Created", format_timestamp(monitor.get("created_at"), now))
+    table.add_identity(monitor, now)
     table.print()
 
 
-def _add_limits(table: DetailView, monitor: Mapping[str, Any]) -> None:
+def _add_limit_rows(table: DetailView, monitor: Item) -> None:
     limits = [
         f"{name.replace('_', ' ')} {monitor[name]}"
         for name in (*DURATIONS, "max_reports")
@@ -125,7 +123,7 @@ def _add_limits(table: DetailView, monitor: Mapping[str, Any]) -> None:
         table.add("Limits", ", ".join(limits))
 
 
-def _add_filters(table: DetailView, monitor: Mapping[str, Any]) -> None:
+def _add_success_rule_rows(table: DetailView, monitor: Item) -> None:
     if codes := monitor.get("success_codes"):
         table.add("Success codes", ", ".join(map(str, sorted({0, *codes}))))
     rules = [
@@ -141,7 +139,7 @@ def _add_filters(table: DetailView, monitor: Mapping[str, Any]) -> None:
         )
 
 
-def _add_contacts_and_tags(table: DetailView, monitor: Mapping[str, Any]) -> None:
+def _add_contact_and_tag_rows(table: DetailView, monitor: Item) -> None:
     for name, label in (("owner", "Owner"), ("mention", "Mention"), ("parent", "Parent")):
         if value := monitor.get(name):
             table.add(label, str(value))

@@ -7,11 +7,15 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from tocsin.cli.apply.file import DryRun, fail_if_any_failed, print_applied
+from tocsin.cli.apply.file import DryRun, fail_if_any_failed, print_apply_results
 from tocsin.cli.apply.results import ApplyOutcome, ApplyResult
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.failure import CommandFailed, ExitCode, usage_error, validation_error
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
-from tocsin.cli.monitors.parameters import monitor_path
+from tocsin.cli.common.times import now_ms
+from tocsin.cli.display.output import print_json_lines, print_note
+from tocsin.cli.files.text_input import input_name, read_input
+from tocsin.cli.remote.api import connect, resource_path
+from tocsin.domain.errors import InvalidInput
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -30,7 +34,6 @@ def import_healthchecks(
             help="Server URL, such as https://healthchecks.io, with a read-write project key in "
             f"{KEY_VARIABLE}; or a file with the response of /api/v3/checks/, - for standard "
             "input.",
-            show_default=False,
         ),
     ],
     paused: Annotated[
@@ -44,33 +47,29 @@ def import_healthchecks(
 
     Existing monitors are unchanged. Anything that cannot be imported is reported.
     """
-    from tocsin.cli.display.output import print_json_lines, print_note
-    from tocsin.cli.remote.client import Client
-
-    remote = source.startswith(("http://", "https://"))
-    listed = _fetch_checks(source) if remote else _read_file(source)
+    if source.startswith(("http://", "https://")):
+        listed = _fetch_checks(source)
+    else:
+        listed = _parse_check_list(read_input(source), input_name(source))
     checks = _convert_checks(listed)
-    with Client(server) as client:
+    with connect(server) as client:
         done = _import_checks(client, checks, paused=paused, dry_run=dry_run)
+    results = list(zip(done, checks, strict=True))
+    created = [(one, check) for one, check in results if one.outcome is ApplyOutcome.CREATED]
     if as_json:
         print_json_lines(
-            one.to_json() | {"check": check.label, "not_taken_over": check.lost}
-            for one, check in zip(done, checks, strict=True)
+            one.to_json() | {"check": check.label, "not_taken_over": check.dropped}
+            for one, check in results
         )
     else:
-        print_applied(done, dry_run=dry_run)
-        created = [
-            (one, check)
-            for one, check in zip(done, checks, strict=True)
-            if one.outcome is ApplyOutcome.CREATED
-        ]
+        print_apply_results(done, dry_run=dry_run)
         for one, check in created:
-            for lost in check.lost:
-                print_note(f"{one.name}: without {lost}")
+            for setting in check.dropped:
+                print_note(f"{one.name}: without {setting}")
         if created and any(check.get("channels") for check in listed):
             print_note("integrations are not imported: set them up with 'tocsin channels'")
-    for one, check in zip(done, checks, strict=True):
-        if paused and one.outcome is ApplyOutcome.CREATED and (reason := _why_not_paused(check)):
+    for one, check in created:
+        if paused and (reason := _reason_not_to_pause(check)):
             print_note(f"{one.name}: not paused: {reason}")
     fail_if_any_failed(done)
 
@@ -80,10 +79,12 @@ def _import_checks(
 ) -> list[ApplyResult]:
     from tocsin.services.monitors.names import candidate_names, derive_name
 
-    known = list(client.pages("/monitors", limit=None))
-    taken = {monitor["name"] for monitor in known}
-    by_address = {str(monitor["ping_url"]).rpartition("/")[2]: monitor["name"] for monitor in known}
-    if known and None in {monitor["ping_url"] for monitor in known}:
+    existing = list(client.pages("/monitors", limit=None))
+    taken = {monitor["name"] for monitor in existing}
+    by_address = {
+        str(monitor["ping_url"]).rpartition("/")[2]: monitor["name"] for monitor in existing
+    }
+    if existing and None in {monitor["ping_url"] for monitor in existing}:
         raise CommandFailed(
             "this key cannot see the addresses of pings, and so not what is here already",
             exit_code=ExitCode.DENIED,
@@ -106,9 +107,7 @@ def _import_checks(
         except CommandFailed as failure:
             if failure.exit_code is ExitCode.UNREACHABLE:
                 raise
-            done.append(
-                ApplyResult(name=name, kind="monitor", outcome=ApplyOutcome.FAILED, failure=failure)
-            )
+            done.append(ApplyResult.rejected(name, "monitor", failure))
         else:
             done.append(ApplyResult(name=name, kind="monitor", outcome=ApplyOutcome.CREATED))
     return done
@@ -117,11 +116,11 @@ def _import_checks(
 def _create_monitor(client: "Client", name: str, check: "ImportedCheck", *, paused: bool) -> None:
     body = {**check.definition, "name": name, "ping_id": check.ping_id}
     client.call("POST", "/monitors", body=body)
-    if check.paused or (paused and _why_not_paused(check) is None):
-        client.call("POST", f"{monitor_path(name)}/pause")
+    if check.paused or (paused and _reason_not_to_pause(check) is None):
+        client.call("POST", resource_path("monitors", name, "pause"))
 
 
-def _why_not_paused(check: "ImportedCheck") -> str | None:
+def _reason_not_to_pause(check: "ImportedCheck") -> str | None:
     """Return the reason why ``--paused`` must not pause an imported check, or ``None``."""
     if check.down:
         return "it is down, and a pause would hide that"
@@ -131,27 +130,16 @@ def _why_not_paused(check: "ImportedCheck") -> str | None:
 
 
 def _convert_checks(listed: Sequence[Mapping[str, Any]]) -> list["ImportedCheck"]:
-    from tocsin.cli.common.times import now_ms
-    from tocsin.domain.errors import InvalidInput
-    from tocsin.importers.formats.healthchecks_checks import parse_listed_check
+    from tocsin.importers.formats.healthchecks_checks import convert_check
 
     checks = []
     for number, one in enumerate(listed, 1):
         try:
-            checks.append(parse_listed_check(one, now_ms()))
+            checks.append(convert_check(one, now_ms()))
         except InvalidInput as error:
             name = one.get("name") or number
-            details = [f"{problem.field}: {problem.message}" for problem in error.problems]
-            raise CommandFailed(
-                f"check {name!r} cannot be imported", exit_code=ExitCode.USAGE, details=details
-            ) from None
+            raise validation_error(f"check {name!r} cannot be imported", error) from None
     return checks
-
-
-def _read_file(path: str) -> list[dict[str, Any]]:
-    from tocsin.cli.files.text_input import input_name, read_input
-
-    return _parse_check_list(read_input(path), input_name(path))
 
 
 def _parse_check_list(text: str, where: str) -> list[dict[str, Any]]:
@@ -161,9 +149,8 @@ def _parse_check_list(text: str, where: str) -> list[dict[str, Any]]:
         found = None
     checks = found.get("checks") if isinstance(found, dict) else found
     if not isinstance(checks, list) or not all(isinstance(one, dict) for one in checks):
-        raise CommandFailed(
+        raise usage_error(
             f'{where} holds no {{"checks": […]}}',
-            exit_code=ExitCode.USAGE,
             hint="It must be what GET /api/v3/checks/ returns.",
         )
     return checks
@@ -182,16 +169,14 @@ def _fetch_checks(url: str) -> list[dict[str, Any]]:
             hint=f"Make a read-write key in the settings of the project, and set {KEY_VARIABLE}.",
         )
     base = url.rstrip("/").partition("/api/")[0]
-    versions = iter(VERSIONS)
     try:
         with httpx.Client(
             headers={"X-Api-Key": key}, timeout=30, verify=default_context()
         ) as client:
-            response = client.get(f"{base}/api/v{next(versions)}/checks/")
-            for version in versions:
-                if response.status_code != httpx.codes.NOT_FOUND:
-                    break
-                response = client.get(f"{base}/api/v{version}/checks/")
+            response = client.get(f"{base}/api/v{VERSIONS[0]}/checks/")
+            for version in VERSIONS[1:]:
+                if response.status_code == httpx.codes.NOT_FOUND:
+                    response = client.get(f"{base}/api/v{version}/checks/")
     except (httpx.HTTPError, httpx.InvalidURL) as error:
         reason = str(error) or type(error).__name__
         raise CommandFailed(

@@ -7,9 +7,12 @@ import typer
 
 from tocsin.cli.apply.file import progress_bar, report_results
 from tocsin.cli.apply.results import ApplyOutcome, ApplyResult
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.common.failure import CommandFailed, ExitCode, usage_error
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
-from tocsin.cli.monitors.parameters import monitor_path
+from tocsin.cli.files.text_input import input_name, read_input
+from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.errors import ApiError
+from tocsin.domain.json_errors import RepeatedKey, reject_repeated_keys
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -19,9 +22,7 @@ def import_monitors(
     file: Annotated[
         str,
         typer.Argument(
-            metavar="FILE|-",
-            help="A monitor on each line, as JSON; - reads standard input.",
-            show_default=False,
+            metavar="FILE|-", help="A monitor on each line, as JSON; - reads standard input."
         ),
     ],
     keep_addresses: Annotated[
@@ -39,8 +40,6 @@ def import_monitors(
     exists, so an import that broke off can be repeated.
     """
     from tocsin.cli.files.line_input import is_single_document
-    from tocsin.cli.files.text_input import input_name, read_input, usage_error
-    from tocsin.cli.remote.client import Client
 
     text = read_input(file)
     lines = {number: line for number, line in enumerate(text.split("\n"), 1) if line.strip()}
@@ -51,22 +50,22 @@ def import_monitors(
             f"{input_name(file)} is one document, and not a monitor on each line: "
             f"use 'tocsin monitors apply -f {file}'"
         )
-    done = []
-    with Client(server) as client, progress_bar(len(lines), quiet=as_json) as advance:
+    results = []
+    with connect(server) as client, progress_bar(len(lines), quiet=as_json) as advance:
         for number, line in lines.items():
             try:
-                done.append(_create_monitor(client, _parse_line(line), keep_address=keep_addresses))
+                results.append(
+                    _create_monitor(client, _parse_line(line), keep_address=keep_addresses)
+                )
             except CommandFailed as failure:
                 if failure.exit_code in {ExitCode.UNREACHABLE, ExitCode.DENIED}:
                     raise
-                done.append(ApplyResult.rejected(f"line {number}", "monitor", failure))
+                results.append(ApplyResult.rejected(f"line {number}", "monitor", failure))
             advance()
-    report_results(done, dry_run=False, as_json=as_json)
+    report_results(results, dry_run=False, as_json=as_json)
 
 
 def _parse_line(line: str) -> Any:
-    from tocsin.cli.files.text_input import usage_error
-    from tocsin.domain.json_errors import RepeatedKey, reject_repeated_keys
 
     try:
         return json.loads(line, object_pairs_hook=reject_repeated_keys)
@@ -79,10 +78,7 @@ def _parse_line(line: str) -> Any:
 
 
 def _create_monitor(client: "Client", item: Any, *, keep_address: bool) -> ApplyResult:
-    from tocsin.cli.apply.monitors import find_monitor
     from tocsin.cli.files.definitions import MONITORS, clean_definition
-    from tocsin.cli.files.text_input import usage_error
-    from tocsin.cli.remote.client import ApiError
 
     definition = clean_definition(item, MONITORS, "it")
     name = definition["name"]
@@ -94,15 +90,15 @@ def _create_monitor(client: "Client", item: Any, *, keep_address: bool) -> Apply
         definition["ping_id"] = str(item["ping_url"]).rpartition("/")[2]
     try:
         client.call("POST", "/monitors", body=definition)
-    except ApiError as refused:
-        if refused.is_name_taken and find_monitor(client, name) is not None:
+    except ApiError as error:
+        if error.is_name_taken and client.get_optional(resource_path("monitors", name)):
             return ApplyResult(name=name, kind="monitor", outcome=ApplyOutcome.UNCHANGED)
         raise
     if item.get("status") == "paused":
         try:
             until = {"until": item.get("paused_until")}
-            client.call("POST", f"{monitor_path(name)}/pause", body=until)
-        except ApiError as refused:
-            if refused.status != 422:  # 422 means the pause has already ended.
+            client.call("POST", resource_path("monitors", name, "pause"), body=until)
+        except ApiError as error:
+            if error.status != 422:  # 422 means the pause has already ended.
                 raise
     return ApplyResult(name=name, kind="monitor", outcome=ApplyOutcome.CREATED)

@@ -1,7 +1,6 @@
 """Arguments that name monitors, with shell completion from the server."""
 
 from typing import Annotated, TypeAlias
-from urllib.parse import quote
 
 import typer
 
@@ -11,23 +10,15 @@ DURATIONS = (
     *("grace", "longest_run", "shortest_run", "stale_after", "early", "clock_change_grace"),
     *("outage_after", "outage_wait", "reopen_within", "reopen_quiet", "retention"),
 )
-"""The fields of a monitor that are lengths of time."""
+"""The monitor fields that hold durations."""
 
-monitor_names = name_completer("/monitors")
-
-
-def monitor_path(ref: str) -> str:
-    """Return the API path of a monitor, given its id or name."""
-    return f"/monitors/{quote(ref, safe='')}"
+complete_monitor_names = name_completer("/monitors")
 
 
 MonitorRef: TypeAlias = Annotated[
     str,
     typer.Argument(
-        metavar="MONITOR",
-        help="Name or id of the monitor.",
-        autocompletion=monitor_names,
-        show_default=False,
+        metavar="MONITOR", help="Name or id of the monitor.", autocompletion=complete_monitor_names
     ),
 ]
 
@@ -36,7 +27,6 @@ MonitorRefs: TypeAlias = Annotated[
     typer.Argument(
         metavar="MONITOR...",
         help="Names or ids of monitors.",
-        autocompletion=monitor_names,
-        show_default=False,
+        autocompletion=complete_monitor_names,
     ),
 ]

@@ -1,14 +1,20 @@
 """Commands that show a monitor's history: its reports, their output and its health changes."""
 
 import sys
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
+from rich.text import Text
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Everything, Limit, Server
-from tocsin.cli.monitors.parameters import MonitorRef, monitor_path
-from tocsin.cli.remote.operations import NEWEST, Cells, Item, list_items
+from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Limit, Server, ShowAll
+from tocsin.cli.common.times import format_elapsed, format_relative_time
+from tocsin.cli.display.output import Cells, Item, ListTable
+from tocsin.cli.display.terminal import sanitize
+from tocsin.cli.monitors.details import format_health
+from tocsin.cli.monitors.parameters import MonitorRef
+from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.operations import NEWEST_NOTE, list_items
 
 _STYLES = {"succeeded": "green", "failed": "bold red", "started": "cyan"}
 
@@ -16,17 +22,13 @@ _STYLES = {"succeeded": "green", "failed": "bold red", "started": "cyan"}
 def reports(
     monitor: MonitorRef,
     limit: Limit = 25,
-    everything: Everything = False,
+    everything: ShowAll = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """List a monitor's reports, newest first."""
-    from rich.text import Text
 
-    from tocsin.cli.common.times import format_elapsed, format_relative_time
-    from tocsin.cli.display.output import ListTable
-
-    def row(report: Item, now: int) -> Cells:
+    def format_row(report: Item, now: int) -> Cells:
         at = str(report.get("told_at") or report.get("at"))
         status = str(report.get("status"))
         return (
@@ -43,9 +45,9 @@ def reports(
         flexible=("ERROR",), spare=("OUTPUT",), right=("TOOK", "OUTPUT"),
     )  # fmt: skip
     list_items(
-        server, f"{monitor_path(monitor)}/reports", {}, table, row,
+        server, resource_path("monitors", monitor, "reports"), {}, table, format_row,
         limit=None if everything else limit, as_json=as_json,
-        nothing="nothing was reported yet", cut=NEWEST,
+        empty_message="nothing was reported yet", limit_note=NEWEST_NOTE,
     )  # fmt: skip
 
 
@@ -53,20 +55,13 @@ def output(
     monitor: MonitorRef,
     report: Annotated[
         str | None,
-        typer.Argument(
-            metavar="REPORT",
-            help="Id of a report. Default: the newest with output.",
-            show_default=False,
-        ),
+        typer.Argument(metavar="REPORT", help="Id of a report. Default: the newest with output."),
     ] = None,
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Print the output attached to a report."""
-    from tocsin.cli.display.terminal import sanitize
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        path = f"{monitor_path(monitor)}/reports"
+    with connect(server) as client:
+        path = resource_path("monitors", monitor, "reports")
         if report is None:
             report = next((one["id"] for one in client.pages(path, limit=100) if one["size"]), None)
         if report is None:
@@ -81,16 +76,13 @@ def output(
 def transitions(
     monitor: MonitorRef,
     limit: Limit = 25,
-    everything: Everything = False,
+    everything: ShowAll = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """List a monitor's health changes, newest first."""
-    from tocsin.cli.common.times import format_relative_time
-    from tocsin.cli.display.output import ListTable
-    from tocsin.cli.monitors.details import format_health
 
-    def row(change: Item, now: int) -> Cells:
+    def format_row(change: Item, now: int) -> Cells:
         at = str(change.get("at"))
         return (
             at,
@@ -102,13 +94,13 @@ def transitions(
 
     table = ListTable("AT", "", "BEFORE", "HEALTH", "DETAIL", flexible=("DETAIL",))
     list_items(
-        server, f"{monitor_path(monitor)}/transitions", {}, table, row,
+        server, resource_path("monitors", monitor, "transitions"), {}, table, format_row,
         limit=None if everything else limit, as_json=as_json,
-        nothing="its health has not changed yet", cut=NEWEST,
+        empty_message="its health has not changed yet", limit_note=NEWEST_NOTE,
     )  # fmt: skip
 
 
-def _format_failure_reason(report: dict[str, Any]) -> str:
+def _format_failure_reason(report: Item) -> str:
     """Return a report's error message, or else its non-zero exit status, as text."""
     if error := report.get("error"):
         return str(error)

@@ -2,8 +2,9 @@
 
 from collections.abc import Sequence
 
+from tocsin.cli.apply.results import Definition
 from tocsin.cli.plan.current import CurrentState
-from tocsin.cli.plan.desired import CHANNELS, Definition
+from tocsin.cli.plan.desired import CHANNELS
 from tocsin.cli.plan.references import resources_after_plan
 from tocsin.cli.plan.steps import PlanStep
 
@@ -11,12 +12,14 @@ from tocsin.cli.plan.steps import PlanStep
 def is_first_channel_default(
     current: CurrentState, channels: Sequence[Definition], deletions: Sequence[PlanStep]
 ) -> bool:
-    """Return whether the file's first channel becomes a default if it omits ``default``.
+    """Return whether to make the first alert channel in the file a default channel.
 
-    It does unless the namespace has default channels and all of them are defined outside the file.
+    This is false only if the namespace already has default channels that the file does not manage.
     """
     explicit = {one["name"] for one in channels if one.get("default") is not None}
-    defaults = {name for name, one in current.all(CHANNELS).items() if one["default"]} - explicit
+    defaults = {
+        name for name, one in current.resources(CHANNELS).items() if one["default"]
+    } - explicit
     managed = {one["name"] for one in channels}
     managed |= {step.name for step in deletions if step.kind == CHANNELS}
     return not defaults or not defaults.isdisjoint(managed)
@@ -35,7 +38,7 @@ def delivery_warning(current: CurrentState, steps: Sequence[PlanStep]) -> str | 
         if step.kind == CHANNELS
         and any(change.field.startswith(("kind", "settings")) for change in step.differences)
     }
-    failing = {name for name, one in current.all(CHANNELS).items() if one.get("error")}
+    failing = {name for name, one in current.resources(CHANNELS).items() if one.get("error")}
     if not channels:
         reason = "there is no channel"
     elif not enabled:

@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 from difflib import get_close_matches
 from typing import Any
 
+from tocsin.cli.apply.results import Definition
+from tocsin.cli.common.failure import usage_error
 from tocsin.cli.files.definitions import (
     JOBS,
     MONITORS,
@@ -13,15 +15,13 @@ from tocsin.cli.files.definitions import (
     iter_definitions,
     parse_documents,
 )
-from tocsin.cli.files.text_input import input_name, read_input, usage_error
+from tocsin.cli.files.text_input import input_name, read_input
 from tocsin.services.common.ids import is_name
-
-Definition = dict[str, Any]
 
 CHANNELS = "channels"
 
 KINDS = (*SETTINGS, MONITORS, JOBS)
-"""Resource kinds in creation order, dependencies first."""
+"""The resource kinds in the order of their creation; later kinds refer to earlier ones."""
 
 
 @dataclass(kw_only=True, slots=True)
@@ -33,7 +33,7 @@ class DesiredState:
         default_factory=lambda: {kind: [] for kind in KINDS}
     )
     paused: set[tuple[str, str]] = field(default_factory=set)
-    """Kind and name of each resource to create paused."""
+    """The kind and name of each resource that the files define as paused."""
 
     def names(self, kind: str) -> set[str]:
         """Return the names of the defined resources of one kind, such as jobs."""
@@ -47,29 +47,29 @@ def read_desired_state(paths: Sequence[str], owner: str | None) -> DesiredState:
     error's location.
     """
     desired = DesiredState(owner=owner)
-    places: dict[tuple[str, str], str] = {}
+    locations: dict[tuple[str, str], str] = {}
     for path in paths:
         where = input_name(path)
         documents = parse_documents(read_input(path), where)
         for document in documents:
             if isinstance(document, dict) and "schedule" not in document:
-                _merge_owner(desired, document.get("owner"), where, given=owner)
+                _merge_owner(desired, document.get("owner"), where, override=owner)
                 _reject_unknown_sections(document, where)
         sections = any(isinstance(one, dict) and one.keys() & set(KINDS) for one in documents)
-        before = len(places)
+        before = len(locations)
         for kind, item in iter_definitions(documents, where, JOBS, KINDS):
             one = kind.removesuffix("s")
-            place = f"{one} {len(desired.definitions[kind]) + 1} of {where}"
-            definition = clean_definition(item, kind, place)
-            known = places.setdefault((kind, definition["name"]), place)
-            if known is not place:
+            location = f"{one} {len(desired.definitions[kind]) + 1} of {where}"
+            definition = clean_definition(item, kind, location)
+            first = locations.setdefault((kind, definition["name"]), location)
+            if first is not location:
                 raise usage_error(
-                    f"two {kind} are named {definition['name']}: {known}, and {place}"
+                    f"two {kind} are named {definition['name']}: {first}, and {location}"
                 )
             if item.get("status") == "paused":
                 desired.paused.add((kind, definition["name"]))
             desired.definitions[kind].append(definition)
-        if len(places) == before and not sections:
+        if len(locations) == before and not sections:
             raise usage_error(f"there is nothing to apply in {where}")
     if desired.owner is not None and not is_name(desired.owner):
         raise usage_error(
@@ -87,17 +87,17 @@ def _reject_unknown_sections(document: dict[str, Any], where: str) -> None:
     for name, items in document.items():
         has_definitions = isinstance(items, list) and any(isinstance(one, dict) for one in items)
         if has_definitions and name not in KINDS and not str(name).startswith("x-"):
-            near = get_close_matches(str(name).lower(), KINDS, 1)
-            cure = (
-                f"did you mean `{near[0]}`?"
-                if near
+            similar = get_close_matches(str(name).lower(), KINDS, 1)
+            advice = (
+                f"did you mean `{similar[0]}`?"
+                if similar
                 else "names of your own begin with x-, and 'tocsin import' reads other schedulers"
             )
-            raise usage_error(f"`{name}` of {where} is not one of {', '.join(KINDS)}; {cure}")
+            raise usage_error(f"`{name}` of {where} is not one of {', '.join(KINDS)}; {advice}")
 
 
-def _merge_owner(desired: DesiredState, named: object, where: str, *, given: str | None) -> None:
-    if named is None or given is not None:
+def _merge_owner(desired: DesiredState, named: object, where: str, *, override: str | None) -> None:
+    if named is None or override is not None:
         return
     if not isinstance(named, str):
         raise usage_error(f"`owner` of {where} is not a name")

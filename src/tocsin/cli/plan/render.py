@@ -1,13 +1,16 @@
-"""Terminal output of a plan and its results."""
+"""Terminal output of the changes that ``tocsin apply`` plans, and of their results."""
 
 from collections import Counter
 from collections.abc import Sequence
 
-from tocsin.cli.apply.results import ApplyOutcome, ApplyResult
+from rich.text import Text
+
+from tocsin.cli.apply.results import ApplyOutcome, ApplyResult, format_totals
+from tocsin.cli.display.output import console
 from tocsin.cli.plan.steps import PlanAction, PlanStep
 
 MAX_LISTED = 200
-"""With more steps than this, only deletions, rejections and warnings get a line of their own."""
+"""If a plan has more changes than this, only deletions, rejections and warnings are listed."""
 
 _STYLES = {
     PlanAction.CREATE: "green",
@@ -27,20 +30,12 @@ _LABELS = {
 
 def print_plan(steps: Sequence[PlanStep]) -> None:
     """Print the planned changes with old and new values."""
-    from rich.text import Text
-
-    from tocsin.cli.display.output import console
-
     out = console()
-    changing = [step for step in steps if step.act is not PlanAction.KEEP or step.warning]
+    changing = [step for step in steps if step.action is not PlanAction.KEEP or step.warning]
     for step in changing:
-        if (
-            len(changing) > MAX_LISTED
-            and step.act in {PlanAction.CREATE, PlanAction.UPDATE}
-            and not step.warning
-        ):
+        if len(changing) > MAX_LISTED and step.creates_or_updates and not step.warning:
             continue
-        line = Text(f"{step.act:<6}", style=_STYLES[step.act])
+        line = Text(f"{step.action:<6}", style=_STYLES[step.action])
         line.append(f"  {step.singular_kind:<7}  {step.name}", style="default")
         for one in step.differences:
             values = f"  {one.before} → {one.after}" if one.before or one.after else ""
@@ -49,32 +44,29 @@ def print_plan(steps: Sequence[PlanStep]) -> None:
         if step.warning is not None:
             line.append(f"\n          {step.warning}", style="yellow")
         if step.failure is not None:
-            for problem in step.failure.details or [step.failure.message]:
+            for problem in step.failure.reasons:
                 line.append(f"\n          {problem}", style="red")
         out.print(line, soft_wrap=True)
-    counts = Counter(step.act for step in steps)
-    summary = ", ".join(f"{counts[act]} {word}" for act, word in _LABELS.items() if counts[act])
+    counts = Counter(step.action for step in steps)
+    summary = ", ".join(
+        f"{counts[action]} {word}" for action, word in _LABELS.items() if counts[action]
+    )
     out.print(f"Plan: {summary or 'nothing'}", style="bold")
 
 
-def print_results(steps: Sequence[PlanStep], done: Sequence[ApplyResult]) -> None:
-    """Print unexpected failures and the totals."""
-    from rich.text import Text
-
-    from tocsin.cli.display.output import console
-
+def print_results(steps: Sequence[PlanStep], results: Sequence[ApplyResult]) -> None:
+    """Print the unexpected failures of an apply, and totals such as ``2 created, 1 failed``."""
     out = console()
-    foreseen = {(step.singular_kind, step.name) for step in steps if step.act is PlanAction.REFUSE}
-    for one in done:
-        if one.failure is None or (one.kind, one.name) in foreseen:
+    planned_rejections = {
+        (step.singular_kind, step.name) for step in steps if step.action is PlanAction.REFUSE
+    }
+    for one in results:
+        if one.failure is None or (one.kind, one.name) in planned_rejections:
             continue
         line = Text(f"failed  {one.kind:<7}  {one.name}", style="bold red")
-        for problem in one.failure.details or [one.failure.message]:
+        for problem in one.failure.reasons:
             line.append(f"\n          {problem}", style="red")
         out.print(line, soft_wrap=True)
-    counts = Counter(one.outcome for one in done)
-    counts[ApplyOutcome.UNCHANGED] += sum(step.act is PlanAction.KEEP for step in steps)
-    out.print(
-        ", ".join(f"{counts[outcome]} {outcome}" for outcome in ApplyOutcome if counts[outcome]),
-        style="bold",
-    )
+    counts = Counter(one.outcome for one in results)
+    counts[ApplyOutcome.UNCHANGED] += sum(step.action is PlanAction.KEEP for step in steps)
+    out.print(format_totals(counts), style="bold")

@@ -1,16 +1,17 @@
-"""Plan steps and field differences."""
+"""The steps of a ``tocsin apply`` plan, and the field changes that each step shows."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from enum import StrEnum
 from typing import Any
 
-from tocsin.cli.apply.results import ApplyResult
+from tocsin.cli.apply.results import ApplyResult, Definition
 from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.display.yaml_text import yaml_inline
 
 MAX_VALUE_LENGTH = 80
-"""Characters of a value that are shown."""
+"""A plan shows at most this many characters of a field's value."""
 
 _CREDENTIAL = re.compile(r"(?i)authorization|cookie|key|password|ping_id|secret|token")
 _IN_QUERY = re.compile(r"(?i)((?:key|password|secret|token)=)[^&\s\"]+")
@@ -18,7 +19,7 @@ _MISSING = object()
 
 
 class PlanAction(StrEnum):
-    """The action of a plan step."""
+    """What ``tocsin apply`` plans to do with one resource."""
 
     CREATE = "create"
     UPDATE = "update"
@@ -29,7 +30,7 @@ class PlanAction(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Difference:
-    """A field with its value before and after, as text; credentials are ``***``."""
+    """A changed field with its old and new value as text. Credentials are shown as ``***``."""
 
     field: str
     before: str
@@ -38,23 +39,31 @@ class Difference:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PlanStep:
-    """The planned action for one resource."""
+    """One step of a ``tocsin apply`` plan: a resource, and what will be done with it."""
 
     kind: str
     name: str
-    act: PlanAction
-    definition: dict[str, Any] | None = None
+    action: PlanAction
+    definition: Definition = field(default_factory=dict)
+    """The resource as the file defines it; empty for a deletion."""
     differences: tuple[Difference, ...] = ()
     failure: CommandFailed | None = None
-    """Why the step is rejected."""
+    """The reason why the step cannot run, if it is rejected."""
     id: str | None = None
     """The existing resource's id."""
     warning: str | None = None
 
     def rejected(self, message: str, exit_code: ExitCode = ExitCode.USAGE) -> "PlanStep":
-        """Return a copy marked as rejected."""
+        """Return a copy of this step that will not run, with ``message`` as the reason."""
         failure = CommandFailed(message, exit_code=exit_code)
-        return replace(self, act=PlanAction.REFUSE, differences=(), warning=None, failure=failure)
+        return replace(
+            self, action=PlanAction.REFUSE, differences=(), warning=None, failure=failure
+        )
+
+    @property
+    def creates_or_updates(self) -> bool:
+        """Whether the step creates or updates its resource."""
+        return self.action in {PlanAction.CREATE, PlanAction.UPDATE}
 
     @property
     def singular_kind(self) -> str:
@@ -63,21 +72,16 @@ class PlanStep:
 
     def to_json(self, done: ApplyResult | None) -> dict[str, Any]:
         """Render the step and its result for ``--json``."""
-        shown = {"kind": self.singular_kind, "name": self.name, "action": self.act.value}
-        if self.warning is not None:
-            shown["warning"] = self.warning
-        differences = [
-            {"field": one.field, "before": one.before, "after": one.after}
-            for one in self.differences
-        ]
-        result = {} if done is None else {"result": done.outcome.value}
-        failure = self.failure if done is None else done.failure
-        error = (
-            {}
-            if failure is None
-            else {"error": getattr(failure, "problem", {"detail": failure.message})}
-        )
-        return shown | ({"differences": differences} if differences else {}) | result | error
+        fields = {
+            "kind": self.singular_kind,
+            "name": self.name,
+            "action": self.action.value,
+            "warning": self.warning,
+            "differences": [asdict(one) for one in self.differences] or None,
+            "result": done and done.outcome.value,
+            "error": failure.problem if (failure := (done or self).failure) else None,
+        }
+        return {name: value for name, value in fields.items() if value is not None}
 
 
 def diff_fields(
@@ -114,7 +118,6 @@ def _diff_values(name: str, before: Any, after: Any) -> Iterator[Difference]:
 
 
 def _format_value(name: str, value: Any) -> str:
-    from tocsin.cli.display.yaml_text import yaml_inline
 
     if value is _MISSING or value is None:
         return "(default)"

@@ -1,18 +1,18 @@
 """The ``tocsin pools`` commands."""
 
 from typing import Annotated
-from urllib.parse import quote
 
 import typer
 
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.display.output import print_json, print_json_lines, print_line
+from tocsin.cli.pools.display import format_limits, print_pool, print_pools
+from tocsin.cli.remote.api import call_api, connect, resource_path
 
 app = create_command_group("Limit concurrency and rate across jobs.")
 
-PoolName = Annotated[
-    str, typer.Argument(metavar="NAME", help="Name of the pool.", show_default=False)
-]
+PoolName = Annotated[str, typer.Argument(metavar="NAME", help="Name of the pool.")]
 
 _NONE = "none"
 
@@ -20,12 +20,7 @@ _NONE = "none"
 @app.command("list")
 def list_pools(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """List the pools with their limits and use."""
-    from tocsin.cli.display.output import print_json_lines
-    from tocsin.cli.pools.display import print_pools
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        items = client.get("/pools")["items"]
+    items = call_api(server, "GET", "/pools")["items"]
     if as_json:
         print_json_lines(items)
     else:
@@ -35,12 +30,9 @@ def list_pools(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None
 @app.command("show")
 def show(name: PoolName, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a pool with its running and waiting executions."""
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.pools.display import print_pool
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        pool, queue = client.get(_path(name)), client.get(f"{_path(name)}/queue", limit=20)
+    with connect(server) as client:
+        pool = client.get(resource_path("pools", name))
+        queue = client.get(resource_path("pools", name, "queue"), limit=20)
     if as_json:
         print_json(pool | {"queue": queue})
     else:
@@ -76,11 +68,7 @@ def set_pool(
 
     tocsin pools set crm-api --rate 10/second
     """
-    from tocsin.cli.common.failure import CommandFailed, ExitCode
-    from tocsin.cli.display.output import print_json, print_line
     from tocsin.cli.files.definitions import POOLS, READ_ONLY_FIELDS
-    from tocsin.cli.pools.display import format_limits
-    from tocsin.cli.remote.client import Client
 
     limits = {"concurrency": concurrency, "rate": rate, "burst": burst, "max_wait": max_wait}
     change = {field: _parse_limit(field, text) for field, text in limits.items() if text}
@@ -88,16 +76,13 @@ def set_pool(
         change.setdefault("burst", None)
     if description is not None:
         change["description"] = description
-    with Client(server) as client:
-        try:
-            old = client.get(_path(name))
-        except CommandFailed as failure:
-            if failure.exit_code is not ExitCode.NOT_FOUND:
-                raise
-            old = {}
-        kept = {key: value for key, value in old.items() if key not in READ_ONLY_FIELDS[POOLS]}
+    with connect(server) as client:
+        old = client.get_optional(resource_path("pools", name)) or {}
+        stored = {key: value for key, value in old.items() if key not in READ_ONLY_FIELDS[POOLS]}
         headers = {"If-Match": f'"{old["version"]}"'} if old else {}
-        pool = client.call("PUT", _path(name), body=kept | change, headers=headers)
+        pool = client.call(
+            "PUT", resource_path("pools", name), body=stored | change, headers=headers
+        )
     if as_json:
         print_json(pool)
     else:
@@ -107,20 +92,12 @@ def set_pool(
 @app.command("delete")
 def delete(name: PoolName, server: Server = DEFAULT_SERVER) -> None:
     """Delete a pool that no job uses."""
-    from tocsin.cli.display.output import print_line
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        client.call("DELETE", _path(name))
+    call_api(server, "DELETE", resource_path("pools", name))
     print_line(f"deleted {name}")
 
 
-def _path(name: str) -> str:
-    return f"/pools/{quote(name, safe='')}"
-
-
 def _parse_limit(field: str, text: str) -> str | int | None:
-    """Convert an option to its JSON value. The server reports invalid ones."""
+    """Convert a pool limit from the command line to JSON, leaving validation to the server."""
     if text == _NONE:
         return None
     is_count = field in {"concurrency", "burst"} and text.removeprefix("-").isdecimal()

@@ -41,7 +41,7 @@ def print_pools(pools: Sequence[Mapping[str, Any]]) -> None:
 
 
 def print_pool(pool: Mapping[str, Any], queue: Mapping[str, Any]) -> None:
-    """Print a pool with its first running and waiting executions."""
+    """Print a pool's limits, and the executions that are running in it or waiting for it."""
     out, now = console(), now_ms()
     out.print(Text(pool["name"], style="bold"))
     if pool["description"]:
@@ -61,4 +61,4 @@ def print_pool(pool: Mapping[str, Any], queue: Mapping[str, Any]) -> None:
         for one in queue[state]:
             since = format_relative_time(one["since"], now)
             table.add(state, one["job_name"], since, one["execution_id"])
-    table.print("")
+    table.print()

@@ -4,11 +4,12 @@ from typing import Annotated
 
 import typer
 
+from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.parameters import DEFAULT_SERVER, Server, complete_choices
-from tocsin.cli.rehearse.formats import Format
+from tocsin.cli.rehearse.formats import OutputFormat
 
 SERVER = "server"
-"""The default baseline of ``--against``."""
+"""The value of ``--against`` that compares the files with the jobs on the server."""
 
 
 def rehearse(
@@ -16,9 +17,7 @@ def rehearse(
     files: Annotated[
         list[str] | None,
         typer.Argument(
-            metavar="FILE",
-            help="Job files in the format of 'apply'; - reads standard input.",
-            show_default=False,
+            metavar="FILE", help="Job files in the format of 'apply'; - reads standard input."
         ),
     ] = None,
     length: Annotated[
@@ -52,13 +51,13 @@ def rehearse(
         ),
     ] = None,
     output: Annotated[
-        Format, typer.Option("--format", help="Output format; markdown suits pull requests.")
-    ] = Format.TEXT,
+        OutputFormat, typer.Option("--format", help="Output format; markdown suits pull requests.")
+    ] = OutputFormat.TEXT,
     outage: Annotated[
         str | None,
         typer.Option(
             metavar="START/END",
-            help="Replay an outage instead, such as 2026-12-01T02:00/05:30: which fires run late, "
+            help="Replay an outage instead, such as 2026-12-01T02:00/05:30: which runs start late, "
             "and which never.",
         ),
     ] = None,
@@ -76,44 +75,43 @@ def rehearse(
 
     Makes no calls and changes nothing. Jobs that are not in the files count as unchanged.
     """
-    from tocsin.cli.jobs.definition import option_error
     from tocsin.cli.rehearse.fail_conditions import read_fail_conditions
     from tocsin.cli.rehearse.jobs import load_rehearsal_jobs
 
     limits = read_fail_conditions(fail_on or ())
-    if outage is None:
-        if misfire is not None:
-            raise option_error("--misfire goes with --outage: only what is late is a misfire")
-        if not files:
-            raise option_error("name a file of jobs, as 'tocsin jobs apply' takes it")
-    elif fail_on or start is not None:
-        raise option_error(
-            f"--outage and {'--fail-on' if fail_on else '--from'} exclude each other"
-        )
-
     if outage is not None:
-        from tocsin.cli.rehearse.outage import read_policy, replay_outage
-        from tocsin.cli.rehearse.times import read_outage
+        if fail_on or start is not None:
+            other = "--fail-on" if fail_on else "--from"
+            raise usage_error(f"--outage and {other} exclude each other")
+        from tocsin.cli.rehearse.outage import parse_misfire_policy, replay_outage
+        from tocsin.cli.rehearse.times import parse_outage
 
-        times, policy = read_outage(outage), read_policy(misfire)
+        times, policy = parse_outage(outage), parse_misfire_policy(misfire)
         replay_outage(
-            load_rehearsal_jobs(files or (), against, server).after, times, policy, output
+            load_rehearsal_jobs(files or (), against, server).jobs_after_change,
+            times,
+            policy,
+            output,
         )
         return
+    if misfire is not None:
+        raise usage_error("--misfire goes with --outage: only what is late is a misfire")
+    if not files:
+        raise usage_error("name a file of jobs, as 'tocsin jobs apply' takes it")
     from tocsin.cli.rehearse.report import print_report
-    from tocsin.cli.rehearse.times import read_span
+    from tocsin.cli.rehearse.times import parse_period
     from tocsin.domain.rehearsal import BURST_THRESHOLD
-    from tocsin.domain.rehearsal import rehearse as play
+    from tocsin.domain.rehearsal import rehearse as simulate
 
-    since, until = read_span(start, length)
-    jobs = load_rehearsal_jobs(files or (), against, server, prune=prune, owner=owner)
-    found = play(
+    since, until = parse_period(start, length)
+    jobs = load_rehearsal_jobs(files, against, server, prune=prune, owner=owner)
+    found = simulate(
         jobs.changes,
         jobs.other_jobs,
         since,
         until,
         crowd=min(BURST_THRESHOLD, limits.crowd or BURST_THRESHOLD),
-        took=jobs.took,
+        took=jobs.last_durations,
     )
     print_report(found, output)
     limits.check(found)

@@ -1,10 +1,10 @@
-"""The ``--fail-on`` option, which makes ``tocsin rehearse`` fail on chosen findings."""
+"""The ``--fail-on`` option, which makes ``tocsin rehearse`` fail if a change has given effects."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from tocsin.cli.common.failure import CommandFailed
-from tocsin.cli.jobs.definition import option_error, split_commas
+from tocsin.cli.common.failure import CommandFailed, usage_error
+from tocsin.cli.jobs.definition import split_commas
 from tocsin.domain.rehearsal import BURST_THRESHOLD, Finding, Kind, Rehearsal
 
 _KINDS = {
@@ -22,15 +22,15 @@ _KINDS = {
 class FailConditions:
     """The kinds of simulated effects, such as removed runs, that make ``tocsin rehearse`` fail."""
 
-    named: Sequence[str]
+    names: Sequence[str]
     crowd: int | None = None
-    """The burst threshold of ``crowd=N``, if given."""
+    """The N of ``crowd=N``: how many calls to one host in a minute make the command fail."""
 
     def check(self, rehearsal: Rehearsal) -> None:
-        """Raise ``CommandFailed`` if any finding matches a condition."""
+        """Raise ``CommandFailed`` if the simulation found an effect that ``--fail-on`` names."""
         found = [
             name
-            for name in self.named
+            for name in self.names
             if any(self._matches_finding(name, one) for one in rehearsal.findings)
         ]
         if found:
@@ -48,10 +48,10 @@ def read_fail_conditions(values: Sequence[str]) -> FailConditions:
     for word in split_commas(values) or ():
         name, has_number, number = word.partition("=")
         if name not in _KINDS or (has_number and name != "crowd"):
-            raise option_error(f"--fail-on {word!r} is none of {', '.join(_KINDS)}=N")
+            raise usage_error(f"--fail-on {word!r} is none of {', '.join(_KINDS)}=N")
         if name == "crowd":
             if has_number and not (number.isascii() and number.isdigit() and int(number)):
-                raise option_error(f"--fail-on {word!r}: write a number of calls, as crowd=1000")
+                raise usage_error(f"--fail-on {word!r}: write a number of calls, as crowd=1000")
             crowd = int(number) if has_number else BURST_THRESHOLD
         named.append(name)
-    return FailConditions(named=list(dict.fromkeys(named)), crowd=crowd)
+    return FailConditions(names=list(dict.fromkeys(named)), crowd=crowd)

@@ -3,7 +3,7 @@
 from enum import StrEnum
 
 
-class Format(StrEnum):
+class OutputFormat(StrEnum):
     """The output format of ``tocsin rehearse``: text, Markdown or JSON."""
 
     TEXT = "text"

@@ -1,15 +1,16 @@
-"""Loading of the changed and baseline jobs for ``tocsin rehearse``."""
+"""Load the jobs that ``tocsin rehearse`` compares, as they are before and after a change."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from tocsin.cli.apply.results import ApplyOutcome
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.apply.results import ApplyOutcome, Definition
+from tocsin.cli.common.failure import usage_error, validation_error
 from tocsin.cli.common.times import now_ms
+from tocsin.cli.display.output import print_note
 from tocsin.cli.files.definitions import JOBS
-from tocsin.cli.files.text_input import usage_error
 from tocsin.cli.plan.desired import DesiredState, read_desired_state
+from tocsin.cli.remote.api import connect, resource_path
 from tocsin.domain.codec import spec_from_json
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis, parse_instant
@@ -18,29 +19,27 @@ from tocsin.domain.rehearsal import ProposedChange
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import zone_names
 
-Definition = dict[str, Any]
-
 SERVER = "server"
 
 MAX_JOBS = 100_000
-"""Maximum server jobs loaded for burst detection."""
+"""The maximum number of the server's jobs that are loaded to look for bursts of calls."""
 
 _ENDED_STATUSES = (JobStatus.COMPLETED, JobStatus.CANCELLED)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RehearsalJobs:
-    """The jobs to simulate."""
+    """The changed and unchanged jobs whose future runs ``tocsin rehearse`` simulates."""
 
     changes: Sequence[ProposedChange]
     other_jobs: Sequence[Job] = ()
-    """Jobs that stay as they are."""
-    took: Mapping[str, Millis] = field(default_factory=dict)
-    """Each job's last duration, by name."""
+    """The jobs that the files do not change."""
+    last_durations: Mapping[str, Millis] = field(default_factory=dict)
+    """The duration of each job's last execution, by job name."""
 
     @property
-    def after(self) -> Sequence[Job]:
-        """All jobs as they are after the change."""
+    def jobs_after_change(self) -> Sequence[Job]:
+        """All jobs as they would be once the files are applied."""
         return [*(one.after for one in self.changes if one.after is not None), *self.other_jobs]
 
 
@@ -52,7 +51,7 @@ def load_rehearsal_jobs(
     prune: bool = False,
     owner: str | None = None,
 ) -> RehearsalJobs:
-    """Pair the jobs in ``files`` with a baseline from the server or a file.
+    """Load the jobs in ``files``, each with its current version from the server or a file.
 
     Raises ``CommandFailed`` for an invalid definition.
     """
@@ -95,15 +94,13 @@ def _apply_initial_status(job: Job, desired: DesiredState) -> Job:
 
 def _compare_with_server(desired: DesiredState, server: str, *, prune: bool) -> RehearsalJobs:
     from tocsin.cli.apply.jobs import apply_jobs
-    from tocsin.cli.display.output import print_note
     from tocsin.cli.plan.current import CurrentState
     from tocsin.cli.plan.owners import Ownership
-    from tocsin.cli.remote.client import Client, job_path
 
     definitions = _index_jobs_by_name(desired)
-    with Client(server, timeout=600.0) as client:
+    with connect(server, timeout=600.0) as client:
         ownership = Ownership(CurrentState(client), desired.owner) if desired.owner else None
-        gone = ownership.removed(desired) if ownership and prune else []
+        deletions = ownership.plan_deletions(desired) if ownership and prune else []
         applied = {}
         if definitions:
             done = apply_jobs(client, list(definitions.values()), lambda: None, dry_run=True)
@@ -113,58 +110,56 @@ def _compare_with_server(desired: DesiredState, server: str, *, prune: bool) -> 
                 print_note(
                     f"{name} belongs to the owner {others[0]}: apply needs --take-over for it"
                 )
-        refused = [one for one in applied.values() if one.failure is not None]
-        if refused:
-            raise CommandFailed(
-                "these jobs would be refused",
-                exit_code=ExitCode.USAGE,
-                details=[
-                    f"{one.name}: {problem}"
-                    for one in refused
-                    if one.failure is not None
-                    for problem in one.failure.details or [one.failure.message]
-                ],
-            )
-        shown = {job["name"]: job for job in client.pages("/jobs", limit=MAX_JOBS)}
-        if len(shown) >= MAX_JOBS:
+        if rejections := [
+            f"{name}: {reason}"
+            for name, one in applied.items()
+            for reason in (one.failure.reasons if one.failure else ())
+        ]:
+            raise usage_error("these jobs would be refused", details=rejections)
+        responses = {job["name"]: job for job in client.pages("/jobs", limit=MAX_JOBS)}
+        if len(responses) >= MAX_JOBS:
             print_note(f"the server has more jobs: crowds are counted among {MAX_JOBS:,} of them")
         for name, one in applied.items():
-            if one.outcome is not ApplyOutcome.CREATED and name not in shown:
-                job = client.get(job_path(name))
-                shown.pop(job["name"], None)  # if the file names it by id
-                shown[name] = job
+            if one.outcome is not ApplyOutcome.CREATED and name not in responses:
+                job = client.get(resource_path("jobs", name))
+                responses.pop(job["name"], None)  # if the file names it by id
+                responses[name] = job
     zones = zone_names()
-    known = {
+    stored = {
         name: _job_from_response(job)
-        for name, job in shown.items()
+        for name, job in responses.items()
         if job["schedule"]["timezone"] in zones
     }
-    if len(known) < len(shown):
+    if len(stored) < len(responses):
         print_note(
-            f"left out: {len(shown) - len(known):,} jobs whose time zone is not known here; "
+            f"left out: {len(responses) - len(stored):,} jobs whose time zone is not known here; "
             "bring the tzdata package up to date"
         )
     changes = [
-        ProposedChange(before=known.pop(step.name), after=None)
-        for step in gone
-        if step.kind == JOBS and step.name in known
+        ProposedChange(before=stored.pop(step.name), after=None)
+        for step in deletions
+        if step.kind == JOBS and step.name in stored
     ]
     for name, definition in definitions.items():
-        before = after = known.pop(name, None)
+        before = after = stored.pop(name, None)
         if before is None or applied[name].outcome is not ApplyOutcome.UNCHANGED:
             previous = None if before is None else before.spec.schedule
             after = _job_from_definition(definition, previous, before, now=now_ms())
             if before is None:
                 after = _apply_initial_status(after, desired)
         changes.append(ProposedChange(before=before, after=after))
-    took = {name: last for name, job in shown.items() if (last := _last_duration(job)) is not None}
-    return RehearsalJobs(changes=changes, other_jobs=list(known.values()), took=took)
+    durations = {
+        name: last for name, job in responses.items() if (last := _last_duration(job)) is not None
+    }
+    return RehearsalJobs(
+        changes=changes, other_jobs=list(stored.values()), last_durations=durations
+    )
 
 
 def _job_from_definition(
-    definition: Definition, previous: Schedule | None, known: Job | None = None, *, now: Millis
+    definition: Definition, previous: Schedule | None, stored: Job | None = None, *, now: Millis
 ) -> Job:
-    """Build a job from a definition; ``known`` is the stored job that it replaces."""
+    """Build a job from a definition; ``stored`` is the stored job that it replaces."""
     from tocsin.services.jobs.definitions import JobDefaults, read_definition
 
     name = definition["name"]
@@ -174,30 +169,25 @@ def _job_from_definition(
             defaults=JobDefaults(),
             now=now,
             previous=previous,
-            own_id=None if known is None else known.id,
+            own_id=None if stored is None else stored.id,
         )
     except InvalidInput as error:
-        raise CommandFailed(
-            f"the definition of {name} is not valid",
-            exit_code=ExitCode.USAGE,
-            details=[f"{problem.field}: {problem.message}" for problem in error.problems],
-        ) from None
+        raise validation_error(f"the definition of {name} is not valid", error) from None
     status = JobStatus.ACTIVE
-    if known is not None and known.status not in _ENDED_STATUSES:
-        status = known.status
+    if stored is not None and stored.status not in _ENDED_STATUSES:
+        status = stored.status
     return Job(
-        id=name if known is None else known.id,
+        id=name if stored is None else stored.id,
         name=name,
         spec=read.spec,
         status=status,
         version=1,
-        created_at=0 if known is None else known.created_at,
+        created_at=0 if stored is None else stored.created_at,
         updated_at=now,
     )
 
 
 def _job_from_response(job: Mapping[str, Any]) -> Job:
-    """Decode a job from an API response."""
     return Job(
         id=job["id"],
         name=job["name"],
@@ -210,5 +200,5 @@ def _job_from_response(job: Mapping[str, Any]) -> Job:
 
 
 def _last_duration(job: Mapping[str, Any]) -> Millis | None:
-    took = (job.get("last_execution") or {}).get("duration_ms")
-    return None if took is None else round(took)
+    duration_ms = (job.get("last_execution") or {}).get("duration_ms")
+    return None if duration_ms is None else round(duration_ms)

@@ -2,40 +2,43 @@
 
 from collections.abc import Sequence
 
-from tocsin.cli.common.times import format_in_zone, format_span
+from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.times import format_in_zone, format_time_span
 from tocsin.cli.display.output import ListTable, console, print_json
-from tocsin.cli.jobs.definition import option_error
-from tocsin.cli.rehearse.formats import Format
+from tocsin.cli.rehearse.formats import OutputFormat
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.job import Job, MisfirePolicy
-from tocsin.domain.rehearsal import MissedFires, OutageReplay, replay
+from tocsin.domain.rehearsal import MissedFires, SimulatedOutage, simulate_outage
 from tocsin.domain.rehearsal.finding import format_fire_count
 
 MAX_LISTED = 40
-"""Jobs that are listed; --format json has all of them."""
+"""The maximum number of jobs in the table. ``--format json`` lists all of them."""
 
 
-def read_policy(word: str | None) -> MisfirePolicy | None:
+def parse_misfire_policy(word: str | None) -> MisfirePolicy | None:
     """Parse the ``--misfire`` option; raise ``CommandFailed`` for an unknown policy."""
     if word is None:
         return None
     try:
         return MisfirePolicy(word)
     except ValueError:
-        raise option_error(f"--misfire {word!r} is none of {', '.join(MisfirePolicy)}") from None
+        raise usage_error(f"--misfire {word!r} is none of {', '.join(MisfirePolicy)}") from None
 
 
 def replay_outage(
-    jobs: Sequence[Job], times: tuple[Millis, Millis], policy: MisfirePolicy | None, form: Format
+    jobs: Sequence[Job],
+    times: tuple[Millis, Millis],
+    policy: MisfirePolicy | None,
+    output_format: OutputFormat,
 ) -> None:
     """Simulate an outage and print the late and skipped fires."""
-    found = replay(jobs, *times, policy)
-    defined = None if policy is None else replay(jobs, *times)
-    if form is Format.JSON:
+    found = simulate_outage(jobs, *times, policy)
+    defined = None if policy is None else simulate_outage(jobs, *times)
+    if output_format is OutputFormat.JSON:
         print_json(found.to_json())
         return
     lines = _format_summary(found, defined)
-    if form is Format.MARKDOWN:
+    if output_format is OutputFormat.MARKDOWN:
         print("\n".join([*lines, "", *_render_markdown_table(found)]))
         return
     out = console()
@@ -55,44 +58,44 @@ def replay_outage(
     )
     for one in found.jobs[:MAX_LISTED]:
         table.add(*_format_job_row(one))
-    table.print("")
+    table.print()
     if len(found.jobs) > MAX_LISTED:
         out.print(f"{len(found.jobs) - MAX_LISTED:,} more jobs: --format json has all", style="dim")
 
 
-def _format_summary(outage: OutageReplay, defined: OutageReplay | None) -> list[str]:
+def _format_summary(outage: SimulatedOutage, defined: SimulatedOutage | None) -> list[str]:
     first, last = (
         format_in_zone(format_instant(one), None) for one in (outage.since, outage.until)
     )
-    due = format_fire_count(outage.late + outage.skipped) if outage.jobs else "no fire"
+    due = format_fire_count(outage.late + outage.skipped) if outage.jobs else "no runs"
     lines = [f"Down from {first} to {last}: {due} due"]
     if not outage.jobs:
         return lines
-    words = "As defined" if outage.policy is None else f"With misfire {outage.policy.value}"
-    lines.append(f"{words}: {_format_totals(outage)}")
+    label = "As defined" if outage.policy is None else f"With misfire {outage.policy.value}"
+    lines.append(f"{label}: {_format_totals(outage)}")
     if defined is not None:
         lines.append(f"As defined: {_format_totals(defined)}")
     return lines
 
 
-def _format_totals(outage: OutageReplay) -> str:
+def _format_totals(outage: SimulatedOutage) -> str:
     return f"{outage.late:,} late, {outage.skipped:,} never"
 
 
 def _format_job_row(missed: MissedFires) -> tuple[str, str, str, str, str]:
-    why = [f"{reason.value} ×{count:,}" for reason, count in missed.skipped.items()]  # noqa: RUF001
+    reasons = [f"{reason.value} ×{count:,}" for reason, count in missed.skipped.items()]  # noqa: RUF001
     if missed.late:
-        why.insert(0, f"up to {format_span(missed.latest)} late")
+        reasons.insert(0, f"up to {format_time_span(missed.latest)} late")
     return (
         missed.job,
         f"{missed.due:,}",
         f"{missed.late:,}",
         f"{missed.due - missed.late:,}",
-        ", ".join(why),
+        ", ".join(reasons),
     )
 
 
-def _render_markdown_table(outage: OutageReplay) -> list[str]:
+def _render_markdown_table(outage: SimulatedOutage) -> list[str]:
     if not outage.jobs:
         return []
     rows = [

@@ -6,16 +6,17 @@ from collections.abc import Sequence
 from rich.text import Text
 
 from tocsin.cli.display.output import console, print_json
-from tocsin.cli.rehearse.formats import Format
+from tocsin.cli.rehearse.formats import OutputFormat
 from tocsin.domain.rehearsal import Finding, Kind, Rehearsal
-from tocsin.domain.rehearsal.date_format import Calendar
+from tocsin.domain.rehearsal.date_format import LocalDays
 from tocsin.domain.schedule.cron_description import join_with_and
+from tocsin.domain.schedule.describe import format_full_date
 
 WIDTH = 80
-"""Columns that are used at most."""
+"""The maximum width of the text report, in characters."""
 
-FOLDED_FROM = 5
-"""Findings that a pull request shows at once; the others are folded."""
+MAX_EXPANDED = 5
+"""The Markdown report shows this many findings, and collapses the rest."""
 
 _STYLES = {
     Kind.GONE: "bold red",
@@ -32,24 +33,24 @@ _LABEL = max(map(len, Kind)) + 2
 _MARKDOWN = re.compile(r"([\\`*_{}\[\]<>|~#@])")
 
 
-def print_report(rehearsal: Rehearsal, form: Format) -> None:
+def print_report(rehearsal: Rehearsal, output_format: OutputFormat) -> None:
     """Print the results of a schedule simulation in the given format."""
-    match form:
-        case Format.JSON:
+    match output_format:
+        case OutputFormat.JSON:
             print_json(rehearsal.to_json())
-        case Format.MARKDOWN:
+        case OutputFormat.MARKDOWN:
             console().print(render_markdown(rehearsal), markup=False, soft_wrap=True)
-        case Format.TEXT:
+        case OutputFormat.TEXT:
             _print_text_report(rehearsal)
 
 
 def format_headline(rehearsal: Rehearsal) -> str:
-    """Summarize the job counts in one line."""
+    """Summarize in one line how many jobs are new, removed, changed and unchanged."""
     counts = (
         (rehearsal.new, "new"),
         (rehearsal.gone, "gone"),
-        (rehearsal.changed, "with other fires"),
-        (rehearsal.unchanged, "as before"),
+        (rehearsal.changed, "rescheduled"),
+        (rehearsal.unchanged, "unchanged"),
     )
     parts = [f"{count:,} {word}" for count, word in counts if count]
     jobs = sum(count for count, _ in counts)
@@ -57,19 +58,18 @@ def format_headline(rehearsal: Rehearsal) -> str:
 
 
 def _format_fire_totals(rehearsal: Rehearsal) -> str:
-    calendar = Calendar.of(rehearsal.since, rehearsal.until, "UTC")
+    calendar = LocalDays.covering(rehearsal.since, rehearsal.until, "UTC")
     more = rehearsal.fires_after - rehearsal.fires_before
     than = f", {abs(more):,} {'more' if more > 0 else 'fewer'} than before" if more else ""
-    first, last = calendar.full_date(calendar.first), calendar.full_date(calendar.last)
-    return f"{rehearsal.fires_after:,} fires from {first} to {last}{than}"
+    first, last = format_full_date(calendar.first), format_full_date(calendar.last)
+    return f"{rehearsal.fires_after:,} runs from {first} to {last}{than}"
 
 
 def _print_text_report(rehearsal: Rehearsal) -> None:
     out = console()
     out.print(format_headline(rehearsal), style="bold", soft_wrap=True)
     out.print(_format_fire_totals(rehearsal), soft_wrap=True)
-    parts = _group_findings(rehearsal)
-    for title, findings in parts:
+    for title, findings in _group_findings(rehearsal):
         if findings:
             out.print()
         if title and findings:
@@ -85,18 +85,18 @@ def _print_text_report(rehearsal: Rehearsal) -> None:
 def _group_findings(rehearsal: Rehearsal) -> Sequence[tuple[str, Sequence[Finding]]]:
     """Split simulation findings into those caused by the change and those that predate it."""
     changed = [one for one in rehearsal.findings if one.by_change]
-    known = [one for one in rehearsal.findings if not one.by_change]
-    return ("", changed), ("With or without the change:", known)
+    preexisting = [one for one in rehearsal.findings if not one.by_change]
+    return ("", changed), ("With or without the change:", preexisting)
 
 
 def render_markdown(rehearsal: Rehearsal) -> str:
     """Render simulation results as Markdown, collapsing all but the first few findings."""
-    (_, changed), (_, known) = _group_findings(rehearsal)
+    (_, changed), (_, preexisting) = _group_findings(rehearsal)
     lines = [f"**{format_headline(rehearsal)}.** {_format_fire_totals(rehearsal)}.", ""]
-    lines += [_format_finding_item(one) for one in changed[:FOLDED_FROM]]
+    lines += [_format_finding_item(one) for one in changed[:MAX_EXPANDED]]
     for title, findings in (
-        ("more that the change does", changed[FOLDED_FROM:]),
-        ("that happen with or without it", known),
+        ("more that the change does", changed[MAX_EXPANDED:]),
+        ("that happen with or without it", preexisting),
     ):
         if findings:
             summary = f"<summary>{len(findings)} {title}</summary>"

@@ -5,15 +5,19 @@ from typing import Annotated
 
 import typer
 
+from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.parameters import (
-    COMMON,
+    COMMON_PANEL,
     DEFAULT_SERVER,
     AsJson,
     Limit,
     Server,
-    WithTag,
+    TagFilter,
     complete_choices,
 )
+from tocsin.cli.display.output import print_json
+from tocsin.cli.remote.api import connect
+from tocsin.cli.remote.errors import errors_with_option_names
 
 _PERIOD = "Period (UTC; by default the last 30 days)"
 _OPTIONS = ("month", "from", "to", "by", "tag", "job", "monitor", "limit")
@@ -41,7 +45,7 @@ def reliability(
             autocompletion=complete_choices("job", "monitor", "tag", "namespace", "day"),
         ),
     ] = None,
-    tag: WithTag = None,
+    tag: TagFilter = None,
     job: Annotated[str | None, typer.Option(metavar="NAME", help="Only this job.")] = None,
     monitor: Annotated[str | None, typer.Option(metavar="NAME", help="Only this monitor.")] = None,
     all_namespaces: Annotated[
@@ -49,33 +53,29 @@ def reliability(
     ] = False,
     limit: Limit = 20,
     as_csv: Annotated[
-        bool, typer.Option("--csv", help="Print all rows as CSV.", rich_help_panel=COMMON)
+        bool, typer.Option("--csv", help="Print all rows as CSV.", rich_help_panel=COMMON_PANEL)
     ] = False,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Report success rate, uptime and incidents of a month or range."""
-    from tocsin.cli.display.output import print_json
-    from tocsin.cli.jobs.definition import option_error
     from tocsin.cli.reliability.display import print_report
-    from tocsin.cli.remote.client import ApiError, Client
 
     if as_csv and as_json:
-        raise option_error("--csv cannot be combined with --json")
-    given = {"month": month, "from": first, "to": last, "tag": tag, "job": job, "monitor": monitor}
+        raise usage_error("--csv cannot be combined with --json")
+    params = {"month": month, "from": first, "to": last, "tag": tag, "job": job, "monitor": monitor}
     # The JSON report always has the days.
-    given["by"] = None if by == "day" and not as_csv else by
-    given["all_namespaces"] = "true" if all_namespaces else None
-    params = {name: value for name, value in given.items() if value is not None}
-    try:
-        with Client(server) as client:
-            if as_csv:
-                response = client.exchange("GET", "/reliability.csv", params=params)
-                sys.stdout.buffer.write(response.content)
-                return
-            report = client.get("/reliability", limit=limit, **params)
-    except ApiError as error:
-        raise error.rename_fields({name: f"--{name}" for name in _OPTIONS}) from None
+    params["by"] = None if by == "day" and not as_csv else by
+    params["all_namespaces"] = "true" if all_namespaces else None
+    with (
+        connect(server) as client,
+        errors_with_option_names({name: f"--{name}" for name in _OPTIONS}),
+    ):
+        if as_csv:
+            response = client.exchange("GET", "/reliability.csv", params=params)
+            sys.stdout.buffer.write(response.content)
+            return
+        report = client.get("/reliability", limit=limit, **params)
     if as_json:
         print_json(report)
     else:

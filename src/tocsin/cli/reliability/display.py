@@ -1,16 +1,13 @@
 """Terminal output for reliability reports."""
 
-from collections.abc import Mapping, Sequence
-from typing import Any, TypeAlias
+from collections.abc import Sequence
 
 from rich.text import Text
 
-from tocsin.cli.common.times import format_elapsed, format_span
-from tocsin.cli.display.output import ListTable, console, print_note
+from tocsin.cli.common.times import format_elapsed, format_time_span
+from tocsin.cli.display.output import Item, ListTable, console, print_note
 from tocsin.domain.instant import MINUTE
 from tocsin.domain.reliability.counts import format_rate
-
-Item: TypeAlias = Mapping[str, Any]
 
 _RATES = {"success_rate": "Success rate", "on_time_rate": "On-time rate", "uptime": "Uptime"}
 _TOTALS = {
@@ -27,11 +24,14 @@ _COLUMNS = {
     "incidents": "INCIDENTS",
     "time_to_recover_ms": "RECOVERY",
 }
-_STRIP_DAYS = 31
+_MAX_HISTORY_DAYS = 31
 
 
 def print_report(report: Item, *, by: str | None, all_namespaces: bool) -> None:
-    """Print the totals, then the rows or days. Without ``by``, also the worst and slower ones."""
+    """Print a reliability report: its totals, then a table grouped as ``by`` requests.
+
+    Without ``by``, also list the least reliable jobs and monitors, and jobs that got slower.
+    """
     _print_heading(f"Reliability, {_format_period(report['period'])} (UTC)", first=True)
     if not report["complete"]:
         print_note("Earlier history is still being counted, so these figures are incomplete.")
@@ -45,15 +45,15 @@ def print_report(report: Item, *, by: str | None, all_namespaces: bool) -> None:
         return
     if by is None and report["worst"]:
         _print_heading("Worst offenders")
-        _print_rows(report["worst"], "NAME", all_namespaces=all_namespaces)
+        _print_report_table(report["worst"], "NAME", all_namespaces=all_namespaces)
     if by is None and report["slower"]:
         _print_heading("Getting slower")
-        _print_slower(report["slower"], all_namespaces=all_namespaces)
+        _print_slowing_jobs(report["slower"], all_namespaces=all_namespaces)
     rows = report["rows"]
     if rows or by is not None:
         kind = by or rows[0]["kind"].replace("one_off", "job")
         _print_heading(f"By {kind}")
-        _print_rows(rows, kind.upper(), all_namespaces=all_namespaces)
+        _print_report_table(rows, kind.upper(), all_namespaces=all_namespaces)
     if more := report["row_count"] - len(rows):
         print_note(f"and {more:,} more; use --limit or --csv")
 
@@ -71,21 +71,21 @@ def _print_totals(report: Item) -> None:
     columns = ("CURRENT", "PREVIOUS", "CHANGE")
     table = ListTable("FIGURE", *columns, right=columns)
     for name, title in _TOTALS.items():
-        current, previous = (_format(report[one], name) for one in ("current", "previous"))
+        current, previous = (_format_metric(report[one], name) for one in ("current", "previous"))
         table.add(title, current, previous, _format_change(name, report["change"][name]))
-    table.print("")
+    table.print()
     if empty := sum(day["figures"] is None for day in report["days"]):
         console().print(f"No data on {empty} of {len(report['days'])} days.", style="dim")
 
 
-def _format(figures: Item | None, name: str) -> str:
+def _format_metric(figures: Item | None, name: str) -> str:
     value = None if figures is None else figures[name]
     if value is None:
         return "-"
     if name in _RATES:
         return format_rate(value)
     if name.endswith("_ms"):
-        return format_span(value) if value >= MINUTE else format_elapsed(value)
+        return format_time_span(value) if value >= MINUTE else format_elapsed(value)
     return f"{value:,}"
 
 
@@ -94,7 +94,11 @@ def _format_change(name: str, change: float | None) -> Text:
         return Text("-")
     if not change:
         return Text("none")
-    size = f"{abs(change) * 100:.2f} pp" if name in _RATES else _format({name: abs(change)}, name)
+    size = (
+        f"{abs(change) * 100:.2f} pp"
+        if name in _RATES
+        else _format_metric({name: abs(change)}, name)
+    )
     better = (change > 0) is (name in _RATES)
     return Text(f"{'+' if change > 0 else '-'}{size}", style="green" if better else "red")
 
@@ -111,16 +115,16 @@ def _print_days(days: Sequence[Item]) -> None:
     columns = _columns_with_data([day["figures"] for day in days if day["figures"]])
     table = ListTable("DAY", *columns.values(), right=[*columns.values()])
     for day in days:
-        cells = [_format(day["figures"], name) for name in columns]
+        cells = [_format_metric(day["figures"], name) for name in columns]
         if day["figures"] is None:
             cells = ["no data", *[""] * (len(cells) - 1)]
         table.add(day["date"], *cells)
-    table.print("")
+    table.print()
 
 
-def _print_rows(rows: Sequence[Item], title: str, *, all_namespaces: bool) -> None:
+def _print_report_table(rows: Sequence[Item], title: str, *, all_namespaces: bool) -> None:
     columns = _columns_with_data([row["current"] for row in rows])
-    strips = all(row["history"] and len(row["history"]) <= _STRIP_DAYS for row in rows)
+    strips = all(row["history"] and len(row["history"]) <= _MAX_HISTORY_DAYS for row in rows)
     table = ListTable(
         title,
         *columns.values(),
@@ -132,15 +136,15 @@ def _print_rows(rows: Sequence[Item], title: str, *, all_namespaces: bool) -> No
     for row in rows:
         table.add(
             _format_name(row, all_namespaces=all_namespaces),
-            *(_format(row["current"], name) for name in columns),
-            *([_format_strip(row["history"])] if strips else []),
+            *(_format_metric(row["current"], name) for name in columns),
+            *([_format_daily_uptime(row["history"])] if strips else []),
         )
     table.print("no data")
     if strips and rows:
         print_note("One mark per day:  + up   ! some downtime   X down half or more   . no data")
 
 
-def _format_strip(history: Sequence[float | None]) -> Text:
+def _format_daily_uptime(history: Sequence[float | None]) -> Text:
     strip = Text()
     for uptime in history:
         if uptime is None:
@@ -152,18 +156,18 @@ def _format_strip(history: Sequence[float | None]) -> Text:
     return strip
 
 
-def _print_slower(rows: Sequence[Item], *, all_namespaces: bool) -> None:
+def _print_slowing_jobs(rows: Sequence[Item], *, all_namespaces: bool) -> None:
     columns = ("MEAN DURATION", "PREVIOUS", "CHANGE")
     table = ListTable("JOB", *columns, flexible=("JOB",), right=columns)
     name = "mean_duration_ms"
     for row in rows:
         table.add(
             _format_name(row, all_namespaces=all_namespaces),
-            _format(row["current"], name),
-            _format(row["previous"], name),
+            _format_metric(row["current"], name),
+            _format_metric(row["previous"], name),
             _format_change(name, row["change"][name]),
         )
-    table.print("")
+    table.print()
 
 
 def _format_name(row: Item, *, all_namespaces: bool) -> str:

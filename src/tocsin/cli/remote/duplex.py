@@ -19,7 +19,7 @@ from tocsin.cli.remote.client import CONNECT_TIMEOUT, Client
 T = TypeVar("T")
 
 CHUNK_SIZE = 64 * 1024
-"""Bytes that are read at once, from the body's source as well as from the server."""
+"""The number of bytes read at a time, from both the input file and the server."""
 
 CONTINUE_TIMEOUT = 2.0
 """Seconds to wait for 100 Continue before sending the body (RFC 9110, 10.1.1)."""
@@ -40,13 +40,15 @@ async def stream_response_lines(
     Raises ``CommandFailed`` if unreachable, ``ApiError`` for an error response,
     ``StreamInterrupted`` on disconnect, and any error from ``body``.
     """
-    request = client.request("POST", path, headers={**headers, "Expect": "100-continue"})
+    request = client.build_streaming_request(
+        "POST", path, headers={**headers, "Expect": "100-continue"}
+    )
     reader, writer = await _open_connection(client, request.url)
     state = h11.Connection(h11.CLIENT)
-    invited = asyncio.Event()
-    sending = asyncio.create_task(_send_request(state, writer, request, body, invited))
+    may_send_body = asyncio.Event()
+    sending = asyncio.create_task(_send_request(state, writer, request, body, may_send_body))
     try:
-        async for line in _read_response_lines(client, request, state, reader, invited):
+        async for line in _read_response_lines(client, request, state, reader, may_send_body):
             yield line
     except (h11.RemoteProtocolError, OSError) as error:
         if sending.done() and not sending.cancelled():
@@ -67,7 +69,7 @@ async def run_in_daemon_thread(work: Callable[[], T]) -> T:
     loop = asyncio.get_running_loop()
     future: asyncio.Future[T] = loop.create_future()
 
-    def settle(value: T | None, error: BaseException | None) -> None:
+    def set_outcome(value: T | None, error: BaseException | None) -> None:
         if future.done():
             return
         if error is None:
@@ -82,7 +84,7 @@ async def run_in_daemon_thread(work: Callable[[], T]) -> T:
         except Exception as error:  # noqa: BLE001  # raised where it is waited for
             failure = error
         with suppress(RuntimeError):  # the loop is closed
-            loop.call_soon_threadsafe(settle, value, failure)
+            loop.call_soon_threadsafe(set_outcome, value, failure)
 
     Thread(target=run, daemon=True).start()
     return await future
@@ -109,7 +111,7 @@ async def _send_request(
     writer: asyncio.StreamWriter,
     request: httpx.Request,
     body: AsyncIterator[bytes],
-    invited: asyncio.Event,
+    may_send_body: asyncio.Event,
 ) -> None:
     head = h11.Request(
         method=request.method, target=request.url.raw_path, headers=request.headers.raw
@@ -118,7 +120,7 @@ async def _send_request(
         writer.write(state.send(head) or b"")
         with suppress(TimeoutError):
             async with asyncio.timeout(CONTINUE_TIMEOUT):
-                await invited.wait()
+                await may_send_body.wait()
         async for chunk in body:
             writer.write(state.send(h11.Data(data=chunk)) or b"")
             await writer.drain()
@@ -136,7 +138,7 @@ async def _read_response_lines(
     request: httpx.Request,
     state: h11.Connection,
     reader: asyncio.StreamReader,
-    invited: asyncio.Event,
+    may_send_body: asyncio.Event,
 ) -> AsyncIterator[bytes]:
     head: h11.Response | None = None
     rest = bytearray()
@@ -146,12 +148,12 @@ async def _read_response_lines(
             async with asyncio.timeout(READ_TIMEOUT):
                 state.receive_data(await reader.read(CHUNK_SIZE))
         elif isinstance(event, h11.InformationalResponse):
-            invited.set()
+            may_send_body.set()
         elif isinstance(event, h11.Response):
             head = event
             if head.status_code == 200:
                 _require_ndjson(client, head)
-                invited.set()
+                may_send_body.set()
         elif isinstance(event, h11.Data):
             rest += event.data
             if head is not None and head.status_code == 200:

@@ -1,31 +1,24 @@
 """Suggestions of similar names when a job or monitor is not found."""
 
-from collections.abc import Callable
-from contextlib import AbstractContextManager
 from difflib import get_close_matches
-from typing import Any, Protocol
+
+from tocsin.cli.remote.api import connect
 
 CANDIDATES = 200
-"""Names that are compared for each half of what was typed."""
+"""The maximum number of names that one search for suggestions fetches."""
 
 SEARCH_TIMEOUT = 2.0
-"""Seconds that a suggestion may take."""
+"""The timeout of a search for suggestions, in seconds."""
 
 
-class _SearchClient(Protocol):
-    def get(self, path: str, *, text: str, limit: int) -> Any: ...
-
-
-def did_you_mean(
-    connect: Callable[..., AbstractContextManager[_SearchClient]], path: str, name: str
-) -> str | None:
+def suggest_similar_names(server: str, path: str, name: str) -> str | None:
     """Suggest similar names from a collection, or return ``None``.
 
     Searches for each half of the name, since a single typo leaves one half intact.
     """
     middle = (len(name) + 1) // 2
     try:
-        with connect(timeout=SEARCH_TIMEOUT) as client:
+        with connect(server, timeout=SEARCH_TIMEOUT) as client:
             for half in filter(None, (name[:middle], name[middle:])):
                 page = client.get(path, text=half, limit=CANDIDATES)
                 found = {one["name"].lower(): one["name"] for one in page["items"]}

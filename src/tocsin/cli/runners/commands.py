@@ -1,52 +1,50 @@
 """The ``tocsin runners`` commands, which register and list runners."""
 
 from typing import Annotated, Any, TypeAlias
-from urllib.parse import quote
 
 import typer
 
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.common.times import format_relative_time, now_ms
+from tocsin.cli.display.output import (
+    DetailView,
+    ListTable,
+    format_state,
+    format_timestamp,
+    print_json,
+    print_json_lines,
+    print_note,
+)
+from tocsin.cli.jobs.definition import split_commas
+from tocsin.cli.remote.api import call_api, resource_path
+from tocsin.cli.remote.errors import errors_with_option_names
 
 app = create_command_group("Register and list the runners that execute commands.")
 
-Name: TypeAlias = Annotated[
-    str, typer.Argument(metavar="NAME", help="Name of the runner.", show_default=False)
-]
+Name: TypeAlias = Annotated[str, typer.Argument(metavar="NAME", help="Name of the runner.")]
 
 
 @app.command()
 def add(
     name: Name,
     label: Annotated[
-        list[str] | None,
-        typer.Option(help="A label by which jobs select it; repeatable.", show_default=False),
+        list[str] | None, typer.Option(help="A label by which jobs select it; repeatable.")
     ] = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Register a runner, and print its key once."""
-    from tocsin.cli.jobs.definition import split_commas
-    from tocsin.cli.remote.client import ApiError, Client
-
-    with Client(server) as client:
-        try:
-            body = {"name": name, "labels": split_commas(label)}
-            runner = client.call("POST", "/runners", body=body)
-        except ApiError as refused:
-            raise refused.rename_fields({"name": "NAME", "labels": "--label"}) from None
+    body = {"name": name, "labels": split_commas(label)}
+    with errors_with_option_names({"name": "NAME", "labels": "--label"}):
+        runner = call_api(server, "POST", "/runners", body=body)
     _print_key(runner, as_json=as_json)
 
 
 @app.command("list")
 def list_runners(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """List runners."""
-    from tocsin.cli.common.times import format_relative_time, now_ms
-    from tocsin.cli.display.output import ListTable, format_state, print_json_lines
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        runners = client.call("GET", "/runners")["items"]
+    runners = call_api(server, "GET", "/runners")["items"]
     if as_json:
         print_json_lines(runners)
         return
@@ -70,12 +68,7 @@ def list_runners(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
 @app.command()
 def show(name: Name, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a runner, its commands and what it is running."""
-    from tocsin.cli.common.times import now_ms
-    from tocsin.cli.display.output import DetailView, format_state, format_timestamp, print_json
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        runner = client.call("GET", _path(name))
+    runner = call_api(server, "GET", resource_path("runners", name))
     if as_json:
         print_json(runner)
         return
@@ -102,37 +95,23 @@ def set_labels(
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Replace a runner's labels."""
-    from tocsin.cli.display.output import print_note
-    from tocsin.cli.jobs.definition import split_commas
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        runner = client.call("PATCH", _path(name), body={"labels": split_commas(labels)})
+    runner = call_api(
+        server, "PATCH", resource_path("runners", name), body={"labels": split_commas(labels)}
+    )
     print_note(f"labels of {name}: {', '.join(runner['labels']) or 'none'}")
 
 
 @app.command()
 def rotate(name: Name, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Give a runner a new key, and print it. The old key stops working at once."""
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        _print_key(client.call("POST", f"{_path(name)}/rotate"), as_json=as_json)
+    _print_key(call_api(server, "POST", resource_path("runners", name, "rotate")), as_json=as_json)
 
 
 @app.command()
 def remove(name: Name, server: Server = DEFAULT_SERVER) -> None:
     """Remove a runner and revoke its key. Its running commands are not stopped."""
-    from tocsin.cli.display.output import print_note
-    from tocsin.cli.remote.client import Client
-
-    with Client(server) as client:
-        client.call("DELETE", _path(name))
+    call_api(server, "DELETE", resource_path("runners", name))
     print_note(f"removed {name}")
-
-
-def _path(name: str) -> str:
-    return f"/runners/{quote(name, safe='')}"
 
 
 def _format_commands(runner: dict[str, Any]) -> str:
@@ -141,8 +120,6 @@ def _format_commands(runner: dict[str, Any]) -> str:
 
 def _print_key(runner: dict[str, Any], *, as_json: bool) -> None:
     """Print only the key on standard output, so that it can be redirected to a file."""
-    from tocsin.cli.display.output import print_json, print_note
-
     if as_json:
         print_json(runner)
         return

@@ -1,4 +1,4 @@
-"""The display of how a command ended."""
+"""Terminal output for the result of a command that a runner executed."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -11,7 +11,7 @@ _FIELDS = frozenset({"worker", "runners", "signal", "late_result", *_NUMBERS})
 
 
 def is_command_result(details: Mapping[str, Any]) -> bool:
-    """Whether details have a runner's format. A deferred target may report any JSON."""
+    """Return whether an attempt's ``details`` have the format in which runners report results."""
     if not isinstance(details.get("worker"), str) or not details.keys() <= _FIELDS:
         return False
     runners = details.get("runners", {"": details})
@@ -28,15 +28,15 @@ def print_command_result(details: Mapping[str, Any]) -> None:
         memory = one.get("peak_memory_bytes")
         table.add(
             name,
-            _describe(one),
+            _describe_exit(one),
             format_elapsed(one.get("cpu_ms")),
             "" if memory is None else f"{memory / 2**20:.1f} MiB",
         )
     console().print()
-    table.print("")
+    table.print()
 
 
-def _describe(outcome: Mapping[str, Any]) -> str:
+def _describe_exit(outcome: Mapping[str, Any]) -> str:
     if "error" in outcome:
         return str(outcome["error"])
     if "signal" in outcome:

@@ -113,7 +113,7 @@ class AsyncExecutions:
             yield Execution.of(one)
 
     async def output(self, execution_id: str) -> str:
-        """Return an execution's output so far, with a line in place of each omitted part."""
+        """Return an execution's output so far; a note marks each part that was not stored."""
         path, text = _path("executions", execution_id, "output"), ""
         page = {"more": True, "next_offset": 0}
         while page["more"]:
@@ -125,12 +125,12 @@ class AsyncExecutions:
         return text
 
     async def cancel(self, execution_id: str, *, force: bool = False) -> Execution:
-        """Cancel an execution. Without ``force``, a deferred one ends when its target confirms."""
+        """Cancel an execution; ``force`` ends it without waiting for its target to confirm."""
         path, params = _path("executions", execution_id, "cancel"), {"force": force or None}
         return Execution.of(await self._transport.call("POST", path, params=params))
 
     async def retry(self, execution_id: str) -> Execution:
-        """Retry a finished execution as a new one."""
+        """Run a finished execution again, and return the new execution."""
         path = _path("executions", execution_id, "retry")
         return Execution.of(await self._transport.call("POST", path, once=True))
 
@@ -265,7 +265,7 @@ class AsyncPools:
         return Pool.of(await self._transport.call("GET", _path("pools", name)))
 
     async def list(self) -> AsyncIterator[Pool]:
-        """Yield all pools, by name."""
+        """Yield all pools, sorted by name."""
         for one in (await self._transport.call("GET", "/pools"))["items"]:
             yield Pool.of(one)
 

@@ -1,7 +1,6 @@
 """The top-level API client, which gives access to jobs, executions, monitors and events."""
 
 from collections.abc import Iterator
-from types import TracebackType
 from typing import Any
 
 import httpx
@@ -37,12 +36,7 @@ class Client:
     def __enter__(self) -> "Client":
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, kind: object, error: object, trace: object) -> None:
         self.close()
 
     def close(self) -> None:

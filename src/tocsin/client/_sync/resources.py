@@ -112,7 +112,7 @@ class Executions:
             yield Execution.of(one)
 
     def output(self, execution_id: str) -> str:
-        """Return an execution's output so far, with a line in place of each omitted part."""
+        """Return an execution's output so far; a note marks each part that was not stored."""
         path, text = _path("executions", execution_id, "output"), ""
         page = {"more": True, "next_offset": 0}
         while page["more"]:
@@ -124,12 +124,12 @@ class Executions:
         return text
 
     def cancel(self, execution_id: str, *, force: bool = False) -> Execution:
-        """Cancel an execution. Without ``force``, a deferred one ends when its target confirms."""
+        """Cancel an execution; ``force`` ends it without waiting for its target to confirm."""
         path, params = _path("executions", execution_id, "cancel"), {"force": force or None}
         return Execution.of(self._transport.call("POST", path, params=params))
 
     def retry(self, execution_id: str) -> Execution:
-        """Retry a finished execution as a new one."""
+        """Run a finished execution again, and return the new execution."""
         path = _path("executions", execution_id, "retry")
         return Execution.of(self._transport.call("POST", path, once=True))
 
@@ -262,7 +262,7 @@ class Pools:
         return Pool.of(self._transport.call("GET", _path("pools", name)))
 
     def list(self) -> Iterator[Pool]:
-        """Yield all pools, by name."""
+        """Yield all pools, sorted by name."""
         for one in (self._transport.call("GET", "/pools"))["items"]:
             yield Pool.of(one)
 

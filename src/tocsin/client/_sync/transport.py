@@ -13,6 +13,7 @@ import httpx
 from ..definitions import given, plain
 from ..errors import Unreachable, refusal
 from ..found import find_key, find_server
+from ..log import warn_once
 from ..tls import default_context
 
 if TYPE_CHECKING:
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 API = "/api/v1"
 PAGE = 500
 MAX_RETRY_AFTER = 60.0
-"""The longest ``Retry-After`` that is waited for, in seconds."""
+"""The longest ``Retry-After`` delay that the client waits for, in seconds."""
 
 _UNAVAILABLE = (502, 503, 504)
 
@@ -57,9 +58,9 @@ class Transport:
         if namespace:
             self._headers["Tocsin-Namespace"] = namespace
         self._own = http is None
-        self._http = http or self._new_http(timeout)
+        self._http = http or self._new_http_client(timeout)
 
-    def _new_http(self, timeout: float) -> httpx.Client:
+    def _new_http_client(self, timeout: float) -> httpx.Client:
         verify = default_context() if self.server.startswith("https:") else True
         return httpx.Client(timeout=timeout, verify=verify)
 
@@ -76,9 +77,13 @@ class Transport:
         """Send a request to a path under ``/api/v1`` and return the parsed JSON response."""
         response = self.exchange(method, path, **options)
         try:
-            return None if response.status_code == 204 else response.json()
+            result = None if response.status_code == 204 else response.json()
         except ValueError:
             raise self.response_error(response) from None
+        if method != "GET" and isinstance(result, dict) and result.get("ignored_fields"):
+            names = ", ".join(result["ignored_fields"])
+            warn_once(self.server, f"the server ignored {names} in {method} {path}")
+        return result
 
     def exchange(
         self,
@@ -190,7 +195,7 @@ class Transport:
                             if event := parser.read(line):
                                 since, failures = event.id or since, 0
                                 yield event
-                    elif self._is_temporary(response, connected=connected):
+                    elif self._is_temporary_error(response, connected=connected):
                         reason = f"{response.status_code} {response.reason_phrase}"
                     else:
                         response.read()
@@ -205,7 +210,7 @@ class Transport:
             failures += 1
             time.sleep(_backoff(failures))
 
-    def _is_temporary(self, response: httpx.Response, *, connected: bool) -> bool:
+    def _is_temporary_error(self, response: httpx.Response, *, connected: bool) -> bool:
         status = response.status_code
         if not connected:
             return self.retry_unavailable and status in {429, *_UNAVAILABLE}

@@ -1,4 +1,4 @@
-"""The etcd client: ``Consensus``, membership and compaction."""
+"""The etcd client: key-value access, membership changes and compaction."""
 
 import asyncio
 import os
@@ -58,7 +58,7 @@ class EtcdConfig:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Member:
+class EtcdMember:
     """A member of the etcd cluster; ``name`` is empty until the member has started."""
 
     id: int
@@ -73,7 +73,7 @@ class EtcdStatus:
 
     id: int
     version: str
-    leads: bool
+    is_leader: bool
     revision: int
     bytes_on_disk: int
     bytes_in_use: int
@@ -98,7 +98,7 @@ def require_safe_version(version: str) -> tuple[int, ...]:
     return numbers
 
 
-class Etcd:
+class EtcdClient:
     """An etcd client that fails over between endpoints."""
 
     def __init__(self, access: EtcdConfig) -> None:
@@ -116,7 +116,7 @@ class Etcd:
 
     # --- Consensus
 
-    async def change(
+    async def compare_and_set(
         self,
         put: Mapping[str, bytes],
         *,
@@ -164,13 +164,13 @@ class Etcd:
             await call.write(
                 request_type(create={"start_revision": start, **self._prefix_range(prefix)})
             )
-            while (watched := await call.read()) is not grpc.aio.EOF:
-                if watched.compact_revision:
-                    raise LogTrimmed(watched.compact_revision)
-                if watched.canceled:
+            while (response := await call.read()) is not grpc.aio.EOF:
+                if response.compact_revision:
+                    raise LogTrimmed(response.compact_revision)
+                if response.canceled:
                     self._tokens.pop(at, None)
-                    raise StoreUnavailable(f"etcd has ended a watch: {watched.reason}")
-                yield [self._decode_key_value(event.kv) for event in watched.events]
+                    raise StoreUnavailable(f"etcd has ended a watch: {response.reason}")
+                yield [self._decode_key_value(event.kv) for event in response.events]
         except grpc.aio.AioRpcError as error:
             raise self._handle_error(at, error) from None
         except (asyncio.CancelledError, asyncio.InvalidStateError):
@@ -190,15 +190,15 @@ class Etcd:
         return EtcdStatus(
             id=response.header.member_id,
             version=response.version,
-            leads=response.leader == response.header.member_id,
+            is_leader=response.leader == response.header.member_id,
             revision=response.header.revision,
             bytes_on_disk=response.size,
             bytes_in_use=response.size_in_use,
             full=any("NOSPACE" in one for one in response.errors),
         )
 
-    async def trim(self, revision: int) -> None:
-        """Compact the history before a revision."""
+    async def compact(self, revision: int) -> None:
+        """Make etcd discard the versions of keys that were superseded before a revision."""
         try:
             await self._call("KV/Compact", timeout=60, revision=revision, physical=True)
         except StoreUnavailable as error:
@@ -206,7 +206,7 @@ class Etcd:
                 raise
 
     async def defragment(self) -> None:
-        """Release free pages on each reachable endpoint; a member is unresponsive meanwhile."""
+        """Shrink the database file of each reachable etcd member, which blocks that member."""
         for at in range(len(self._channels)):
             try:
                 await self.status(at)
@@ -214,7 +214,7 @@ class Etcd:
                 continue  # If it is still full when it returns, it raises the alarm again.
             await self._call("Maintenance/Defragment", at=at, timeout=120)
 
-    async def disarm(self) -> None:
+    async def clear_quota_alarms(self) -> None:
         """Clear quota alarms so that writes resume."""
         for one in (await self._call("Maintenance/Alarm")).alarms:
             if one.alarm == NO_SPACE:
@@ -224,11 +224,11 @@ class Etcd:
 
     # --- members
 
-    async def members(self) -> list[Member]:
-        """List the members after a quorum read."""
+    async def members(self) -> list[EtcdMember]:
+        """List the etcd members, after a quorum read that ensures the list is current."""
         await self.read("members")  # The member list alone could be stale.
         return [
-            Member(id=one.id, name=one.name, url=one.peer_urls[0], votes=not one.is_learner)
+            EtcdMember(id=one.id, name=one.name, url=one.peer_urls[0], votes=not one.is_learner)
             for one in (await self._call("Cluster/MemberList")).members
         ]
 
@@ -236,16 +236,16 @@ class Etcd:
         """Add a non-voting member (a learner) to the etcd cluster."""
         await self._call("Cluster/MemberAdd", peer_urls=[url], is_learner=True)
 
-    async def promote(self, member: int) -> None:
+    async def promote_learner(self, member: int) -> None:
         """Promote an etcd learner to a voting member; fails until the learner has caught up."""
         await self._call("Cluster/MemberPromote", id=member)
 
-    async def remove(self, member: int) -> None:
+    async def remove_member(self, member: int) -> None:
         """Remove a member from the etcd cluster."""
         await self._call("Cluster/MemberRemove", id=member)
 
     async def move_leader(self, member: int) -> None:
-        """Transfer etcd leadership; the endpoint must be the leader."""
+        """Transfer etcd leadership to another member; the client must be talking to the leader."""
         await self._call("Maintenance/MoveLeader", timeout=1, id=member)
 
     async def _call(

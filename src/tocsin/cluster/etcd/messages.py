@@ -70,8 +70,11 @@ def _build_rpc_message_types() -> dict[str, tuple[Any, Any]]:
                 field.type, field.type_name = field.TYPE_MESSAGE, f".{kind}"
             else:
                 field.type = getattr(field, f"TYPE_{kind.upper()}")
-    made = message_factory.GetMessages([file])
-    return {name: (made[request], made[response]) for name, (request, response) in _METHODS.items()}
+    classes = message_factory.GetMessages([file])
+    return {
+        name: (classes[request], classes[response])
+        for name, (request, response) in _METHODS.items()
+    }
 
 
 METHODS = _build_rpc_message_types()

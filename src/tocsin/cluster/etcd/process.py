@@ -63,14 +63,14 @@ class EtcdProcess:
         self._process: subprocess.Popen[bytes] | None = None
         self.last_message = ""
         self.raft_log_lost = False
-        """Whether it last exited because its disk lacks entries that it had acknowledged."""
+        """Whether etcd last exited because its disk lacks entries that it had acknowledged."""
         self._flags: dict[str, object] = {
             "name": name,
             "data-dir": data,
-            "listen-peer-urls": f"{self._scheme}://{address.raft.bind_address}",
-            "initial-advertise-peer-urls": self.url_of(address),
-            "listen-client-urls": f"{self._scheme}://{address.etcd}",
-            "advertise-client-urls": f"{self._scheme}://{address.etcd}",
+            "listen-peer-urls": f"{self._scheme}://{address.etcd_peer.bind_address}",
+            "initial-advertise-peer-urls": self.peer_url(address),
+            "listen-client-urls": f"{self._scheme}://{address.etcd_client}",
+            "advertise-client-urls": f"{self._scheme}://{address.etcd_client}",
             "quota-backend-bytes": quota,
             "heartbeat-interval": 100,
             # An election takes up to twice this, and should end within the leader timeout. Every
@@ -83,7 +83,7 @@ class EtcdProcess:
             # The strict check rejects membership changes for 5 s after each one. Members join
             # safely as learners, and Tocsin checks for a majority before removing one.
             "strict-reconfig-check": "false",
-            # Jobs may be allowed to call this machine by HTTP.
+            # Jobs may be allowed to call this machine by HTTP, and must not reach etcd.
             "enable-grpc-gateway": "false",
             "logger": "zap",
             "log-level": "warn",
@@ -97,16 +97,16 @@ class EtcdProcess:
                 self._flags[f"{side}trusted-ca-file"] = tls.authority
                 self._flags[f"{side}client-cert-auth"] = "true"
             # Behind NAT and in Kubernetes, a member's source address differs from its own.
-            young = "experimental-" if version < (3, 6) else ""
-            self._flags[f"{young}peer-skip-client-san-verification"] = "true"
+            prefix = "experimental-" if version < (3, 6) else ""
+            self._flags[f"{prefix}peer-skip-client-san-verification"] = "true"
 
-    def url_of(self, address: Address) -> str:
+    def peer_url(self, address: Address) -> str:
         """Return a node's etcd peer URL."""
-        return f"{self._scheme}://{address.raft}"
+        return f"{self._scheme}://{address.etcd_peer}"
 
     @property
     def has_data(self) -> bool:
-        """Whether etcd has a WAL on disk."""
+        """Whether etcd's data directory holds a write-ahead log from an earlier run."""
         return any(self._data.glob("member/wal/*.wal"))
 
     @property
@@ -143,7 +143,7 @@ class EtcdProcess:
             self._process.kill()
             self._process.wait()
 
-    async def erase(self) -> None:
+    async def delete_data(self) -> None:
         """Stop etcd and delete its data."""
         await self.stop()
         await asyncio.to_thread(shutil.rmtree, self._data)
@@ -154,9 +154,9 @@ class EtcdProcess:
             for line in output:
                 text = line.decode(errors="replace").strip()
                 try:
-                    said = json.loads(text)
-                    text = ": ".join(str(said[key]) for key in ("msg", "error") if key in said)
-                    ends = said["level"] in {"fatal", "panic"}
+                    record = json.loads(text)
+                    text = ": ".join(str(record[key]) for key in ("msg", "error") if key in record)
+                    ends = record["level"] in {"fatal", "panic"}
                 except (ValueError, KeyError, TypeError):
                     ends = text.startswith(("panic", "flag provided"))
                 log.debug("etcd.said", text=text)
@@ -167,6 +167,6 @@ class EtcdProcess:
 
 def _build_etcd_environment() -> dict[str, str]:
     """Return a clean environment, so that etcd inherits no ``ETCD_…`` or proxy settings."""
-    # Version 3.4 starts on ARM only when it is told to.
+    # Version 3.4 starts on ARM only with this variable.
     arm = platform.machine() in {"aarch64", "arm64"}
     return {"ETCD_UNSUPPORTED_ARCH": "arm64"} if arm else {}

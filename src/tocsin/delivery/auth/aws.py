@@ -24,18 +24,18 @@ from tocsin.domain.credentials import Credential
 from tocsin.domain.secret_mask import Mask
 
 ROLE_LIFETIME = 3_600
-"""Seconds; the longest session that every role allows."""
+"""The session length in seconds for an assumed role: the longest that every role allows."""
 
 KEY_LIFETIME = 240
-"""Seconds; AWS replaces a machine's keys at least five minutes before they expire."""
+"""Seconds for which keys are cached. AWS replaces a machine's keys five minutes before expiry."""
 
 logging.getLogger("botocore").setLevel(logging.WARNING)  # Its debug log has session tokens.
 
 
 async def fetch_token(credential: Credential, _audience: str, send: Send) -> Token:
-    """Obtain the keys that sign requests."""
+    """Obtain AWS access keys, and return a token that signs requests with them."""
     if credential.node_identity:
-        keys = await load_node_identity("aws", _node_keys)
+        keys = await load_node_identity("aws", _load_node_keys)
     else:
         keys = ReadOnlyCredentials(
             credential.access_key_id, credential.secret_access_key, credential.session_token
@@ -48,11 +48,11 @@ async def fetch_token(credential: Credential, _audience: str, send: Send) -> Tok
         return sign(request, keys, service or default_service, region)
 
     lifetime = ROLE_LIFETIME if credential.role_arn else KEY_LIFETIME
-    return Token(headers=headers, mask=_mask(keys), lifetime=lifetime)
+    return Token(headers=headers, mask=_session_token_mask(keys), lifetime=lifetime)
 
 
 def sign(request: HttpRequest, keys: ReadOnlyCredentials, service: str, region: str) -> Headers:
-    """Return the headers to add to a request. They are valid for five minutes."""
+    """Return the AWS signature headers for a request. They are valid for five minutes."""
     url = parse_url(request.url)  # Encoded as it will be sent.
     path, _, query = url.target.partition("?")
     signed = {
@@ -71,12 +71,12 @@ def sign(request: HttpRequest, keys: ReadOnlyCredentials, service: str, region: 
     return [(name, value) for name, value in message.headers.items() if signed.get(name) != value]
 
 
-def _mask(keys: ReadOnlyCredentials) -> Mask:
-    """AWS quotes the session token when it rejects a signature."""
+def _session_token_mask(keys: ReadOnlyCredentials) -> Mask:
+    """Return a mask that hides the session token, which AWS quotes when it rejects a signature."""
     return Mask([keys.token] if keys.token else [])
 
 
-def _node_keys() -> ReadOnlyCredentials:
+def _load_node_keys() -> ReadOnlyCredentials:
     from botocore.session import get_session
 
     found = get_session().get_credentials()
@@ -88,7 +88,7 @@ def _node_keys() -> ReadOnlyCredentials:
 async def _assume_role(
     credential: Credential, keys: ReadOnlyCredentials, send: Send
 ) -> ReadOnlyCredentials:
-    """Call STS with our own HTTP client, so that the egress rules and the proxy apply."""
+    """Assume an IAM role by calling STS with Tocsin's client, so egress rules and proxies apply."""
     region = credential.aws_scope(credential.sts_url or credential.origins[0])[1] or "us-east-1"
     domain = "amazonaws.com.cn" if region.startswith("cn-") else "amazonaws.com"
     form = {
@@ -104,14 +104,14 @@ async def _assume_role(
     request.headers = [*request.headers, *sign(request, keys, "sts", region)]
     outcome = await send(request)
 
-    def element(name: str) -> str:
+    def xml_text(name: str) -> str:
         found = re.search(f"<{name}>([^<]*)<", outcome.excerpt)
         return html.unescape(found[1]).strip() if found else ""
 
-    code = element("Code")
-    reason = code and _mask(keys)(f"{code}: {element('Message')}")
+    code = xml_text("Code")
+    reason = code and _session_token_mask(keys)(f"{code}: {xml_text('Message')}")
     require_success(outcome, reason, throttled=code == "Throttling")
-    parts = [element(name) for name in ("AccessKeyId", "SecretAccessKey", "SessionToken")]
+    parts = [xml_text(name) for name in ("AccessKeyId", "SecretAccessKey", "SessionToken")]
     if not all(parts):
         raise CallFailed("protocol", "the response of STS contains no keys; check sts_url")
     return ReadOnlyCredentials(*parts)

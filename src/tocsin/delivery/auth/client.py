@@ -1,6 +1,7 @@
-"""HTTP calls with a named credential."""
+"""An HTTP client that authenticates requests with a stored credential, such as OAuth 2.0."""
 
 import asyncio
+from collections.abc import Awaitable, Callable, Collection
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
@@ -9,7 +10,7 @@ from tocsin.delivery.auth.tokens import Send
 from tocsin.delivery.credentials import MissingSecret, resolve_secret_values
 from tocsin.delivery.http import CallFailed, HttpOutcome, HttpRequest
 from tocsin.delivery.http.outcome import build_outcome
-from tocsin.delivery.http.trace import Trace
+from tocsin.delivery.http.trace import CallTrace
 from tocsin.delivery.http.url import parse_url
 from tocsin.domain.credentials import Credential, CredentialType, CredentialUse
 from tocsin.domain.errors import InvalidInput, StoreError
@@ -22,15 +23,15 @@ from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.secrets.vault import Vault
 
 if TYPE_CHECKING:
-    from tocsin.delivery.auth.session import Session
+    from tocsin.delivery.auth.session import CredentialSession
 
 _NO_MASK = Mask(())
 
 
 @dataclass(slots=True)
-class _Entry:
+class _CachedSession:
     lock: asyncio.Lock
-    session: "Session | None" = None
+    session: "CredentialSession | None" = None
 
 
 class AuthenticatedClient:
@@ -43,7 +44,7 @@ class AuthenticatedClient:
         self._catalog = catalog
         self._vault = vault
         self._clock = clock
-        self._entries: dict[tuple[str, str], _Entry] = {}
+        self._entries: dict[tuple[str, str], _CachedSession] = {}
         self._prefetches: dict[tuple[str, CredentialUse], asyncio.Task[None]] = {}
 
     async def call(
@@ -54,22 +55,24 @@ class AuthenticatedClient:
         *,
         aws_service: str | None = None,
         job_url: str | None = None,
+        on_token: Callable[[Collection[str]], Awaitable[None]] | None = None,
     ) -> tuple[HttpOutcome, Mask]:
-        """Send a request; return its outcome, and the mask to apply to the response.
+        """Send an authenticated request; return its outcome and a ``Mask`` that hides its secrets.
 
-        The wait for a token counts towards the timeout. ``job_url`` is the URL with its
-        placeholders, from which an audience is derived. Raises only ``NotSent``.
+        The wait for a token counts towards the timeout. The token's audience is derived from
+        ``job_url``, the job's URL template. ``on_token`` is awaited with the token's secret values
+        before the request is sent. Raises only ``NotSent`` and the exceptions of ``on_token``.
         """
-        trace, began = Trace(), self._clock.monotonic()
+        trace, began = CallTrace(), self._clock.monotonic()
         required: CredentialType | None = "aws" if aws_service else None
         if any(header.lower() == "authorization" for header, _ in request.headers):
             required = "tls"
         try:
             use = CredentialUse(name=name, url=parse_url(request.url).origin, type=required)
             async with asyncio.timeout(request.timeout):
-                session = await self._session(namespace, use)
+                session = await self._get_session(namespace, use)
                 audience = session.credential.audience_for(job_url or request.url)
-                tokens = session.tokens(audience)
+                tokens = session.token_cache(audience)
                 token = None if tokens is None else await tokens.get()
         except InvalidInput as error:
             return build_outcome(trace, "protocol", error.problems[0].message), _NO_MASK
@@ -78,6 +81,8 @@ class AuthenticatedClient:
         except TimeoutError:
             reason = f"credential {name}: no token within {request.timeout:g}s"
             return build_outcome(trace, "timeout", reason), _NO_MASK
+        if on_token is not None and token is not None and token.mask.values:
+            await on_token(token.mask.values)
         added = () if token is None else token.headers(request, aws_service)
         names = {header.lower() for header, _ in added}
         waited = self._clock.monotonic() - began
@@ -96,12 +101,12 @@ class AuthenticatedClient:
         if tokens is None or token is None:
             return outcome, _NO_MASK
         if outcome.status in {401, 403}:
-            tokens.drop(token)
+            tokens.invalidate(token)
             outcome.hint = f"sent the credential {name}{audience and f' for audience {audience}'}"
         return outcome, token.mask
 
     def uses_default_tls(self, namespace: str, name: str) -> bool:
-        """Whether a credential is known to have neither a client certificate nor an authority."""
+        """Whether a credential is loaded, and has neither a client certificate nor a custom CA."""
         entry = self._entries.get((namespace, name))
         return entry is not None and entry.session is not None and entry.session.tls is None
 
@@ -113,14 +118,18 @@ class AuthenticatedClient:
     async def _prefetch(self, namespace: str, use: CredentialUse) -> None:
         try:
             with suppress(CallFailed, InvalidInput):  # The attempt reports it.
-                session = await self._session(namespace, use)
-                if tokens := session.tokens(session.credential.audience_for(use.url)):
-                    tokens.renew()
+                session = await self._get_session(namespace, use)
+                if tokens := session.token_cache(session.credential.audience_for(use.url)):
+                    tokens.refresh_if_due()
         finally:
             del self._prefetches[namespace, use]
 
-    async def _session(self, namespace: str, use: CredentialUse) -> "Session":
-        """Raises ``InvalidInput`` if the credential does not fit the use, and ``CallFailed``."""
+    async def _get_session(self, namespace: str, use: CredentialUse) -> "CredentialSession":
+        """Return a credential's cached tokens and TLS context, reloading them if it has changed.
+
+        Raises ``InvalidInput`` if the credential does not fit the call, and ``CallFailed`` if it
+        cannot be loaded.
+        """
         try:
             definition = await self._catalog.require(namespace, use)
             names = [name for _, name in definition.secret_refs()]
@@ -136,33 +145,37 @@ class AuthenticatedClient:
             raise CallFailed("connection", str(error)) from None
         except MissingSecret as error:
             raise CallFailed("protocol", str(error)) from None
-        if problem := self._catalog.grants.problem(namespace, credential):
+        if problem := self._catalog.grants.find_problem(namespace, credential):
             raise CallFailed("blocked", problem)
-        entry = self._entries.setdefault((namespace, use.name), _Entry(asyncio.Lock()))
+        entry = self._entries.setdefault((namespace, use.name), _CachedSession(asyncio.Lock()))
         async with entry.lock:
             if entry.session is None or entry.session.credential != credential:
-                entry.session = await asyncio.to_thread(self._open, namespace, use.name, credential)
+                entry.session = await asyncio.to_thread(
+                    self._create_session, namespace, use.name, credential
+                )
         entry.session.check_expiry()
         return entry.session
 
-    def _open(self, namespace: str, name: str, credential: Credential) -> "Session":
-        from tocsin.delivery.auth.session import Session
+    def _create_session(
+        self, namespace: str, name: str, credential: Credential
+    ) -> "CredentialSession":
+        from tocsin.delivery.auth.session import CredentialSession
 
         try:
-            return Session(namespace, name, credential, self._send, self._clock)
+            return CredentialSession(namespace, name, credential, self._send, self._clock)
         except (InvalidInput, MissingExtra, OSError) as error:
             raise CallFailed("protocol", str(error)) from None
 
     async def refresh(self, _now: Millis) -> None:
-        """Load other nodes' changes, and discard the tokens of deleted credentials."""
+        """Reload credentials that other nodes changed, and discard the tokens of deleted ones."""
         await self._catalog.refresh()
         self._entries = {key: one for key, one in self._entries.items() if self._catalog.get(*key)}
 
     async def close(self) -> None:
-        """Cancel all fetches."""
+        """Cancel all token requests that are in progress."""
         tasks: list[asyncio.Task[object]] = [*self._prefetches.values()]
         for entry in self._entries.values():
-            tasks += entry.session.fetches() if entry.session else ()
+            tasks += entry.session.fetch_tasks() if entry.session else ()
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)

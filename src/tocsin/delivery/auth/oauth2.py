@@ -31,12 +31,12 @@ async def fetch_token(credential: Credential, audience: str, send: Send) -> Toke
     )
     form = urlencode({name: value for name, value in fields.items() if value})
     url, headers, form = client.prepare("POST", credential.token_url, {}, form)
-    response = await post_grant(send, url, form, list(headers.items()))
+    response = await request_token(send, url, form, list(headers.items()))
     return bearer_token(response.get("access_token"), response.get("expires_in"))
 
 
-async def post_grant(send: Send, url: str, form: str, headers: Headers = ()) -> dict[str, Any]:
-    """Return a token endpoint's successful response; raises ``CallFailed``."""
+async def request_token(send: Send, url: str, form: str, headers: Headers = ()) -> dict[str, Any]:
+    """Post a form to a token endpoint and return the JSON response; raises ``CallFailed``."""
     outcome = await send(form_request(url, form, [("Accept", "application/json"), *headers]))
     response = {}
     with suppress(ValueError):

@@ -1,4 +1,4 @@
-"""The tokens and the TLS context of one version of a credential."""
+"""Cached tokens and the TLS context for one version of a credential."""
 
 import asyncio
 import os
@@ -27,7 +27,7 @@ from tocsin.domain.credentials import SECRET_FIELDS, Credential
 from tocsin.domain.instant import DAY, format_instant
 from tocsin.domain.secret_mask import Mask
 from tocsin.engine.clock import Clock
-from tocsin.services.credentials.keys import certificates, check_keys, private_key
+from tocsin.services.credentials.keys import check_keys, parse_certificates, parse_private_key
 
 log = structlog.stdlib.get_logger("tocsin.credentials")
 
@@ -36,13 +36,13 @@ MAX_REASON = 500
 """Characters of a provider's error that are kept."""
 
 
-class Session:
-    """Replaced whenever the credential or one of its secrets changes."""
+class CredentialSession:
+    """A credential's cached tokens and TLS context; replaced when it or its secrets change."""
 
     def __init__(
         self, namespace: str, name: str, credential: Credential, send: Send, clock: Clock
     ) -> None:
-        """Load keys and libraries, which blocks. ``credential`` has resolved secrets."""
+        """Load keys and libraries (a blocking call); ``credential`` must include its secrets."""
         credential.require_library()
         self.credential = credential
         self._log = log.bind(namespace=namespace, credential=name)
@@ -57,7 +57,7 @@ class Session:
             self._provider = import_module(f"tocsin.delivery.auth.{credential.provider}")
 
     def check_expiry(self) -> None:
-        """Raise ``CallFailed`` if the client certificate has expired; warn daily before that."""
+        """Raise ``CallFailed`` if the client certificate expired; warn daily if it soon will."""
         if self._expires_at is None:
             return
         now = self._clock.now()
@@ -68,8 +68,8 @@ class Session:
             self._warn_at = now + DAY
             self._log.warning("credential.expiring", expires_at=format_instant(self._expires_at))
 
-    def tokens(self, audience: str) -> TokenCache | None:
-        """Return the cache for an audience; ``None`` if the type has no tokens."""
+    def token_cache(self, audience: str) -> TokenCache | None:
+        """Return the token cache for an audience; ``None`` if the credential uses no tokens."""
         if self.credential.type == "tls":
             return None
         if audience not in self._tokens:
@@ -80,13 +80,15 @@ class Session:
             self._tokens[audience] = TokenCache(fetch, self._clock.monotonic)
         return self._tokens[audience]
 
-    def fetches(self) -> list[asyncio.Task[Token | CallFailed]]:
-        """Return the latest fetch for each audience."""
+    def fetch_tasks(self) -> list[asyncio.Task[Token | CallFailed]]:
+        """Return the task of the latest token request for each audience."""
         return [one.task for one in self._tokens.values() if one.task is not None]
 
     async def _fetch(self, audience: str) -> Token:
         try:
-            token: Token = await self._provider.fetch_token(self.credential, audience, self._post)
+            token: Token = await self._provider.fetch_token(
+                self.credential, audience, self._send_token_request
+            )
         except CallFailed as failure:
             mask = Mask([getattr(self.credential, name) for name in SECRET_FIELDS])
             reason = re.sub(r"[\s\x00-\x1f\x7f-\x9f]+", " ", mask(failure.reason))[:MAX_REASON]
@@ -94,7 +96,7 @@ class Session:
             raise CallFailed(failure.kind, reason) from None
         return token
 
-    async def _post(self, request: HttpRequest) -> HttpOutcome:
+    async def _send_token_request(self, request: HttpRequest) -> HttpOutcome:
         if self.credential.allows(parse_url(request.url).origin):
             request.tls_context = self.tls
         return await self._send(request)
@@ -103,7 +105,7 @@ class Session:
 def _tls_context(credential: Credential) -> ResumingContext | None:
     if credential.ca_certificate:
         context = ResumingContext()
-        for authority in certificates("ca_certificate", credential.ca_certificate):
+        for authority in parse_certificates("ca_certificate", credential.ca_certificate):
             context.load_verify_locations(cadata=authority.public_bytes(Encoding.DER))
     elif credential.client_certificate:
         context = system_context()
@@ -112,10 +114,10 @@ def _tls_context(credential: Credential) -> ResumingContext | None:
     if credential.client_certificate:
         # `ssl` reads keys only from files, so the key is encrypted with a one-time password.
         password = os.urandom(32).hex().encode()
-        key = private_key("client_key", credential.client_key).private_bytes(
+        key = parse_private_key("client_key", credential.client_key).private_bytes(
             Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(password)
         )
-        chain = certificates("client_certificate", credential.client_certificate)
+        chain = parse_certificates("client_certificate", credential.client_certificate)
         with NamedTemporaryFile() as file:
             file.write(key + b"".join(one.public_bytes(Encoding.PEM) for one in chain))
             file.flush()

@@ -1,4 +1,4 @@
-"""Short-lived tokens, and their shared renewal."""
+"""A cache for short-lived access tokens, which lets concurrent calls share one renewal."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -15,13 +15,13 @@ FETCH_TIMEOUT = 10.0
 """Seconds that a provider has to issue a token."""
 
 FAILURE_PAUSE = 0.5
-"""Seconds for which calls share a failed fetch, so that a burst does not flood the provider."""
+"""Seconds until a failed token request is repeated, so that a burst does not flood the provider."""
 
 MAX_WAITERS = 250
-"""Calls in a process that may wait for a whole fetch. Each holds a slot that other jobs need."""
+"""Maximum calls that wait for a token at length. Each holds a slot that other jobs need."""
 
 BRIEF_WAIT = 1.0
-"""Seconds into a fetch until which further calls wait, and all calls during an outage."""
+"""Seconds that calls wait for a token if ``MAX_WAITERS`` is reached or the provider is down."""
 
 OUTAGE_WINDOW = 60.0
 """Seconds after a failed fetch for which the provider counts as down, unless a fetch succeeds."""
@@ -39,16 +39,16 @@ class Token:
     """Returns the headers that authenticate a request, given its AWS service if that is known."""
     mask: Mask
     lifetime: float
-    """In seconds."""
+    """How long the token is valid, in seconds."""
 
 
 class TokenCache:
-    """Holds one token, and runs at most one fetch at a time."""
+    """A cache for one access token, which runs at most one token request at a time."""
 
     _waiters: ClassVar[int] = 0
 
     def __init__(self, fetch: Callable[[], Awaitable[Token]], now: Callable[[], float]) -> None:
-        """``fetch`` raises only ``CallFailed``; ``now`` is in seconds."""
+        """``fetch`` gets a token and raises only ``CallFailed``; ``now`` returns seconds."""
         self._fetch = fetch
         self._now = now
         self._token: Token | None = None
@@ -56,33 +56,33 @@ class TokenCache:
         self._started_at = self._down_until = -inf
         self._last_error = ""
         self.task: asyncio.Task[Token | CallFailed] | None = None
-        """The latest fetch."""
+        """The task of the latest token request."""
 
     @property
     def expired(self) -> bool:
-        """Whether there is neither a usable token nor a running fetch."""
+        """Whether the cache has no valid token and is not requesting one."""
         return self._now() >= self._expires_at and (self.task is None or self.task.done())
 
-    def renew(self) -> asyncio.Task[Token | CallFailed]:
-        """Start a fetch if one is due; return the latest fetch."""
+    def refresh_if_due(self) -> asyncio.Task[Token | CallFailed]:
+        """Start a token request if a renewal is due; return the latest request's task."""
         if self.task is None or (self.task.done() and self._now() >= self._renew_at):
             self._started_at = self._now()
-            self.task = asyncio.create_task(self._run(), name="token")
+            self.task = asyncio.create_task(self._fetch_and_cache(), name="token")
         return self.task
 
     async def get(self) -> Token:
         """Return a token, waiting only if none is valid; raises ``CallFailed``."""
-        task = self.renew()
+        task = self.refresh_if_due()
         if self._token is not None and self._now() < self._expires_at:
             return self._token
         if not task.done():
-            await self._wait(task)
+            await self._wait_for_fetch(task)
         result = task.result()
         if isinstance(result, CallFailed):
             raise CallFailed(result.kind, result.reason)
         return result
 
-    async def _wait(self, task: asyncio.Task[Token | CallFailed]) -> None:
+    async def _wait_for_fetch(self, task: asyncio.Task[Token | CallFailed]) -> None:
         down = self._now() < self._down_until
         if down or TokenCache._waiters >= MAX_WAITERS:
             await asyncio.wait([task], timeout=max(0, self._started_at + BRIEF_WAIT - self._now()))
@@ -96,13 +96,13 @@ class TokenCache:
         finally:
             TokenCache._waiters -= 1
 
-    def drop(self, token: Token) -> None:
+    def invalidate(self, token: Token) -> None:
         """Discard a rejected token, unless it has been replaced already."""
         if token is self._token:
             self._token = None
             self._renew_at = self._expires_at = -inf
 
-    async def _run(self) -> Token | CallFailed:
+    async def _fetch_and_cache(self) -> Token | CallFailed:
         began = self._now()
         try:
             token = await self._fetch()
@@ -131,7 +131,7 @@ def form_request(url: str, form: str, headers: Headers = ()) -> HttpRequest:
 
 
 def require_success(outcome: HttpOutcome, reason: str, *, throttled: bool = False) -> None:
-    """Raise ``CallFailed`` for a failed token request. Jobs retry the kind ``connection``."""
+    """Raise ``CallFailed`` if a token request failed, as a retryable error if it is temporary."""
     if outcome.error_kind is not None:
         raise CallFailed(outcome.error_kind, f"the token request failed: {outcome.error}")
     status = outcome.status or 0
@@ -143,15 +143,15 @@ def require_success(outcome: HttpOutcome, reason: str, *, throttled: bool = Fals
 
 
 @cache
-def _threads(cloud: str) -> ThreadPoolExecutor:
+def _thread_pool(cloud: str) -> ThreadPoolExecutor:
     return ThreadPoolExecutor(4, thread_name_prefix=f"tocsin-{cloud}")
 
 
 async def load_node_identity(cloud: str, load: Callable[[], T]) -> T:
-    """Run an SDK's blocking lookup in threads that nothing else waits for."""
+    """Run a cloud SDK's blocking lookup of the node's credentials in a dedicated thread pool."""
     try:
         async with asyncio.timeout(FETCH_TIMEOUT):
-            return await asyncio.get_running_loop().run_in_executor(_threads(cloud), load)
+            return await asyncio.get_running_loop().run_in_executor(_thread_pool(cloud), load)
     except Exception as error:  # noqa: BLE001  # the SDKs' providers share no error type
         reason = f"the node's {cloud} identity is unavailable: {str(error) or 'timed out'}"
         raise CallFailed("connection", reason) from None

@@ -38,11 +38,10 @@ class AmqpExecutor(Executor):
         async with self._loading:
             if self._publisher is None:
                 # In a thread: the import and the trust store would delay other jobs.
-                loaded = await asyncio.to_thread(self._load)
-                self._publisher = loaded
+                self._publisher = await asyncio.to_thread(self._create_publisher)
         return await self._publisher.publish(target, Message(target, claim.execution, secrets))
 
-    def _load(self) -> "Publisher":
+    def _create_publisher(self) -> "Publisher":
         from tocsin.delivery.queues.amqp_pool import ConnectionPool
         from tocsin.delivery.queues.amqp_publisher import Publisher
 

@@ -16,10 +16,10 @@ class Outcome(Value, frozen=True, kw_only=True):
     error_kind: ErrorKind | None = None
     error: str | None = None
     details: dict[str, Json] | None = None
-    """Stored with the attempt; the executor limits its size."""
+    """Results that are stored with the attempt; the executor must limit their size."""
     http_status: int | None = None
     response: ResponseExcerpt | None = None
-    """The executor masks secrets in it."""
+    """The start of the response, in which the executor must mask secrets."""
     retry_after: Millis | None = None
     """The minimum delay before a retry, if the target asked for one."""
     started: bool = True
@@ -31,12 +31,12 @@ class Executor(Protocol):
 
     kind: str
     capabilities: frozenset[str]
-    """The values of ``Target.capability`` that it can execute. Read once, at startup."""
+    """The ``Target.required_capability`` values that it supports. Read once, at startup."""
 
     async def execute(self, claim: Claim, secrets: Mapping[str, str]) -> Outcome:
         """Make one attempt. The execution stays claimed until this returns; no timeout applies.
 
         ``secrets`` maps ``secret.NAME`` to its value; the caller masks these in the outcome. The
-        task is cancelled if the execution is, if the node loses its lease, and at the end of the
-        shutdown grace period.
+        task is cancelled when the execution is cancelled, when the node loses its lease, and when
+        the shutdown grace period ends.
         """

@@ -1,4 +1,4 @@
-"""Route each claim to the executor of its target kind."""
+"""Routing of each execution to the executor for its kind of target."""
 
 from collections.abc import Callable, Sequence
 
@@ -38,7 +38,7 @@ class ExecutorRouter:
         may_send: Callable[[], bool],
         alias: tuple[str, str] | None = None,
     ) -> None:
-        """Register the executors; ``alias`` is a (URL prefix, executor kind) routing override."""
+        """Register the executors; ``alias`` pairs a URL prefix with the executor kind for it."""
         self._alias = alias
         self._http = http
         self.prepare, self.begin = http.prepare, http.begin  # Both decline other kinds.
@@ -76,8 +76,8 @@ class ExecutorRouter:
             started_at=started_at,
             duration_ms=round((self._clock.monotonic() - start) * 1_000, 3),
             error_kind=outcome.error_kind,
-            error=mask.json(outcome.error),
-            details=mask.json(outcome.details),
+            error=mask.mask_json(outcome.error),
+            details=mask.mask_json(outcome.details),
             http_status=outcome.http_status,
             response=outcome.response,
             node=self._node_name,
@@ -85,7 +85,7 @@ class ExecutorRouter:
         return CallResult(attempt, outcome.started, outcome.retry_after)
 
     async def _load_secrets(self, claim: Claim) -> CallResult | None:
-        """Return a retryable failure if one of the job's external secrets has no value."""
+        """Load a job's external secrets; return a failed attempt if one is unavailable."""
         started_at, start = self._clock.now(), self._clock.monotonic()
         names = (name for _, name in claim.job.spec.target.secret_refs())
         try:

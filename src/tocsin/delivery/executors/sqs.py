@@ -47,7 +47,7 @@ class SqsExecutor(Executor):
         )
         message = Message(target, claim.execution, secrets)
         try:
-            response = await queue.call("SendMessage", _parameters(target, message, job.id))
+            response = await queue.call("SendMessage", _send_parameters(target, message, job.id))
         except NotSent:
             raise NotStarted from None
         except SqsError as error:
@@ -59,7 +59,7 @@ class SqsExecutor(Executor):
         return Outcome(details={"message_id": str(response["MessageId"])[:100]})
 
 
-def _parameters(target: SqsTarget, message: Message, job_id: str) -> dict[str, Any]:
+def _send_parameters(target: SqsTarget, message: Message, job_id: str) -> dict[str, Any]:
     standard = {name: message.standard_headers[name] for name in STANDARD_ATTRIBUTES}
     parameters = {
         "MessageBody": message.body.decode(),

@@ -1,4 +1,4 @@
-"""What the kernel knows about a TCP socket: unacknowledged bytes, and whether it is still open."""
+"""Kernel queries for a TCP socket's unacknowledged bytes, and for whether it is still open."""
 
 import select
 import struct
@@ -10,7 +10,7 @@ if sys.platform == "linux":
     from fcntl import ioctl
     from termios import TIOCOUTQ
 
-    def unacknowledged(sock: Any) -> int:
+    def unacknowledged_bytes(sock: Any) -> int:
         """Return the unsent or unacknowledged bytes (SIOCOUTQ, tcp(7)); 0 if unknown.
 
         The count is exact after the peer's FIN, and meaningless after a reset.
@@ -27,10 +27,10 @@ if sys.platform == "linux":
 
 else:
 
-    def unacknowledged(sock: Any) -> int:  # noqa: ARG001
+    def unacknowledged_bytes(sock: Any) -> int:  # noqa: ARG001
         """Return 0, because this platform does not report unacknowledged bytes."""
         return 0
 
     def closed_by_peer(descriptor: int) -> bool:  # noqa: ARG001
-        """Return false, because only the event loop finds out on this platform."""
+        """Return false, because this platform cannot report that the peer has closed a socket."""
         return False

@@ -11,14 +11,14 @@ from time import perf_counter
 from typing import TypeAlias
 
 from tocsin.delivery.http.connection import Connection, ConnectionOwner
-from tocsin.delivery.http.deadline import Deadlines
+from tocsin.delivery.http.deadline import DeadlineTimers
 from tocsin.delivery.http.failure import CallFailed, DeadlinePassed
 from tocsin.delivery.http.guard import Guard
 from tocsin.delivery.http.resolve import Resolver
 from tocsin.delivery.http.response import HeaderCache
 from tocsin.delivery.http.tls import ResumingContext, describe_handshake_error
-from tocsin.delivery.http.tls_stream import Handshakes
-from tocsin.delivery.http.trace import ConnectTimings, Trace
+from tocsin.delivery.http.tls_stream import HandshakeRunner
+from tocsin.delivery.http.trace import CallTrace, ConnectTimings
 from tocsin.delivery.http.tunnel import open_tunnel
 from tocsin.delivery.http.url import Url
 from tocsin.domain.networks import literal_address
@@ -29,12 +29,12 @@ Destination: TypeAlias = Url | Proxy
 OpenedConnection: TypeAlias = tuple[asyncio.Transport, Connection]
 
 _HEAD_START = 0.25
-"""Seconds after which the next address is tried beside the one before (RFC 8305, section 5)."""
+"""Seconds after which the next address is tried in parallel (RFC 8305, section 5)."""
 
 KEEP_ALIVE_AFTER = 60
 """Idle seconds before TCP keepalive probes; some gateways drop connections after 120 s."""
 _IDLE = getattr(socket, "TCP_KEEPIDLE", getattr(socket, "TCP_KEEPALIVE", None))
-"""macOS has another name for this option."""
+"""The socket option for the keepalive idle time, which has another name on macOS."""
 
 
 class Dialer:
@@ -47,7 +47,7 @@ class Dialer:
         resolver: Resolver,
         tls: ssl.SSLContext,
         timeout: float,
-        deadlines: Deadlines,
+        deadlines: DeadlineTimers,
         proxies: ProxyRules,
         user_agent: str,
     ) -> None:
@@ -59,7 +59,7 @@ class Dialer:
         self._tls = tls
         self._timeout = timeout
         self._deadlines = deadlines
-        self.handshakes = Handshakes()
+        self.handshakes = HandshakeRunner()
         self._header_cache = HeaderCache()
         self._in_progress: set[asyncio.Timeout] = set()
         self._none_left: asyncio.Future[None] | None = None
@@ -68,7 +68,7 @@ class Dialer:
     async def dial(
         self,
         url: Url,
-        trace: Trace,
+        trace: CallTrace,
         *,
         deadline: float,
         owner: ConnectionOwner,
@@ -82,9 +82,9 @@ class Dialer:
         if self._closed:
             raise CallFailed("cancelled", "the client is closed")
         loop = asyncio.get_running_loop()
-        own = loop.time() + self._timeout
+        connect_deadline = loop.time() + self._timeout
         opening = trace.opening = trace.opening or ConnectTimings()
-        scope = asyncio.timeout_at(min(own, deadline))
+        scope = asyncio.timeout_at(min(connect_deadline, deadline))
         self._in_progress.add(scope)
         try:
             async with scope:
@@ -96,9 +96,9 @@ class Dialer:
                 else:
                     self._check_proxied_target(url)
                     addresses = await self._resolve_addresses(proxy, opening)
-                place = proxy or url
+                destination = proxy or url
                 began = perf_counter()
-                opening.phase = f"connecting to {place.place} ({', '.join(addresses)})"
+                opening.phase = f"connecting to {destination.label} ({', '.join(addresses)})"
                 try:
                     transport, connection = await self._connect_to_any_address(
                         url, proxy, addresses, owner
@@ -107,14 +107,14 @@ class Dialer:
                     opening.connect = (opening.connect or 0.0) + perf_counter() - began
                 if proxy is not None:
                     began = perf_counter()
-                    opening.phase = f"waiting for {proxy.place} to connect to {url.place}"
+                    opening.phase = f"waiting for {proxy.label} to connect to {url.label}"
                     try:
                         await open_tunnel(transport, connection, url, proxy, self._user_agent)
                     finally:
                         opening.proxy = (opening.proxy or 0.0) + perf_counter() - began
                 if url.tls:
                     began = perf_counter()
-                    opening.phase = f"connected to {url.place}, in the TLS handshake"
+                    opening.phase = f"connected to {url.label}, in the TLS handshake"
                     try:
                         await self._start_tls(url, connection)
                     finally:
@@ -123,7 +123,7 @@ class Dialer:
         except TimeoutError:
             if self._closed:
                 raise CallFailed("cancelled", "the client is closed") from None
-            if own < deadline:
+            if connect_deadline < deadline:
                 raise CallFailed(
                     "timeout", f"no connection within {self._timeout:g}s: {opening.phase}"
                 ) from None
@@ -147,20 +147,20 @@ class Dialer:
         self.handshakes.close()
 
     async def _resolve_addresses(
-        self, place: Destination, opening: ConnectTimings
+        self, destination: Destination, opening: ConnectTimings
     ) -> Sequence[str]:
-        if place.literal:
-            return (place.host,)
-        opening.phase = f"resolving {place.host}"
+        if destination.literal:
+            return (destination.host,)
+        opening.phase = f"resolving {destination.host}"
         began = perf_counter()
         try:
-            addresses = await self._resolver.resolve(place.host)
+            addresses = await self._resolver.resolve(destination.host)
         except (OSError, UnicodeError) as error:
-            raise CallFailed("dns", _describe_dns_error(place, error)) from None
+            raise CallFailed("dns", _describe_dns_error(destination, error)) from None
         finally:
             opening.dns = (opening.dns or 0.0) + perf_counter() - began
         if not addresses:
-            raise CallFailed("dns", f"the name {place.host} has no addresses")
+            raise CallFailed("dns", f"the name {destination.host} has no addresses")
         return addresses
 
     def _check_proxied_target(self, url: Url) -> None:
@@ -189,19 +189,21 @@ class Dialer:
     ) -> OpenedConnection:
         """Try the addresses with staggered starts, and return the first connection to succeed."""
         loop = asyncio.get_running_loop()
-        place = proxy or url
+        destination = proxy or url
 
         async def connect(address: str) -> OpenedConnection:
             beyond = address if proxy is None else _proxied_address(url)
             connection = Connection(
-                loop, url, beyond, self._deadlines, owner, known=self._header_cache
+                loop, url, beyond, self._deadlines, owner, cache=self._header_cache
             )
             if proxy is not None:
-                connection.place = f"{url.place} (through {proxy.place})"
+                connection.label = f"{url.label} (through {proxy.label})"
             try:
-                transport, _ = await loop.create_connection(lambda: connection, address, place.port)
+                transport, _ = await loop.create_connection(
+                    lambda: connection, address, destination.port
+                )
             except BaseException:
-                connection.drop()
+                connection.abort_unused()
                 raise
             _enable_tcp_keepalive(transport)
             return transport, connection
@@ -210,7 +212,7 @@ class Dialer:
             try:
                 return await connect(addresses[0])
             except OSError as error:
-                failure = _describe_connect_errors(place, [(addresses[0], error)])
+                failure = _describe_connect_errors(destination, [(addresses[0], error)])
                 raise CallFailed("connection", failure) from None
 
         waiting = list(addresses)
@@ -236,7 +238,7 @@ class Dialer:
                     else:
                         raise broken
                 if not under_way and not waiting:
-                    raise CallFailed("connection", _describe_connect_errors(place, failed))
+                    raise CallFailed("connection", _describe_connect_errors(destination, failed))
             return won.result()
         finally:
             for task in under_way:
@@ -251,13 +253,13 @@ class Dialer:
             await connection.start_tls(context, name, self.handshakes)
         except ssl.SSLError as error:
             if isinstance(context, ResumingContext):
-                context.forget(name)
-            raise CallFailed("tls", describe_handshake_error(error, connection.place)) from None
+                context.forget_session(name)
+            raise CallFailed("tls", describe_handshake_error(error, connection.label)) from None
         except OSError as error:
-            why = os.strerror(error.errno).lower() if error.errno else "closed by the peer"
+            reason = os.strerror(error.errno).lower() if error.errno else "closed by the server"
             raise CallFailed(
                 "connection",
-                f"the connection to {connection.place} ended in the TLS handshake: {why}",
+                f"the connection to {connection.label} ended in the TLS handshake: {reason}",
             ) from None
 
 
@@ -272,7 +274,7 @@ def _enable_tcp_keepalive(transport: asyncio.Transport) -> None:
 def format_blocked_error(url: Url, address: str, rule: str) -> str:
     """Return the error message for a call that an egress rule blocked."""
     at = "" if url.literal or not address else f" ({address})"
-    return f"the call to {url.place}{at} is blocked: {rule}"
+    return f"the call to {url.label}{at} is blocked: {rule}"
 
 
 def _proxied_address(url: Url) -> str:
@@ -287,28 +289,30 @@ def _close_late_connection(late: asyncio.Task[OpenedConnection]) -> None:
         late.result()[1].abort()
 
 
-def _describe_connect_errors(place: Destination, failed: Sequence[tuple[str, OSError]]) -> str:
+def _describe_connect_errors(
+    destination: Destination, failed: Sequence[tuple[str, OSError]]
+) -> str:
     reasons = "; ".join(
-        f"{_describe_os_error(error)}" + ("" if place.literal else f" ({address})")
+        f"{_describe_os_error(error)}" + ("" if destination.literal else f" ({address})")
         for address, error in failed
     )
-    return f"cannot connect to {place.place}: {reasons}"
+    return f"cannot connect to {destination.label}: {reasons}"
 
 
 def _describe_os_error(error: OSError) -> str:
     number = error.errno
     if number == errno.ECONNREFUSED:
-        return "connection refused, nothing listens there"
+        return "connection refused"
     if number in {errno.EMFILE, errno.ENFILE}:
         return "too many open files; raise the limit (ulimit -n)"
     if number == errno.EADDRNOTAVAIL:
-        return "no local port is free; fewer new connections a second would help"
+        return "no local port is free; open fewer connections per second"
     return os.strerror(number).lower() if number else type(error).__name__
 
 
-def _describe_dns_error(place: Destination, error: Exception) -> str:
-    host = place.host
-    if isinstance(place, Proxy):
+def _describe_dns_error(destination: Destination, error: Exception) -> str:
+    host = destination.host
+    if isinstance(destination, Proxy):
         name, remedy = f"the name of the proxy, {host},", "check TOCSIN_PROXY"
     else:
         name, remedy = f"the name {host}", "check the URL's spelling"

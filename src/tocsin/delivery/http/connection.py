@@ -7,13 +7,13 @@ import ssl
 from time import monotonic
 from typing import Protocol, cast
 
-from tocsin.delivery.http.acknowledged import closed_by_peer, unacknowledged
-from tocsin.delivery.http.deadline import Deadlines, Expiring
+from tocsin.delivery.http.acknowledged import closed_by_peer, unacknowledged_bytes
+from tocsin.delivery.http.deadline import DeadlineTimers, HasDeadline
 from tocsin.delivery.http.failure import CallFailed, DeadlinePassed, FailureKind, RequestNotReceived
 from tocsin.delivery.http.message import EncodedRequest
 from tocsin.delivery.http.response import HeaderCache, ResponseReader
 from tocsin.delivery.http.tls import describe_ssl_error
-from tocsin.delivery.http.tls_stream import Handshakes, TlsStream
+from tocsin.delivery.http.tls_stream import HandshakeRunner, TlsStream
 from tocsin.delivery.http.url import Url
 
 _JOIN_UP_TO = 65_536  # above this a second write is cheaper than copying the body
@@ -24,11 +24,9 @@ class ConnectionOwner(Protocol):
 
     def opened(self, connection: "Connection") -> None:
         """Handle a new connection, before any TLS."""
-        ...
 
     def lost(self, connection: "Connection") -> None:
         """Handle a closed connection."""
-        ...
 
 
 class ResponseWaiter(Protocol):
@@ -36,15 +34,12 @@ class ResponseWaiter(Protocol):
 
     def done(self) -> bool:
         """Return whether the waiter has already been completed or cancelled."""
-        ...
 
     def set_result(self, result: None, /) -> None:
         """Signal a complete response."""
-        ...
 
     def set_exception(self, exception: CallFailed, /) -> None:
         """Signal that the exchange failed."""
-        ...
 
 
 class Connection(asyncio.Protocol):
@@ -64,11 +59,11 @@ class Connection(asyncio.Protocol):
         "_transport",
         "_waiter",
         "address",
+        "label",
         "loop",
         "lost",
         "opened_at",
         "origin",
-        "place",
         "reader",
         "spare",
         "used",
@@ -79,22 +74,22 @@ class Connection(asyncio.Protocol):
         loop: asyncio.AbstractEventLoop,
         url: Url,
         address: str,
-        deadlines: Deadlines,
+        deadlines: DeadlineTimers,
         owner: ConnectionOwner,
         *,
-        known: HeaderCache | None = None,
+        cache: HeaderCache | None = None,
     ) -> None:
         self.origin = url.origin
-        self.place = url.place
+        self.label = url.label
         self.address = address
         """The peer's IP address, as checked against the egress rules."""
         self.opened_at = monotonic()
         self.used = 0
         """How many requests were written to it."""
         self.spare = False
-        """Whether it was opened before a call asked for it."""
+        """Whether the connection was opened in advance, before a call needed it."""
         self.lost = False
-        self.reader = ResponseReader(known)
+        self.reader = ResponseReader(cache)
         self.loop = loop
         self._deadlines = deadlines
         self._owner = owner
@@ -102,10 +97,12 @@ class Connection(asyncio.Protocol):
         self._descriptor = -1
         self._tls: TlsStream | None = None
         self._waiter: ResponseWaiter | None = None
-        self._due: set[Expiring] | None = None
+        self._due: set[HasDeadline] | None = None
         self._length = 0  # of the last request on the wire, in bytes
 
-    async def start_tls(self, context: ssl.SSLContext, name: str, handshakes: Handshakes) -> None:
+    async def start_tls(
+        self, context: ssl.SSLContext, name: str, handshakes: HandshakeRunner
+    ) -> None:
         """Start TLS; on failure, close and raise `OSError` or `ssl.SSLError`."""
         if self._transport is None or self.lost:
             raise ConnectionResetError(errno.ECONNRESET, "closed")
@@ -113,36 +110,36 @@ class Connection(asyncio.Protocol):
             tls = self._tls = TlsStream(self._transport, context, name, handshakes)
             rest = await tls.handshake()
         except BaseException:
-            self.drop()
+            self.abort_unused()
             raise
         if rest and not self.lost:
             self.data_received(rest)
 
-    def exchange(self, sending: EncodedRequest, waiter: ResponseWaiter) -> None:
+    def exchange(self, encoded: EncodedRequest, waiter: ResponseWaiter) -> None:
         """Write a request; ``waiter`` completes when the response ends, or gets `CallFailed`.
 
         The connection must still be open. Call `abort` to stop waiting.
         """
         self.reader.begin(
-            to_head=sending.to_head, max_body=sending.max_body, excerpt=sending.excerpt
+            to_head=encoded.to_head, max_body=encoded.max_body, excerpt=encoded.excerpt
         )
         self._waiter = waiter
-        self._due = self._deadlines.add(sending.deadline, self)
+        self._due = self._deadlines.add(encoded.deadline, self)
         self.used += 1
         transport = self._transport
         assert transport is not None  # noqa: S101 - not lost
-        body = sending.body
+        body = encoded.body
         if self._tls is not None:
             try:
-                self._length = self._tls.write(sending.head + body)
+                self._length = self._tls.write(encoded.head + body)
             except ssl.SSLError as error:
-                self.loop.call_soon(self._ended, error)
+                self.loop.call_soon(self._on_disconnect, error)
             return
-        self._length = len(sending.head) + len(body)
+        self._length = len(encoded.head) + len(body)
         if len(body) <= _JOIN_UP_TO:
-            transport.write(sending.head + body)
+            transport.write(encoded.head + body)
         else:
-            transport.write(sending.head)
+            transport.write(encoded.head)
             transport.write(body)
 
     @property
@@ -158,7 +155,7 @@ class Connection(asyncio.Protocol):
 
     @property
     def is_open(self) -> bool:
-        """Whether the peer has not closed it; unlike ``lost``, this asks the kernel."""
+        """Whether the socket is open according to the kernel, which knows before the event loop."""
         return not (self.lost or closed_by_peer(self._descriptor))
 
     def abort(self) -> None:
@@ -171,8 +168,8 @@ class Connection(asyncio.Protocol):
         if self._transport is not None:
             self._transport.abort()
 
-    def drop(self) -> None:
-        """Close an unused connection and call ``connection_lost``, which transports may omit."""
+    def abort_unused(self) -> None:
+        """Close a connection that was never used, ensuring that ``connection_lost`` is called."""
         self.abort()
         if self._transport is not None:
             self.loop.call_soon(self.connection_lost, None)
@@ -193,7 +190,7 @@ class Connection(asyncio.Protocol):
         self._descriptor = transport.get_extra_info("socket").fileno()
         self._owner.opened(self)
         if self.lost:
-            self.drop()
+            self.abort_unused()
 
     def data_received(self, data: bytes) -> None:
         """Decrypt and parse response bytes."""
@@ -204,7 +201,7 @@ class Connection(asyncio.Protocol):
         if plain := tls.receive(data):
             self._parse(plain)
         if tls.close_notify or tls.error is not None:
-            self._ended(tls.error)
+            self._on_disconnect(tls.error)
             self.abort()
 
     def _parse(self, data: bytes) -> None:
@@ -223,23 +220,23 @@ class Connection(asyncio.Protocol):
                 self._complete_exchange(waiter)
 
     def eof_received(self) -> None:
-        """Complete a response that has no length, or fail the exchange."""
-        self._ended(None)
+        """Handle EOF: complete a response that has no stated length, or else fail the request."""
+        self._on_disconnect(None)
 
     def connection_lost(self, exc: Exception | None) -> None:
         """End any request in progress, and unregister the closed connection from its pool."""
         if self._transport is None:
             return
-        self._ended(exc)
+        self._on_disconnect(exc)
         self.abort()
         self._transport = self._tls = None
         self.reader.discard()
         self._owner.lost(self)
 
-    def _ended(self, exc: Exception | None) -> None:
+    def _on_disconnect(self, exc: Exception | None) -> None:
         self.lost = True
         if self._tls is not None:
-            self._tls.ended(exc)
+            self._tls.connection_lost(exc)
         waiter = self._waiter
         if waiter is None:
             return
@@ -254,9 +251,9 @@ class Connection(asyncio.Protocol):
             self._fail(CallFailed(kind, self._describe_close(exc)))
 
     def _body_may_be_truncated(self) -> bool:
-        """Whether a body without a length may be incomplete (RFC 9112, section 9.8).
+        """Whether TLS ended without ``close_notify``, so the body may be cut off (RFC 9112, 9.8).
 
-        Many servers omit ``close_notify``, so this only marks the response as truncated.
+        Many servers omit that message, so the response is marked as truncated rather than failed.
         """
         return self.reader.size > 0 and self._tls is not None and not self._tls.close_notify
 
@@ -267,17 +264,18 @@ class Connection(asyncio.Protocol):
         transport = self._transport
         sock = None if transport is None else transport.get_extra_info("socket")
         return (
-            sock is not None and unacknowledged(sock) + self._count_unsent_bytes() >= self._length
+            sock is not None
+            and unacknowledged_bytes(sock) + self._count_unsent_bytes() >= self._length
         )
 
     def _describe_close(self, exc: Exception | None) -> str:
         reader = self.reader
         if exc is None:
-            how = "the peer closed the connection"
+            how = "the server closed the connection"
         elif isinstance(exc, ssl.SSLError):
             how = f"TLS failed ({describe_ssl_error(exc)})"
         elif isinstance(exc, OSError) and exc.errno in {errno.ECONNRESET, errno.EPIPE}:
-            how = "the peer reset the connection"
+            how = "the server reset the connection"
         elif isinstance(exc, OSError) and exc.errno:
             how = f"the connection broke ({os.strerror(exc.errno)})"
         else:
@@ -293,16 +291,15 @@ class Connection(asyncio.Protocol):
     def _describe_phase(self) -> str:
         reader = self.reader
         if reader.status:
-            return f"answer {reader.status} began, {reader.size} bytes of its body read"
+            return f"response {reader.status} started, {reader.size} bytes of its body read"
         if reader.first_byte_at:
             return "connected, request sent, the response's header section began but did not end"
         unsent = self._count_unsent_bytes()
         if unsent:
-            return f"connected, {unsent} bytes of the request not yet taken by the peer"
+            return f"connected, {unsent} bytes of the request not yet read by the server"
         return "connected, request sent, waiting for the first byte"
 
     def _count_unsent_bytes(self) -> int:
-        """Count the bytes in the transport's write buffer."""
         return self._transport.get_write_buffer_size() if self._transport else 0
 
     def _complete_exchange(self, waiter: ResponseWaiter) -> None:
@@ -322,5 +319,5 @@ class Connection(asyncio.Protocol):
             waiter.set_result(None)
             return
         if not isinstance(failure, DeadlinePassed):
-            failure.reason = f"{self.place}: {failure.reason}"
+            failure.reason = f"{self.label}: {failure.reason}"
         waiter.set_exception(failure)

@@ -1,4 +1,4 @@
-"""Request deadlines that share timers."""
+"""Timeouts for many requests, grouped so that they need few event loop timers."""
 
 import asyncio
 from itertools import islice
@@ -8,15 +8,14 @@ _PER_SECOND = 50
 _LOOK_BACK = 16
 
 
-class Expiring(Protocol):
+class HasDeadline(Protocol):
     """An object with a deadline."""
 
     def expire(self) -> None:
         """Handle a timeout."""
-        ...
 
 
-class Deadlines:
+class DeadlineTimers:
     """Calls ``expire`` on objects when their deadline passes, at most 20 ms late.
 
     An event loop timer costs 2 to 3 µs and rarely fires, so deadlines within 20 ms share a timer.
@@ -25,21 +24,21 @@ class Deadlines:
     __slots__ = ("_slots",)
 
     def __init__(self) -> None:
-        self._slots: dict[int, tuple[set[Expiring], asyncio.TimerHandle]] = {}
+        self._slots: dict[int, tuple[set[HasDeadline], asyncio.TimerHandle]] = {}
 
-    def add(self, deadline: float, who: Expiring) -> set[Expiring]:
-        """Schedule ``who.expire()`` for ``deadline`` (event loop time).
+    def add(self, deadline: float, target: HasDeadline) -> set[HasDeadline]:
+        """Schedule a call of ``target.expire()`` at ``deadline`` (event loop time).
 
-        To cancel, remove ``who`` from the returned set.
+        To cancel the call, remove ``target`` from the returned set.
         """
         slot = int(deadline * _PER_SECOND) + 1
         entry = self._slots.get(slot)
         if entry is None:
             self._cancel_unused_timers()
-            timer = asyncio.get_running_loop().call_at(slot / _PER_SECOND, self._due, slot)
+            timer = asyncio.get_running_loop().call_at(slot / _PER_SECOND, self._expire_slot, slot)
             entry = self._slots[slot] = (set(), timer)
         due = entry[0]
-        due.add(who)
+        due.add(target)
         return due
 
     def _cancel_unused_timers(self) -> None:
@@ -55,7 +54,7 @@ class Deadlines:
             timer.cancel()
         self._slots.clear()
 
-    def _due(self, slot: int) -> None:
+    def _expire_slot(self, slot: int) -> None:
         due, _ = self._slots.pop(slot)
         while due:
             due.pop().expire()

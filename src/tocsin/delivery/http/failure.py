@@ -12,7 +12,7 @@ FailureKind: TypeAlias = Literal[
     "blocked",
     "cancelled",
 ]
-"""The error kinds of the glossary that an HTTP exchange can end with."""
+"""The kinds of error with which an HTTP call can fail."""
 
 
 class NotSent(Exception):

@@ -1,4 +1,4 @@
-"""The fast path: a call on an idle connection, with a callback instead of a task."""
+"""A fast way to make a call on an idle connection, with a callback instead of a task."""
 
 import asyncio
 from collections.abc import Callable
@@ -12,57 +12,56 @@ from tocsin.delivery.http.failure import CallFailed, RequestNotReceived
 from tocsin.delivery.http.message import EncodedRequest, HttpOutcome
 from tocsin.delivery.http.outcome import build_outcome, failure_outcome
 from tocsin.delivery.http.pool import Pool
-from tocsin.delivery.http.trace import Trace
+from tocsin.delivery.http.trace import CallTrace
 
 log = structlog.stdlib.get_logger("tocsin.delivery")
 
 
-class Client(Protocol):
+class RetryingClient(Protocol):
     """The part of ``HttpClient`` that ``FastPathCall`` depends on."""
 
     pool: Pool
 
     async def retry_exchange(
-        self, sending: EncodedRequest, trace: Trace, unreached: CallFailed
+        self, encoded: EncodedRequest, trace: CallTrace, first_error: CallFailed
     ) -> Connection:
         """Resend a request on a new connection; raises `CallFailed` if that fails too.
 
-        ``unreached`` is the error from the first connection.
+        ``first_error`` is the error from the first connection.
         """
-        ...
 
 
-class FastPathCall(Trace):
+class FastPathCall(CallTrace):
     """An HTTP call driven by callbacks, at half the cost of using an asyncio task.
 
-    Subclasses ``Trace`` to avoid allocating a separate object for timings.
+    Subclasses ``CallTrace`` to avoid allocating a separate object for timings.
     """
 
-    __slots__ = ("_client", "_connection", "_ended", "_over", "_sending", "_task")
+    __slots__ = ("_client", "_connection", "_ended", "_finished", "_sending", "_task")
 
     def __init__(
         self,
-        sending: EncodedRequest,
+        encoded: EncodedRequest,
         connection: Connection,
-        client: Client,
+        client: RetryingClient,
         ended: Callable[[HttpOutcome], None],
     ) -> None:
         self.began = self.written_at = perf_counter()
         self.opening = self.redirected_after = None
         self.written = True
         self.reader = connection.reader
-        self._sending = sending
+        self._sending = encoded
         self._connection = connection
         self._client = client
         self._ended = ended
-        self._over = False
+        self._finished = False
         self._task: asyncio.Task[None] | None = None
 
     def abort(self) -> None:
         """Close the connection immediately, without invoking the result callback."""
-        if self._over:
+        if self._finished:
             return
-        self._over = True
+        self._finished = True
         if self._task is not None:
             self._task.cancel()
         else:
@@ -73,11 +72,11 @@ class FastPathCall(Trace):
 
     def done(self) -> bool:
         """Whether the call has ended."""
-        return self._over
+        return self._finished
 
     def set_result(self, _: None, /) -> None:
         """Release the connection, and pass the completed response to the result callback."""
-        self._over = True
+        self._finished = True
         try:
             outcome = build_outcome(self)
         except Exception as error:  # noqa: BLE001  # a bug of ours
@@ -87,19 +86,19 @@ class FastPathCall(Trace):
         self._report(outcome)
 
     def set_exception(self, failure: CallFailed, /) -> None:
-        """Report the failure, or retry if the connection was stale."""
+        """Report the failure, or resend the request if the pooled connection was already closed."""
         self._client.pool.release(self._connection)
         if is_stale_connection(self._connection, failure):
             self._task = asyncio.get_running_loop().create_task(
                 self._retry_on_new_connection(failure)
             )
             return
-        self._over = True
+        self._finished = True
         self._report(failure_outcome(self, failure, self._sending.timeout))
 
-    async def _retry_on_new_connection(self, unreached: CallFailed) -> None:
+    async def _retry_on_new_connection(self, first_error: CallFailed) -> None:
         try:
-            connection = await self._client.retry_exchange(self._sending, self, unreached)
+            connection = await self._client.retry_exchange(self._sending, self, first_error)
             try:
                 outcome = build_outcome(self)
             finally:
@@ -108,12 +107,11 @@ class FastPathCall(Trace):
             outcome = failure_outcome(self, failure, self._sending.timeout)
         except Exception as error:  # noqa: BLE001  # a bug of ours
             outcome = self._internal_error_outcome(error)
-        self._over = True
+        self._finished = True
         self._report(outcome)
 
     def _internal_error_outcome(self, error: Exception) -> HttpOutcome:
-        """Log an internal error and return it as an outcome."""
-        log.error("call.broken", place=self._sending.url.place, exc_info=error)
+        log.error("call.broken", place=self._sending.url.label, exc_info=error)
         self.reader = None  # It may have caused the error.
         bug = CallFailed("protocol", f"the call could not be made ({type(error).__name__})")
         return failure_outcome(self, bug, self._sending.timeout)
@@ -123,7 +121,7 @@ class FastPathCall(Trace):
             self._ended(outcome)
         except Exception:
             # If this error propagated, the transport would close a healthy connection.
-            log.exception("call.broken", place=self._sending.url.place)
+            log.exception("call.broken", place=self._sending.url.label)
 
 
 def is_stale_connection(connection: Connection, failure: CallFailed) -> bool:

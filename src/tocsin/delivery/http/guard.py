@@ -20,7 +20,6 @@ class Guard(Protocol):
 
     def check(self, host: str, port: int, address: str) -> str | None:
         """Return ``None`` to allow, or a description of the blocking rule."""
-        ...
 
 
 class AllowAll:

@@ -11,10 +11,6 @@ from tocsin.delivery.http.url import Url
 from tocsin.domain.execution import RedirectStep, Timings
 
 
-def _always_true() -> bool:
-    return True
-
-
 @dataclass(kw_only=True, slots=True)
 class HttpRequest:
     """An outgoing HTTP request, with its timeout and response limits.
@@ -28,15 +24,15 @@ class HttpRequest:
     method: str
     url: str
     headers: Sequence[tuple[str, str]] = ()
-    own: str = ""
+    raw_headers: str = ""
     """Trusted raw header lines with line ends; not validated, and kept on redirects."""
     body: bytes = b""
     timeout: float
-    """Seconds for the whole call: name, connection, TLS, every redirect, the last byte read."""
+    """The timeout in seconds for the whole call, from the DNS lookup to the last byte read."""
     redirects: int = 0
     """Maximum redirects to follow; with 0, a 3xx response is the result."""
     max_body: int = 1_048_576
-    """Body size above which the status alone decides.
+    """The response size above which only the status decides the result.
 
     Up to `response.DISCARD_FACTOR` times as much more is read and discarded.
     """
@@ -45,12 +41,12 @@ class HttpRequest:
     confidential: frozenset[str] = frozenset()
     """Extra headers (lower case) to strip on cross-origin redirects."""
     confidential_body: bool = False
-    """No redirect takes the body to another origin."""
+    """Whether the body contains a secret, so that it must not be redirected to another origin."""
     tls_context: ssl.SSLContext | None = None
-    """The client certificate and trust for the origin of ``url``, and for no other."""
+    """The client certificate and trusted CAs, used only for the origin of ``url``."""
     fresh_connection: bool = False
-    """At most once: a connection of its own, and the request is never written a second time."""
-    may_send: Callable[[], bool] = _always_true
+    """Whether to use a new connection and never resend, as at-most-once delivery requires."""
+    may_send: Callable[[], bool] = lambda: True
     """Checked just before each send.
 
     If false, the call raises `NotSent`; before a resend, it ends with the first failure.
@@ -68,12 +64,12 @@ class EncodedRequest(Struct, frozen=True, gc=False):
     timeout: float
     """The original timeout in seconds."""
     deadline: float
-    """In the loop's time."""
+    """When the call times out, on the event loop's clock."""
     max_body: int
     excerpt: int
     may_send: Callable[[], bool]
     fresh: bool
-    """As ``HttpRequest.fresh_connection``."""
+    """Whether the request needs a new connection and must never be resent."""
 
 
 class HttpOutcome(Struct, gc=False):
@@ -93,16 +89,16 @@ class HttpOutcome(Struct, gc=False):
     """The body was longer than the excerpt."""
     error_kind: FailureKind | None
     error: str | None
-    """One sentence that names host and port; never a path, a query or a header's value."""
+    """The error message. It names host and port, but never a path, query or header value."""
     request_written: bool
-    """A byte of the request was handed to a socket: the receiver may have acted on it."""
+    """Whether any of the request was sent, so that the receiver may have acted on it."""
     timings: Timings
-    """Rounded to the microsecond.
+    """The duration of each phase of the call, rounded to the microsecond.
 
     With redirects or a retry on a new connection, ``dns``, ``connect``, ``proxy`` and ``tls`` are
     sums.  Through a proxy ``dns`` and ``connect`` are about the proxy, and ``proxy`` is the wait
     until it has connected to the target.
-    ``first_byte`` is the wait from the request's write to the first byte of the last answer.
+    ``first_byte`` is the wait from the request's write to the first byte of the last response.
     """
     total_ms: float
     """The total duration."""

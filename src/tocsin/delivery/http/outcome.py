@@ -6,11 +6,11 @@ from tocsin.delivery.http.excerpt import decode_excerpt
 from tocsin.delivery.http.failure import CallFailed, DeadlinePassed, FailureKind
 from tocsin.delivery.http.headers import parse_headers
 from tocsin.delivery.http.message import HttpOutcome
-from tocsin.delivery.http.trace import Trace
+from tocsin.delivery.http.trace import CallTrace
 from tocsin.domain.execution import Timings
 
 
-def failure_outcome(trace: Trace, failure: CallFailed, timeout: float) -> HttpOutcome:
+def failure_outcome(trace: CallTrace, failure: CallFailed, timeout: float) -> HttpOutcome:
     """Build a failed call's outcome; ``timeout`` is in seconds."""
     if isinstance(failure, DeadlinePassed):
         reason = f"no response within {timeout:g}s: {failure.reason}"
@@ -19,7 +19,7 @@ def failure_outcome(trace: Trace, failure: CallFailed, timeout: float) -> HttpOu
 
 
 def build_outcome(
-    trace: Trace, kind: FailureKind | None = None, error: str | None = None
+    trace: CallTrace, kind: FailureKind | None = None, error: str | None = None
 ) -> HttpOutcome:
     """Build a finished call's outcome."""
     total = _seconds_to_ms(perf_counter() - trace.began)

@@ -13,12 +13,12 @@ from tocsin.delivery.http.connection import Connection
 class _OriginState:
     """The pool's state for one scheme, host and port."""
 
-    __slots__ = ("idle", "places", "waiting")
+    __slots__ = ("idle", "slots", "waiting")
 
     def __init__(self) -> None:
         self.idle: list[Connection] = []
-        """A stack, so that rarely used connections expire."""
-        self.places = 0
+        """Idle connections, used as a stack so that rarely needed ones expire."""
+        self.slots = 0
         """Slots used by open, opening and idle connections."""
         self.waiting: deque[tuple[asyncio.Future[Connection | None], bool]] = deque()
 
@@ -42,7 +42,7 @@ class Pool:
         # All idle connections, oldest first, which is the order of expiry and eviction. A plain
         # dict is twice as fast as an OrderedDict here.
         self._idle: dict[Connection, float] = {}
-        self._kept: dict[Connection, float] = {}
+        self._reserved: dict[Connection, float] = {}
         """Idle connections that upcoming calls need. They expire too, but are not evicted."""
         self._on_lost: dict[Connection, Callable[[], None]] = {}
         self._open: set[Connection] = set()
@@ -52,14 +52,14 @@ class Pool:
         self.closed = False
 
     @property
-    def open(self) -> int:
-        """How many connections are open, busy or idle."""
+    def open_count(self) -> int:
+        """The number of open connections, both busy and idle."""
         return len(self._open)
 
     @property
-    def idle(self) -> int:
+    def idle_count(self) -> int:
         """The idle connection count."""
-        return len(self._idle) + len(self._kept)
+        return len(self._idle) + len(self._reserved)
 
     def take(self, key: str) -> Connection | None:
         """Take the origin's most recently used idle connection, or return ``None``."""
@@ -69,7 +69,7 @@ class Pool:
         while origin.idle:
             connection = origin.idle.pop()
             if self._idle.pop(connection, None) is None:
-                usable = self._kept.pop(connection) > monotonic() and connection.is_open
+                usable = self._reserved.pop(connection) > monotonic() and connection.is_open
             else:
                 usable = not connection.lost
             if usable:
@@ -77,37 +77,37 @@ class Pool:
             self._close_connection(connection)
         return None
 
-    def keep(self, key: str, count: int, *, until: float) -> bool:
-        """Protect up to ``count`` connections from eviction; return whether there will be so many.
+    def reserve_connections(self, key: str, count: int, *, until: float) -> bool:
+        """Keep ``count`` connections to an origin open; return whether it has that many.
 
-        ``until`` is a monotonic time. Connections that are busy or being opened count, and idle
-        ones unless they expire earlier.
+        Busy and opening connections are counted, as are idle ones that do not expire before
+        ``until`` (a monotonic time).
         """
         origin = self._origins.get(key)
         if origin is None:
             return False
-        count -= origin.places - len(origin.idle)
+        count -= origin.slots - len(origin.idle)
         for connection in reversed(origin.idle):
             if count <= 0:
                 break
             if self._idle.get(connection, 0.0) > until:
-                self._kept[connection] = self._idle.pop(connection)
-            count -= self._kept.get(connection, 0.0) > until
+                self._reserved[connection] = self._idle.pop(connection)
+            count -= self._reserved.get(connection, 0.0) > until
         return count <= 0
 
     def reserve_spare_slot(self, key: str, opening: int) -> bool:
-        """Reserve capacity for a connection that no call waits for yet, if the pool could keep it.
+        """Reserve capacity for a connection that is opened in advance, if the pool can hold it.
 
         ``opening`` is the number of other such connections that are not yet in the pool.
         """
         return (
             not self.closed
-            and len(self._kept) + opening < self._max_idle
+            and len(self._reserved) + opening < self._max_idle
             and self.reserve_slot(key, fresh=False)
         )
 
     def add_spare(self, connection: Connection, expiry: float, on_lost: Callable[[], None]) -> None:
-        """Take a connection that was never used, and keep it until a monotonic time.
+        """Add a connection that was opened in advance, and keep it until ``expiry`` (monotonic).
 
         ``on_lost`` is called if the peer closes it while it is kept.
         """
@@ -116,7 +116,7 @@ class Pool:
             self._close_connection(connection)
         else:
             self._on_lost[connection] = on_lost
-            self._offer(connection, self._kept, expiry)
+            self._hand_over_or_store(connection, self._reserved, expiry)
 
     def has_connections(self, key: str) -> bool:
         """Whether a connection to an origin is open or being opened."""
@@ -125,25 +125,26 @@ class Pool:
     def reserve_slot(self, key: str, *, fresh: bool) -> bool:
         """Reserve capacity for a new connection to an origin; return whether it succeeded.
 
-        With ``fresh``, an idle connection is evicted if needed.
+        If the origin is at its limit and ``fresh`` is set, an idle connection is closed to make
+        room.
         """
         origin = self._origins.get(key)
         if origin is None:
             origin = self._origins[key] = _OriginState()
-        if origin.places < self._per_origin:
-            origin.places += 1
+        if origin.slots < self._per_origin:
+            origin.slots += 1
             return True
         if fresh and origin.idle:
-            origin.places += 1
+            origin.slots += 1
             self._close_idle_connection(origin.idle[0])
             return True
         return False
 
     async def wait(self, key: str, *, fresh: bool) -> Connection | None:
-        """Wait for capacity at an origin, which must have connections.
+        """Wait until a connection to a busy origin is released or closed.
 
-        Returns a reusable connection (never if ``fresh``), or ``None`` if the caller may open a new
-        one.
+        Returns the connection, or ``None`` if the caller may open a new one (always, with
+        ``fresh``).
         """
         waiter: asyncio.Future[Connection | None] = asyncio.get_running_loop().create_future()
         self._origins[key].waiting.append((waiter, fresh))
@@ -166,14 +167,14 @@ class Pool:
     def release_slot(self, key: str) -> None:
         """Free the capacity reserved for one connection, passing it to a waiting call if any."""
         origin = self._origins[key]
-        origin.places -= 1
+        origin.slots -= 1
         while origin.waiting:
             waiter, _ = origin.waiting.popleft()
             if not waiter.done():
-                origin.places += 1
+                origin.slots += 1
                 waiter.set_result(None)
                 return
-        if not origin.places:
+        if not origin.slots:
             del self._origins[key]
 
     def release(self, connection: Connection) -> None:
@@ -182,10 +183,11 @@ class Pool:
         if self.closed or not connection.reusable or now - connection.opened_at > self._max_age:
             self._close_connection(connection)
         else:
-            self._offer(connection, self._idle, now + self._idle_timeout)
+            self._hand_over_or_store(connection, self._idle, now + self._idle_timeout)
 
-    def _offer(self, connection: Connection, among: dict[Connection, float], expiry: float) -> None:
-        """Pass a connection to a waiting call, or else store it as idle."""
+    def _hand_over_or_store(
+        self, connection: Connection, among: dict[Connection, float], expiry: float
+    ) -> None:
         origin = self._origins[connection.origin]
         while origin.waiting:
             waiter, fresh = origin.waiting.popleft()
@@ -196,7 +198,7 @@ class Pool:
                 else:
                     waiter.set_result(connection)
                 return
-        if len(self._idle) + len(self._kept) >= self._max_idle:
+        if len(self._idle) + len(self._reserved) >= self._max_idle:
             if not self._idle:
                 self._close_connection(connection)
                 return
@@ -209,10 +211,10 @@ class Pool:
     def lost(self, connection: Connection) -> None:
         """Unregister a closed connection."""
         self._open.discard(connection)
-        on_lost, kept = self._on_lost.pop(connection, None), connection in self._kept
-        if kept or connection in self._idle:
+        on_lost, reserved = self._on_lost.pop(connection, None), connection in self._reserved
+        if reserved or connection in self._idle:
             self._close_idle_connection(connection)
-        if kept and on_lost is not None:
+        if reserved and on_lost is not None:
             on_lost()
         if not self._open and self._all_lost is not None and not self._all_lost.done():
             self._all_lost.set_result(None)
@@ -223,7 +225,7 @@ class Pool:
         if self._sweeper is not None:
             self._sweeper.cancel()
             self._sweeper = None
-        for connection in [*self._idle, *self._kept]:
+        for connection in [*self._idle, *self._reserved]:
             self._close_idle_connection(connection)
         for connection in list(self._open):
             connection.close()
@@ -236,9 +238,8 @@ class Pool:
         self.release_slot(connection.origin)
 
     def _close_idle_connection(self, connection: Connection) -> None:
-        """Close an idle connection."""
         if self._idle.pop(connection, None) is None:
-            del self._kept[connection]
+            del self._reserved[connection]
         self._origins[connection.origin].idle.remove(connection)
         self._close_connection(connection)
 
@@ -254,9 +255,9 @@ class Pool:
         self._sweeper, self._sweep_at = None, inf
         now = monotonic()
         expired = [*takewhile(lambda one: self._idle[one] <= now, self._idle)]
-        expired += [one for one, expiry in self._kept.items() if expiry <= now]
+        expired += [one for one, expiry in self._reserved.items() if expiry <= now]
         for connection in expired:
             self._close_idle_connection(connection)
-        following = min((next(iter(self._idle.values()), inf), *self._kept.values()))
+        following = min((next(iter(self._idle.values()), inf), *self._reserved.values()))
         if following < inf:
             self._schedule_idle_cleanup(following)

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Iterable
 from functools import partial
 from heapq import heappop, heappush
-from itertools import product
+from itertools import chain, product
 from math import inf
 from time import monotonic
 
@@ -13,12 +13,14 @@ from msgspec import Struct
 from tocsin.delivery.http.connect import Dialer
 from tocsin.delivery.http.failure import CallFailed
 from tocsin.delivery.http.pool import Pool
-from tocsin.delivery.http.trace import Trace
+from tocsin.delivery.http.trace import CallTrace
 from tocsin.delivery.http.url import Url
 
 MARGIN = 0.6
-"""Seconds before a call at which its connection is begun at the latest: enough for a DNS lookup and
-three round trips to another continent."""
+"""The minimum seconds between opening a connection and its call.
+
+That is enough for a DNS lookup and three round trips to another continent.
+"""
 
 GRACE = 2.0
 """Seconds for which an unused connection waits for a call that is late."""
@@ -30,7 +32,7 @@ An older one might reach the server's idle timeout while the request is on its w
 """
 
 FRESH_LEAD = 1.25
-"""Seconds before its call at which such a connection is begun at the earliest."""
+"""The maximum seconds between opening a single-use connection and its call."""
 
 MIN_LIFETIME = 0.5
 """A connection that the server closes within so many seconds is not replaced."""
@@ -39,7 +41,7 @@ TICK = 0.01
 """Seconds between two batches of new connections."""
 
 MAX_BATCH = 12
-"""The most connections per batch."""
+"""The maximum number of connections that are opened in one batch."""
 
 _HEADROOM = 2.4
 """Planned time as a multiple of the handshakes' CPU time, since connecting and claims take more."""
@@ -52,8 +54,8 @@ That leaves time for a busy machine, and stays within a server's idle timeout of
 """
 
 
-class Demand(Struct, frozen=True, gc=False):
-    """The need for one more connection to an origin at some time."""
+class ConnectionRequest(Struct, frozen=True, gc=False):
+    """A request to have one more connection to an origin open at a given time."""
 
     url: Url
     at: float
@@ -61,29 +63,28 @@ class Demand(Struct, frozen=True, gc=False):
     rank: int
     """The number of connections that the origin needs then, this one included."""
     fresh: bool
-    """Whether the call needs a connection that was never used; ``url`` is from `fresh_url`."""
+    """Whether the call needs a connection that was never used; ``url`` is from `single_use_url`."""
 
 
 class Preconnector:
-    """Opens connections for calls that are due soon, as late as it safely can.
+    """Opens connections shortly before the calls that need them are due.
 
-    Servers close idle connections within seconds. So the work begins only when the time left is
-    just enough for it at the measured cost of a handshake, and is spread over that time. Each
-    origin's first connection precedes all second ones. Nothing is written after the handshake, and
-    failures are left for the call to meet and report.
+    Servers close idle connections within seconds, so handshakes start as late as their measured
+    cost allows, and are spread over the remaining time. Every origin gets one connection before any
+    gets a second. No request is sent, and failures are ignored: the call itself reports them.
     """
 
     def __init__(self, pool: Pool, dialer: Dialer) -> None:
         self._pool = pool
         self._dialer = dialer
-        self._queues: dict[int, list[tuple[bool, int, int, Demand]]] = {}
-        """Unmet demands by tenth of a second, each a heap."""
+        self._queues: dict[int, list[tuple[bool, int, int, ConnectionRequest]]] = {}
+        """Pending connection requests, in one heap per tenth of a second."""
         self._sequence = 0
         self._forecast: set[int] = set()
         """The sequence numbers of the demands that the next forecast replaces."""
         self._opening: set[asyncio.Task[None]] = set()
         self._failed: dict[str, float] = {}
-        """Origins that could not be reached, and until when they are left alone."""
+        """Unreachable origins, each with the time until which it is not tried again."""
         self._timer: asyncio.TimerHandle | None = None
         self._wake_at = inf
         self._duration = 0.0
@@ -91,36 +92,36 @@ class Preconnector:
         self.opened = 0
         """Connections that were opened ahead of a call."""
 
-    def expect(self, demand: Demand) -> None:
-        """Have a connection ready for a call that is certain."""
+    def expect(self, demand: ConnectionRequest) -> None:
+        """Schedule the opening of a connection for a call that this node is certain to make."""
         if self._enqueue(demand):
-            self._wake_in(TICK)
+            self._schedule_batch(TICK)
 
-    def forecast(self, demands: Iterable[Demand]) -> None:
-        """Have connections ready for likely calls, instead of those of the last forecast."""
+    def forecast(self, demands: Iterable[ConnectionRequest]) -> None:
+        """Schedule connections for calls that are likely, replacing the previous forecast."""
         for tenth, queue in tuple(self._queues.items()):
             queue[:] = sorted(entry for entry in queue if entry[2] not in self._forecast)
             if not queue:
                 del self._queues[tenth]
         self._forecast = {self._sequence for demand in demands if self._enqueue(demand)}
         if self._queues:
-            self._wake_in(TICK)
+            self._schedule_batch(TICK)
 
-    def _enqueue(self, demand: Demand) -> bool:
-        if self._pool.closed or self._is_met(demand):
+    def _enqueue(self, demand: ConnectionRequest) -> bool:
+        if self._pool.closed or self._is_satisfied(demand):
             return False
         self._sequence += 1
         queue = self._queues.setdefault(int(demand.at * 10), [])
         heappush(queue, (demand.fresh, demand.rank, self._sequence, demand))
         return True
 
-    def _is_met(self, demand: Demand) -> bool:
+    def _is_satisfied(self, demand: ConnectionRequest) -> bool:
         origin = demand.url.origin
-        return demand.at <= self._failed.get(origin, -inf) or self._pool.keep(
+        return demand.at <= self._failed.get(origin, -inf) or self._pool.reserve_connections(
             origin, demand.rank, until=demand.at
         )
 
-    def _wake_in(self, delay: float) -> None:
+    def _schedule_batch(self, delay: float) -> None:
         wake_at = monotonic() + delay
         if wake_at < self._wake_at:
             if self._timer is not None:
@@ -129,8 +130,9 @@ class Preconnector:
             self._timer = asyncio.get_running_loop().call_later(delay, self._open_batch)
 
     def _open_batch(self) -> None:
-        self._timer, self._wake_at = None, inf
         now = monotonic()
+        ticks = 1 + int(max(0.0, now - self._wake_at) / TICK)
+        self._timer, self._wake_at = None, inf
         handshakes = self._dialer.handshakes
         # A container may have fewer cores than it sees.
         each = _HEADROOM * handshakes.cost / min(2, handshakes.threads)
@@ -148,25 +150,31 @@ class Preconnector:
             needed = max(backlog * each, min(backlog * _SPACING + self._duration, _SPREAD))
             slack = min(slack, tenth / 10 - now - MARGIN - needed)
         if slack <= 0:
-            # One even if the threads are busy, or a burst of cold calls would starve a lone job.
-            room = max(1, MAX_BATCH - handshakes.queued)
-            self._open(min(room, 1 + int(-slack / each)), now)
-        self._wake_in(max(TICK, slack))
+            # One per tick even if the threads are busy, or cold calls would starve a lone job.
+            capacity = max(min(ticks, MAX_BATCH), MAX_BATCH - handshakes.queued)
+            self._open_connections(min(capacity, 1 + int(-slack / each)), now)
+        self._schedule_batch(max(TICK, slack))
 
-    def _open(self, count: int, now: float) -> None:
-        """Begin up to ``count`` connections, the most urgent first."""
+    def _open_connections(self, count: int, now: float) -> None:
+        """Start opening up to ``count`` connections, the most urgent first."""
+        queues = self._queues.values()
+        soon = [queue for queue in queues if queue and queue[0][-1].at - now <= 2 * MARGIN]
+        # A burst begins early. A lone call that precedes it must not, or its server would close
+        # the idle connection just before the call.
+        bursts = [queue for queue in queues if len(queue) > MAX_BATCH]
         # First connections that are due soon precede further ones that are due sooner.
-        for first_only, queue in product((True, False), self._queues.values()):
+        order = chain(product([True], soon), product([False], chain(soon, bursts, queues)))
+        for first_only, queue in order:
             while queue and count:
                 demand = queue[0][-1]
                 if demand.fresh and demand.at - now > FRESH_LEAD:
                     break
-                if first_only and (demand.rank > 1 or demand.at - now > 2 * MARGIN):
+                if first_only and demand.rank > 1:
                     break
                 heappop(queue)
                 if (
                     demand.at > now
-                    and not self._is_met(demand)
+                    and not self._is_satisfied(demand)
                     and self._pool.reserve_spare_slot(demand.url.origin, len(self._opening))
                 ):
                     count -= 1
@@ -174,12 +182,14 @@ class Preconnector:
                     self._opening.add(task)
                     task.add_done_callback(self._opening.discard)
 
-    async def _connect(self, demand: Demand) -> None:
+    async def _connect(self, demand: ConnectionRequest) -> None:
         url, began = demand.url, monotonic()
         # Soon after the calls have begun, they need the slot for a connection of their own.
         deadline = asyncio.get_running_loop().time() + demand.at - began + MARGIN
         try:
-            connection = await self._dialer.dial(url, Trace(), deadline=deadline, owner=self._pool)
+            connection = await self._dialer.dial(
+                url, CallTrace(), deadline=deadline, owner=self._pool
+            )
         except BaseException as error:
             self._failed[url.origin] = demand.at + TICK
             self._pool.release_slot(url.origin)
@@ -189,17 +199,17 @@ class Preconnector:
         self.opened += 1
         self._duration += (monotonic() - began - self._duration) / 4
         expiry = began + FRESH_AGE if demand.fresh else demand.at + GRACE
-        self._pool.add_spare(connection, expiry, partial(self._replace, demand, monotonic()))
+        self._pool.add_spare(connection, expiry, partial(self._replace_closed, demand, monotonic()))
 
-    def _replace(self, demand: Demand, opened_at: float) -> None:
-        """Open another connection for one that the server has closed, unless it does so at once."""
+    def _replace_closed(self, demand: ConnectionRequest, opened_at: float) -> None:
+        """Reopen a connection that the server closed, unless it was closed almost immediately."""
         if monotonic() - opened_at > MIN_LIFETIME:
             self.expect(demand)
         else:
             self._failed[demand.url.origin] = demand.at + TICK
 
     async def close(self) -> None:
-        """Drop all demands, and wait for the connections that the closed dialer has cancelled."""
+        """Discard pending requests, and wait for the connection attempts in progress to end."""
         if self._timer is not None:
             self._timer.cancel()
         self._queues.clear()

@@ -42,7 +42,7 @@ class RequestHop(NamedTuple):
 
 
 def to_redirect_step(step: RequestHop, status: int | None) -> RedirectStep:
-    """Convert a request and its response status to a history entry."""
+    """Build the record of one request in a redirect chain, with its response status."""
     url = step.url
     path, query, _ = url.target.partition("?")
     return RedirectStep(
@@ -62,7 +62,7 @@ def build_redirect_request(step: RequestHop, status: int, location: str | None) 
     """
     if not location:
         raise CallFailed(
-            "redirect", f"{step.url.place} redirects ({status}) but does not say where"
+            "redirect", f"{step.url.label} redirects ({status}) without a Location header"
         )
     try:
         text = urljoin(step.text, location)
@@ -70,11 +70,11 @@ def build_redirect_request(step: RequestHop, status: int, location: str | None) 
     except (CallFailed, ValueError):
         raise CallFailed(
             "redirect",
-            f"{step.url.place} redirects ({status}) to something that is not a valid URL",
+            f"{step.url.label} redirects ({status}) to an invalid URL",
         ) from None
     if step.url.tls and not url.tls:
         raise CallFailed(
-            "redirect", f"{step.url.place} redirects ({status}) from https to http; not followed"
+            "redirect", f"{step.url.label} redirects ({status}) from https to http; not followed"
         )
     method, headers, body = step.method, step.headers, step.body
     if (status in _REWRITES_POST and method == "POST") or (
@@ -86,8 +86,8 @@ def build_redirect_request(step: RequestHop, status: int, location: str | None) 
         if body and step.confidential_body:
             raise CallFailed(
                 "redirect",
-                f"{step.url.place} redirects ({status}) to {url.place}, and the body, which holds "
-                "a secret, is not taken there",
+                f"{step.url.label} redirects ({status}) to {url.label}; not followed, because the "
+                "body contains a secret",
             )
         headers = _remove_headers(headers, _CONFIDENTIAL | step.confidential)
         headers = [(name, value) for name, value in headers if not _CREDENTIAL_HEADER.search(name)]

@@ -22,7 +22,6 @@ class Resolver(Protocol):
         An IPv6 address may carry its scope (``fe80::1%eth0``). Raises `OSError` (`socket.gaierror`)
         if the host has no address. On cancellation the lookup continues in the background.
         """
-        ...
 
 
 class SystemResolver:
@@ -47,19 +46,19 @@ class SystemResolver:
         cached = self._cache.get(host)
         if cached is not None and cached[0] > monotonic():
             return cached[1]
-        asked = self._pending.get(host)
-        if asked is None:
-            asked = self._pending[host] = asyncio.ensure_future(self._lookup_in_thread(host))
-            asked.add_done_callback(lambda done: self._cache_result(host, done))
+        lookup = self._pending.get(host)
+        if lookup is None:
+            lookup = self._pending[host] = asyncio.ensure_future(self._lookup_in_thread(host))
+            lookup.add_done_callback(lambda done: self._cache_result(host, done))
         # One cancelled waiter must not cancel the shared lookup.
-        return await asyncio.shield(asked)
+        return await asyncio.shield(lookup)
 
     async def _lookup_in_thread(self, host: str) -> Sequence[str]:
         async with self._threads:
             loop = asyncio.get_running_loop()
             response: asyncio.Future[Sequence[str]] = loop.create_future()
 
-            def settle(addresses: Sequence[str], error: Exception | None) -> None:
+            def set_result(addresses: Sequence[str], error: Exception | None) -> None:
                 if response.done():
                     return
                 if error is not None:
@@ -67,7 +66,7 @@ class SystemResolver:
                 else:
                     response.set_result(addresses)
 
-            def work() -> None:
+            def run_lookup() -> None:
                 addresses: Sequence[str] = ()
                 problem: Exception | None = None
                 try:
@@ -75,12 +74,12 @@ class SystemResolver:
                 except Exception as error:  # noqa: BLE001 - it is raised again, in the loop
                     problem = error
                 with suppress(RuntimeError):  # the loop is closed: nobody waits any more
-                    loop.call_soon_threadsafe(settle, addresses, problem)
+                    loop.call_soon_threadsafe(set_result, addresses, problem)
 
             try:
-                threading.Thread(target=work, name=f"resolve {host}", daemon=True).start()
+                threading.Thread(target=run_lookup, name=f"resolve {host}", daemon=True).start()
             except RuntimeError as error:
-                raise OSError("the system gives no thread to ask with") from error
+                raise OSError("no thread is available for the lookup") from error
             return await response
 
     def _cache_result(self, host: str, done: asyncio.Future[Sequence[str]]) -> None:
@@ -96,20 +95,20 @@ class SystemResolver:
 
     async def close(self) -> None:
         """Cancel pending lookups; their threads exit by themselves."""
-        asked = list(self._pending.values())
-        for question in asked:
-            question.cancel()
-        await asyncio.gather(*asked, return_exceptions=True)
+        lookup = list(self._pending.values())
+        for future in lookup:
+            future.cancel()
+        await asyncio.gather(*lookup, return_exceptions=True)
 
 
 def _getaddrinfo(host: str) -> Sequence[str]:
     # As bytes: a str would be put through the IDNA codec, which has errors of its own.
     found = socket.getaddrinfo(host.encode("ascii"), None, type=socket.SOCK_STREAM)
     addresses = []
-    for family, _, _, _, place in found:
-        address = str(place[0])
+    for family, _, _, _, sockaddr in found:
+        address = str(sockaddr[0])
         # getaddrinfo gives the scope of a link-local address beside it, not always in it.
-        if family == socket.AF_INET6 and len(place) == 4 and place[3] and "%" not in address:
-            address = f"{address}%{place[3]}"
+        if family == socket.AF_INET6 and len(sockaddr) == 4 and sockaddr[3] and "%" not in address:
+            address = f"{address}%{sockaddr[3]}"
         addresses.append(address)
     return list(dict.fromkeys(addresses))[:_MAX_ADDRESSES]

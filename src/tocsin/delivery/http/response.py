@@ -31,7 +31,7 @@ _NONE: list[tuple[bytes, bytes]] = []
 
 
 class CachedHeaders(Struct, frozen=True, gc=False):
-    """The parse result of a header section."""
+    """A response's parsed status and headers, cached for responses with identical headers."""
 
     status: int
     keep_alive: bool
@@ -48,20 +48,20 @@ class HeaderCache:
     ten times faster than parsing.
     """
 
-    __slots__ = ("_known", "get")
+    __slots__ = ("_cache", "get")
 
     def __init__(self) -> None:
-        self._known: dict[bytes, CachedHeaders] = {}
-        self.get = self._known.get
+        self._cache: dict[bytes, CachedHeaders] = {}
+        self.get = self._cache.get
 
     def __len__(self) -> int:
-        return len(self._known)
+        return len(self._cache)
 
     def add(self, section: bytes, found: CachedHeaders) -> None:
         """Cache a parsed block of headers, clearing the cache first if it is full."""
-        if len(self._known) >= MAX_CACHED_SECTIONS:
-            self._known.clear()
-        self._known[section] = found
+        if len(self._cache) >= MAX_CACHED_SECTIONS:
+            self._cache.clear()
+        self._cache[section] = found
 
 
 class ResponseReader:
@@ -72,10 +72,10 @@ class ResponseReader:
     """
 
     __slots__ = (
-        "_barren",
+        "_cache",
         "_excerpt",
-        "_known",
         "_max_body",
+        "_non_body_bytes",
         "_parser",
         "_raw",
         "_to_head",
@@ -91,11 +91,11 @@ class ResponseReader:
         "surplus",
     )
 
-    def __init__(self, known: HeaderCache | None = None) -> None:
-        """Create a reader; ``known`` is an optional cache of parsed headers."""
+    def __init__(self, cache: HeaderCache | None = None) -> None:
+        """Create a reader; ``cache`` is an optional cache of parsed headers."""
         self._parser: httptools.HttpResponseParser | TolerantParser
         self._parser = httptools.HttpResponseParser(self)
-        self._known = known
+        self._cache = cache
         self.surplus = False
         """Whether unexpected bytes arrived, which rules out reuse."""
         self.begin(to_head=False, max_body=0, excerpt=0)
@@ -117,7 +117,7 @@ class ResponseReader:
         self._excerpt = excerpt
         self.body = b""
         """The kept start of the body."""
-        self._barren = 0
+        self._non_body_bytes = 0
         self._raw: bytes | None = b""
         """The bytes so far, for a lenient reparse; ``None`` if already reparsed or too long."""
 
@@ -145,11 +145,11 @@ class ResponseReader:
         if self.first_byte_at:
             return self._feed_parser(data)
         self.first_byte_at = perf_counter()
-        known = self._known
-        if known is None or self._to_head or len(data) > MAX_LOOKUP_BYTES:
+        cache = self._cache
+        if cache is None or self._to_head or len(data) > MAX_LOOKUP_BYTES:
             return self._feed_parser(data)
         section, ending, body = data.partition(b"\r\n\r\n")
-        found = known.get(section)
+        found = cache.get(section)
         if found is None:
             complete = self._feed_parser(data)
             # Cache only if the rest is exactly the body, so the headers determine its length.
@@ -161,7 +161,7 @@ class ResponseReader:
                 and len(section) <= MAX_CACHED_BYTES
             ):
                 self.section = parse_headers(self.headers)
-                known.add(
+                cache.add(
                     section,
                     CachedHeaders(
                         self.status, self.keep_alive, self.size, self.headers, self.section
@@ -182,7 +182,7 @@ class ResponseReader:
         return True
 
     def _feed_parser(self, data: bytes) -> bool:
-        self._barren += len(data)
+        self._non_body_bytes += len(data)
         try:
             self._parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade) as error:
@@ -198,7 +198,7 @@ class ResponseReader:
             if self._raw:
                 self._raw = b""
             return True
-        if self._barren > MAX_NON_BODY_BYTES:
+        if self._non_body_bytes > MAX_NON_BODY_BYTES:
             raise _headers_too_large_error()
         if self._raw is not None:
             fits = len(self._raw) + len(data) <= MAX_NON_BODY_BYTES
@@ -206,13 +206,12 @@ class ResponseReader:
         return False
 
     def _reparse_leniently(self, error: Exception, data: bytes) -> None:
-        """Parse the response again with the tolerant parser."""
         if self._raw is None or self.status == 101 or isinstance(error.__context__, CallFailed):
             raise self._translate_parser_error(error, data) from None
         whole, first_byte_at = self._raw + data, self.first_byte_at
         self.begin(to_head=self._to_head, max_body=self._max_body, excerpt=self._excerpt)
         self.first_byte_at = first_byte_at
-        self._barren = len(whole)
+        self._non_body_bytes = len(whole)
         self._raw = None
         self._parser = TolerantParser(self)
         try:
@@ -221,7 +220,7 @@ class ResponseReader:
             raise self._translate_parser_error(worse, whole) from None
 
     def end(self) -> bool:
-        """Handle EOF; return whether the response is complete."""
+        """Handle the end of the connection; return whether the response is complete."""
         if self.status < 200 or self.complete:
             return self.complete
         # Several headers are one with commas; the last coding decides, as for the parser.
@@ -239,7 +238,7 @@ class ResponseReader:
         if self.status == 101:
             return CallFailed("protocol", "the response switches to another protocol")
         if not self.status and data.startswith(TLS_ALERT):
-            return CallFailed("protocol", "the peer speaks TLS there; call it with https://")
+            return CallFailed("protocol", "the server uses TLS on this port; use https://")
         return CallFailed("protocol", f"the response is not valid HTTP/1.1 ({error})")
 
     # Parser callbacks.
@@ -266,7 +265,7 @@ class ResponseReader:
         if status < 100:
             raise CallFailed("protocol", f"the response has the status {status}")
         headers = self.headers
-        if self._barren > MAX_NON_BODY_BYTES and (
+        if self._non_body_bytes > MAX_NON_BODY_BYTES and (
             sum(len(name) + len(value) for name, value in headers) > MAX_NON_BODY_BYTES
         ):
             raise _headers_too_large_error()
@@ -283,7 +282,7 @@ class ResponseReader:
         if self.complete:
             self.surplus = True
             return
-        self._barren = 0
+        self._non_body_bytes = 0
         self.size += len(data)
         capacity = self._excerpt - len(self.body)
         if capacity > 0:

@@ -5,10 +5,10 @@ from collections import OrderedDict
 from typing import Any
 
 _MAX_SESSIONS = 4_096
-"""About 8 KiB each."""
+"""The maximum number of cached TLS sessions, which take about 8 KiB each."""
 
 _MAX_UNREAD = 1_024
-"""Each keeps the 32 KiB of its connection."""
+"""The maximum connections whose session is not cached yet; each holds 32 KiB until then."""
 
 _EXPIRED, _NOT_YET, _SELF_SIGNED, _SELF_SIGNED_ROOT, _UNKNOWN_ISSUER = 10, 9, 18, 19, 20
 _REMEDIES = {
@@ -20,10 +20,10 @@ _REMEDIES = {
 }
 
 _ALERTS = {
-    "SSLV3_ALERT_HANDSHAKE_FAILURE": "no cipher in common, or it demands a client certificate",
-    "TLSV13_ALERT_CERTIFICATE_REQUIRED": "it demands a client certificate, and there is none",
-    "TLSV1_ALERT_PROTOCOL_VERSION": "it speaks neither TLS 1.2 nor 1.3",
-    "UNSUPPORTED_PROTOCOL": "it speaks neither TLS 1.2 nor 1.3",
+    "SSLV3_ALERT_HANDSHAKE_FAILURE": "no cipher in common, or it requires a client certificate",
+    "TLSV13_ALERT_CERTIFICATE_REQUIRED": "it requires a client certificate",
+    "TLSV1_ALERT_PROTOCOL_VERSION": "it supports neither TLS 1.2 nor 1.3",
+    "UNSUPPORTED_PROTOCOL": "it supports neither TLS 1.2 nor 1.3",
 }
 
 
@@ -67,8 +67,8 @@ class ResumingContext(ssl.SSLContext):
                 self._sessions.move_to_end(server_hostname)
         return super().wrap_bio(incoming, outgoing, server_side, server_hostname, session)
 
-    def remember(self, tls: ssl.SSLObject) -> bool:
-        """Note a connection whose session is worth caching; return whether it is.
+    def remember_session(self, tls: ssl.SSLObject) -> bool:
+        """Queue a connection's TLS session for caching; return whether it was queued.
 
         Reading a session takes 0.4 ms, so that is left to `read_next_session` or to the host's next
         handshake. Resumed sessions are skipped, since the cached session stays valid.
@@ -80,7 +80,7 @@ class ResumingContext(ssl.SSLContext):
         return True
 
     def read_next_session(self) -> bool:
-        """Cache the session of one noted connection; return whether more are waiting."""
+        """Cache the TLS session of the next queued connection; return whether more are queued."""
         if self._unread:
             self._read_session(next(iter(self._unread)))
         return bool(self._unread)
@@ -94,7 +94,7 @@ class ResumingContext(ssl.SSLContext):
         if len(self._sessions) > _MAX_SESSIONS:
             self._sessions.popitem(last=False)
 
-    def forget(self, host: str) -> None:
+    def forget_session(self, host: str) -> None:
         """Drop a host's cached session."""
         self._sessions.pop(host, None)
         self._unread.pop(host, None)
@@ -107,20 +107,20 @@ def system_context() -> ResumingContext:
     return context
 
 
-def describe_handshake_error(error: ssl.SSLError, place: str) -> str:
+def describe_handshake_error(error: ssl.SSLError, endpoint: str) -> str:
     """Return the error message, with a suggested fix, for a failed TLS handshake with a host."""
     if isinstance(error, ssl.SSLCertVerificationError):
-        what = f"the certificate of {place} is not accepted: {error.verify_message.rstrip('.')}"
+        what = f"the certificate of {endpoint} is not accepted: {error.verify_message.rstrip('.')}"
         remedy = _REMEDIES.get(error.verify_code)
         return f"{what}; {remedy}" if remedy else what
     if error.reason in {"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "PACKET_LENGTH_TOO_LONG"}:
-        return f"{place} does not speak TLS; call it with http://, or at its TLS port"
-    return f"the TLS handshake with {place} failed: {describe_ssl_error(error)}"
+        return f"{endpoint} does not use TLS; use http://, or its TLS port"
+    return f"the TLS handshake with {endpoint} failed: {describe_ssl_error(error)}"
 
 
 def describe_ssl_error(error: ssl.SSLError) -> str:
     """Return a readable message for an OpenSSL error or a TLS alert from the peer."""
     reason: Any = error.reason
-    words = str(reason or type(error).__name__).lower().replace("_", " ")
+    text = str(reason or type(error).__name__).lower().replace("_", " ")
     meaning = _ALERTS.get(reason)
-    return f"{words}; {meaning}" if meaning else words
+    return f"{text}; {meaning}" if meaning else text

@@ -1,4 +1,4 @@
-"""TLS over a connection's bytes, with handshakes in worker threads.
+"""Client-side TLS that computes handshakes in worker threads.
 
 asyncio's TLS transport computes handshakes on the event loop, where each delays all other calls by
 milliseconds, and gives each connection a buffer of 256 KiB.
@@ -21,13 +21,17 @@ _RECORD = 16_384
 _MAX_THREADS = 4
 
 _SESSION_DELAY = 5.0
+_SESSION_RETRY = 0.2
 _SESSION_INTERVAL = 0.004
 """Reading a session blocks the event loop for 0.4 ms, so it waits until a burst is over, and is
-then spread out. Both are seconds."""
+then spread out. All are seconds."""
+
+_BUSY_LAG = 0.003
+"""A timer that is later than this shows a busy event loop."""
 
 
-class Handshakes:
-    """Computes the handshakes of one client, and keeps track of their cost."""
+class HandshakeRunner:
+    """Runs TLS handshakes in worker threads, and measures their CPU cost."""
 
     def __init__(self) -> None:
         self.threads = min(_MAX_THREADS, os.cpu_count() or 1)
@@ -42,7 +46,7 @@ class Handshakes:
         self._unread: dict[ResumingContext, None] = {}
         self._reader: asyncio.TimerHandle | None = None
 
-    async def compute(self, step: Callable[[], bool]) -> bool:
+    async def run_step(self, step: Callable[[], bool]) -> bool:
         """Run a step of a handshake in a thread, where OpenSSL does not hold the GIL."""
         try:
             computed = asyncio.get_running_loop().run_in_executor(self._executor, step)
@@ -54,26 +58,29 @@ class Handshakes:
         finally:
             self.queued -= 1
 
-    def completed(self, *, resumed: bool, seconds: float) -> None:
-        """Count a handshake that took this much CPU time."""
+    def record_handshake(self, *, resumed: bool, seconds: float) -> None:
+        """Count a completed handshake, and update the average CPU time per handshake."""
         self.resumed += resumed
         self.full += not resumed
         self.cost += (seconds - self.cost) / min(16, self.full + self.resumed)
 
-    def remember(self, tls: ssl.SSLObject) -> None:
-        """Keep a connection's session for later connections to its host."""
+    def remember_session(self, tls: ssl.SSLObject) -> None:
+        """Cache a connection's TLS session, so that later connections to its host can resume it."""
         context = tls.context
-        if isinstance(context, ResumingContext) and context.remember(tls):
+        if isinstance(context, ResumingContext) and context.remember_session(tls):
             self._unread[context] = None
             self._schedule_session_read(_SESSION_DELAY)
 
     def _schedule_session_read(self, delay: float) -> None:
         if self._reader is None and self._unread:
             loop = asyncio.get_running_loop()
-            self._reader = loop.call_later(delay, self._read_session)
+            self._reader = loop.call_later(delay, self._read_session, loop.time() + delay)
 
-    def _read_session(self) -> None:
+    def _read_session(self, due: float) -> None:
         self._reader = None
+        if asyncio.get_running_loop().time() - due > _BUSY_LAG:
+            self._schedule_session_read(_SESSION_RETRY)
+            return
         context = next(iter(self._unread))
         if not context.read_next_session():
             del self._unread[context]
@@ -109,7 +116,7 @@ class TlsStream:
         transport: asyncio.Transport,
         context: ssl.SSLContext,
         name: str,
-        handshakes: Handshakes,
+        handshakes: HandshakeRunner,
     ) -> None:
         self._transport = transport
         self._handshakes = handshakes
@@ -134,7 +141,7 @@ class TlsStream:
         """
         inbox = self._inbox
         assert inbox is not None  # noqa: S101 - called once
-        while not await self._handshakes.compute(self._step):
+        while not await self._handshakes.run_step(self._handshake_step):
             self._flush()
             if not inbox and self._lost is None:
                 self._arrived = asyncio.get_running_loop().create_future()
@@ -145,10 +152,10 @@ class TlsStream:
             inbox.clear()
         self._flush()
         self._inbox = self._arrived = None
-        self._handshakes.completed(resumed=bool(self._tls.session_reused), seconds=self._cpu)
+        self._handshakes.record_handshake(resumed=bool(self._tls.session_reused), seconds=self._cpu)
         return self._incoming.read() + b"".join(inbox)
 
-    def _step(self) -> bool:
+    def _handshake_step(self) -> bool:
         began = thread_time()
         try:
             self._tls.do_handshake()
@@ -158,7 +165,7 @@ class TlsStream:
             self._cpu += thread_time() - began
         return True
 
-    def ended(self, error: Exception | None) -> None:
+    def connection_lost(self, error: Exception | None) -> None:
         """Fail a handshake that needs more bytes, because the connection has ended."""
         if self._inbox is not None and self._lost is None:
             self._lost = error if isinstance(error, OSError) else ConnectionResetError()
@@ -169,7 +176,7 @@ class TlsStream:
             self._arrived.set_result(None)
 
     def receive(self, data: bytes) -> bytes:
-        """Return the plain text that these bytes complete; may set `error` or `close_notify`."""
+        """Return the decrypted data that is complete so far; may set `error` or `close_notify`."""
         if self._inbox is not None:
             self._inbox.append(data)
             self._wake()
@@ -182,7 +189,7 @@ class TlsStream:
         if not self._remembered and self.error is None:
             # TLS 1.3 sends the session ticket after the handshake, and first.
             self._remembered = True
-            self._handshakes.remember(self._tls)
+            self._handshakes.remember_session(self._tls)
             # This sends nothing, and frees the 16 KiB that OpenSSL allocates on reading a ticket.
             with suppress(ssl.SSLError):
                 self._tls.write(b"")

@@ -58,17 +58,25 @@ class TolerantParser:
     framing is then ambiguous, so the connection is never reused.
     """
 
-    __slots__ = ("_left", "_lines", "_listener", "_more", "_next", "_searched", "_status")
+    __slots__ = (
+        "_body_remaining",
+        "_buffer",
+        "_lines",
+        "_listener",
+        "_next",
+        "_searched",
+        "_status",
+    )
 
     def __init__(self, listener: ParserCallbacks) -> None:
         self._listener = listener
-        self._left = bytearray()
+        self._buffer = bytearray()
         """Unparsed input."""
         self._searched = 0
         """Bytes searched for a line end."""
         self._lines: list[bytes] = []
         """The unfolded header lines."""
-        self._more = 0
+        self._body_remaining = 0
         """How many bytes follow that belong to the body."""
         self._next = _ParserState.SECTION
         self._status = 0
@@ -83,10 +91,10 @@ class TolerantParser:
 
     def feed_data(self, data: bytes) -> None:
         """Parse response bytes; raise ``HttpParserError`` if even lenient parsing fails."""
-        left = self._left
+        left = self._buffer
         left += data
         while left and not self._listener.complete:
-            if self._more:
+            if self._body_remaining:
                 self._read_body()
                 continue
             end = left.find(b"\n", self._searched)
@@ -114,11 +122,11 @@ class TolerantParser:
                 raise _chunk_too_long_error()
 
     def _read_body(self) -> None:
-        chunk = bytes(self._left[: self._more])
-        del self._left[: len(chunk)]
-        self._more -= len(chunk)
+        chunk = bytes(self._buffer[: self._body_remaining])
+        del self._buffer[: len(chunk)]
+        self._body_remaining -= len(chunk)
         self._listener.on_body(chunk)
-        if not self._more and self._next is _ParserState.NOTHING:
+        if not self._body_remaining and self._next is _ParserState.NOTHING:
             self._listener.on_message_complete()
 
     def _read_line(self, line: bytes) -> None:
@@ -132,8 +140,10 @@ class TolerantParser:
             case _ParserState.SECTION if self._lines:
                 self._finish_headers()
             case _ParserState.CHUNK_SIZE:
-                self._more = _parse_chunk_size(line)
-                self._next = _ParserState.CHUNK_END if self._more else _ParserState.TRAILER
+                self._body_remaining = _parse_chunk_size(line)
+                self._next = (
+                    _ParserState.CHUNK_END if self._body_remaining else _ParserState.TRAILER
+                )
             case _ParserState.CHUNK_END:
                 if line:
                     raise _chunk_too_long_error()
@@ -168,7 +178,7 @@ class TolerantParser:
             self._next = _ParserState.CHUNK_SIZE
         else:
             self._next = _ParserState.NOTHING
-            self._more = _MAX_LENGTH if length is None else length
+            self._body_remaining = _MAX_LENGTH if length is None else length
 
 
 def _parse_status_line(line: bytes) -> int:
@@ -197,9 +207,9 @@ def _parse_header_lines(lines: Sequence[bytes]) -> Iterator[tuple[bytes, bytes]]
         yield name.strip(), value.replace(b"\r", b" ").strip()
 
 
-def _header_values(headers: Sequence[tuple[bytes, bytes]], wanted: bytes) -> list[bytes]:
+def _header_values(headers: Sequence[tuple[bytes, bytes]], header: bytes) -> list[bytes]:
     """Return the comma-separated values of all headers with the given name, in lower case."""
-    joined = b",".join(value for name, value in headers if name.lower() == wanted)
+    joined = b",".join(value for name, value in headers if name.lower() == header)
     return [element for one in joined.lower().split(b",") if (element := one.strip())]
 
 
@@ -208,6 +218,6 @@ def _parse_content_length(headers: Sequence[tuple[bytes, bytes]]) -> int | None:
     found = [_NUMBER.match(one) for one in _header_values(headers, b"content-length")]
     lengths = {int(one[1][:20]) for one in found if one is not None}
     if len(lengths) > 1 or None in found:
-        raise HttpParserError("the lengths of the body contradict each other, or are no numbers")
+        raise HttpParserError("the Content-Length headers conflict or are invalid")
     length = lengths.pop() if lengths else None
     return None if length is None or length > _MAX_LENGTH else length

@@ -20,8 +20,8 @@ class ConnectTimings:
         """The current phase, for timeout messages."""
 
 
-class Trace:
-    """A call's progress, timed by ``perf_counter``."""
+class CallTrace:
+    """The progress and timings of one outgoing HTTP call, measured with ``perf_counter``."""
 
     __slots__ = ("began", "opening", "reader", "redirected_after", "written", "written_at")
 

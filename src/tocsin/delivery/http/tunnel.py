@@ -23,7 +23,7 @@ async def open_tunnel(
     On `CallFailed` or cancellation the connection is closed.
     """
     if connection.lost:
-        raise _tunnel_error(proxy, url, "it speaks before it is asked, or closed the connection")
+        raise _tunnel_error(proxy, url, "it sent data before the request, or closed the connection")
     tunnel = _Tunnel(transport, connection)
     try:
         transport.set_protocol(tunnel)
@@ -40,7 +40,7 @@ async def open_tunnel(
                 proxy, url, "it sent more than the head of a response to CONNECT", "protocol"
             )
     except BaseException:
-        connection.drop()
+        connection.abort_unused()
         if tunnel.responded.done() and not tunnel.responded.cancelled():
             tunnel.responded.exception()  # Mark the exception as retrieved.
         raise
@@ -63,7 +63,7 @@ class _Tunnel(asyncio.Protocol):
             return
         if not self.reader.first_byte_at and data.startswith(TLS_ALERT):
             self.responded.set_exception(
-                CallFailed("protocol", "it speaks TLS; only proxies in plain text can be used")
+                CallFailed("protocol", "it uses TLS; only plain HTTP proxies are supported")
             )
             return
         try:
@@ -104,7 +104,6 @@ def _build_connect_request(url: Url, proxy: Proxy, user_agent: str) -> bytes:
 
 
 def _status_error(proxy: Proxy, url: Url, reader: ResponseReader) -> CallFailed:
-    """Build the error for a proxy's non-2xx response to CONNECT."""
     status = reader.status
     try:
         response = f"{status} {HTTPStatus(status).phrase}"
@@ -114,29 +113,31 @@ def _status_error(proxy: Proxy, url: Url, reader: ResponseReader) -> CallFailed:
     match status:
         case 403:
             kind = "blocked"
-            why = f"it forbids that ({response})"
+            reason = f"it forbids the connection ({response})"
             if url.port != 443:
-                why += "; many proxies allow tunnels to port 443 only"
+                reason += "; many proxies allow tunnels to port 443 only"
         case 405 | 501:
-            why = f"it does not do tunnels ({response})"
+            reason = f"it does not support tunnels ({response})"
         case 407:
-            why = _describe_proxy_auth_failure(proxy, reader, response)
+            reason = _describe_proxy_auth_failure(proxy, reader, response)
         case 502 | 503 | 504:
-            why = f"it cannot reach it ({response})"
+            reason = f"it cannot reach the target ({response})"
         case _:
-            why = f"it answers {response}"
-    return _tunnel_error(proxy, url, why, kind)
+            reason = f"it returned {response}"
+    return _tunnel_error(proxy, url, reason, kind)
 
 
 def _describe_proxy_auth_failure(proxy: Proxy, reader: ResponseReader, response: str) -> str:
     challenges = [value for name, value in reader.headers if name.lower() == b"proxy-authenticate"]
     schemes = [found[0].decode() for value in challenges if (found := _SCHEME.match(value))]
     if schemes and not any(scheme.lower() == "basic" for scheme in schemes):
-        return f"it asks for {', '.join(schemes[:5])} ({response}), and only Basic is spoken here"
+        return f"it asks for {', '.join(schemes[:5])} ({response}), but only Basic is supported"
     if proxy.authorization is None:
-        return f"it asks for credentials ({response}); TOCSIN_PROXY can hold them"
+        return f"it asks for credentials ({response}); add them to TOCSIN_PROXY"
     return f"it does not accept the credentials in TOCSIN_PROXY ({response})"
 
 
-def _tunnel_error(proxy: Proxy, url: Url, why: str, kind: FailureKind = "connection") -> CallFailed:
-    return CallFailed(kind, f"no way through {proxy.place} to {url.place}: {why}")
+def _tunnel_error(
+    proxy: Proxy, url: Url, reason: str, kind: FailureKind = "connection"
+) -> CallFailed:
+    return CallFailed(kind, f"cannot connect through {proxy.label} to {url.label}: {reason}")

@@ -47,16 +47,16 @@ class RequestHead(Struct, frozen=True, gc=False):
 
 
 class RequestWriter:
-    """Serializes request heads with the default headers."""
+    """Serializes the request line and headers of HTTP requests, adding the default headers."""
 
     def __init__(self, user_agent: str) -> None:
-        self._own = (
+        self._defaults = (
             (_USER_AGENT, f"User-Agent: {user_agent}\r\n"),
             (_ACCEPT, "Accept: */*\r\n"),
             # A compressed excerpt would be unreadable.
             (_ACCEPT_ENCODING, "Accept-Encoding: identity\r\n"),
         )
-        self._all_own = "".join(line for _, line in self._own)
+        self._all_defaults = "".join(line for _, line in self._defaults)
 
     def start(
         self, method: str, url: Url, headers: Sequence[tuple[str, str]], *, last: bool = False
@@ -68,34 +68,34 @@ class RequestWriter:
         """
         _check_method(method)
         lines = []
-        given = 0
+        overridden = 0
         for name, value in headers:
             prefix, override = _prepare_header_name(name)
-            if given & override & _HOST:
+            if overridden & override & _HOST:
                 raise CallFailed("protocol", "the header Host is given twice; keep one")
-            given |= override
+            overridden |= override
             lines.append(prefix + value)
         # isprintable() is the cheap test that nearly every request passes; what fails it (a tab,
         # an exotic space) is looked at closely.
         if not "".join(lines).isprintable():
             _check_header_values(headers)
         lines.append("")
-        if given & _HOST:
+        if overridden & _HOST:
             begin = f"{method} {url.target} HTTP/1.1\r\n"
         else:
             begin = method + url.request_tail
-        own = (
-            "".join(line for flag, line in self._own if not given & flag)
-            if given
-            else self._all_own
+        defaults = (
+            "".join(line for flag, line in self._defaults if not overridden & flag)
+            if overridden
+            else self._all_defaults
         )
         if last:
-            own += "Connection: close\r\n"
+            defaults += "Connection: close\r\n"
         try:
-            return (begin + own + "\r\n".join(lines)).encode()
+            return (begin + defaults + "\r\n".join(lines)).encode()
         except UnicodeEncodeError:
             raise CallFailed(
-                "protocol", "a header value holds half of a surrogate pair; remove it"
+                "protocol", "a header value contains an unpaired surrogate; remove it"
             ) from None
 
 
@@ -115,9 +115,9 @@ def _check_method(method: str) -> None:
 
 @lru_cache(maxsize=1024)
 def _prepare_header_name(name: str) -> tuple[str, int]:
-    """Validate a header name; return its line prefix and the flag of any default it overrides."""
+    """Validate a header name; return ``"Name: "`` and a bit for the default header it replaces."""
     if not _TOKEN.fullmatch(name):
-        raise CallFailed("protocol", "a header name holds characters that are not allowed in one")
+        raise CallFailed("protocol", "a header name contains invalid characters")
     key = name.lower()
     if key in RESERVED:
         raise CallFailed("protocol", f"the header {name} is written by the client; remove it")
@@ -128,5 +128,6 @@ def _check_header_values(headers: Sequence[tuple[str, str]]) -> None:
     for name, value in headers:
         if _UNSAFE.search(value):
             raise CallFailed(
-                "protocol", f"the value of the header {name} holds a control character; remove it"
+                "protocol",
+                f"the value of the header {name} contains a control character; remove it",
             )

@@ -1,4 +1,4 @@
-"""Shared AMQP connections, opened under the egress rules."""
+"""A pool of AMQP connections, which connects only to addresses that the egress rules allow."""
 
 import asyncio
 import ssl
@@ -28,7 +28,7 @@ NEXT_ADDRESS_AFTER = 3.0
 
 
 class _GuardedTransport(TransportFactory):
-    """Opens one socket, to an address that the guard has checked."""
+    """An AMQP transport that connects only to addresses that the egress rules allow."""
 
     def __init__(self, origin: Url, guard: Guard, resolver: Resolver, tls: ssl.SSLContext) -> None:
         self._origin = origin
@@ -41,7 +41,7 @@ class _GuardedTransport(TransportFactory):
     async def create(
         self, url: URL, **kwargs: Any
     ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        *others, last = await self._addresses()
+        *others, last = await self._allowed_addresses()
         for address in others:
             with suppress(OSError):
                 return await asyncio.wait_for(self._open(address), NEXT_ADDRESS_AFTER)
@@ -55,7 +55,7 @@ class _GuardedTransport(TransportFactory):
         )
         return reader, self.writer
 
-    async def _addresses(self) -> list[str]:
+    async def _allowed_addresses(self) -> list[str]:
         origin = self._origin
         try:
             found = [origin.host] if origin.literal else await self._resolver.resolve(origin.host)
@@ -68,7 +68,7 @@ class _GuardedTransport(TransportFactory):
 
 
 class _Connection:
-    """A connection, possibly still opening, and its idle channels."""
+    """A connection to an AMQP broker, which may still be opening, and its idle channels."""
 
     def __init__(self, url: URL, transport: _GuardedTransport) -> None:
         self._transport = transport
@@ -121,7 +121,7 @@ class ConnectionPool:
 
     @asynccontextmanager
     async def channel(self, url: str, user: str, password: str) -> AsyncIterator[AbstractChannel]:
-        """Borrow a channel in confirm mode; raises ``CallFailed`` and the library's errors."""
+        """Borrow an AMQP channel with publisher confirms; raises ``CallFailed`` or AMQP errors."""
         key = URL(url).with_user(user).with_password(password)
         connection = self._connections.get(key)
         if connection is not None and connection.lost:
@@ -150,7 +150,7 @@ class ConnectionPool:
                 connection.expiry = loop.call_later(IDLE_TIMEOUT, self._retire, key, connection)
 
     def _retire(self, key: URL, connection: _Connection) -> None:
-        """Stop handing out a connection, and close it unless it is in use."""
+        """Remove a connection from the pool, and close it unless it is still in use."""
         if self._connections.get(key) is connection:
             del self._connections[key]
         if connection.expiry is not None:

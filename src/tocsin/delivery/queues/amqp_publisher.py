@@ -1,4 +1,4 @@
-"""Publish a message with a confirm, and classify failures."""
+"""Publishing of AMQP messages with broker confirmation, and classification of failures."""
 
 import asyncio
 import ssl
@@ -20,14 +20,14 @@ from tocsin.engine.caller import NotStarted
 
 
 class Publisher:
-    """Publishes persistent, mandatory messages."""
+    """Publishes persistent AMQP messages, and fails if the broker cannot route one to a queue."""
 
     def __init__(self, pool: ConnectionPool, may_send: Callable[[], bool]) -> None:
         self.pool = pool
         self._may_send = may_send
 
     async def publish(self, target: AmqpTarget, message: Message) -> Outcome:
-        """Make one attempt; raises ``NotStarted`` if the node may no longer send."""
+        """Publish a message and await confirmation; raises ``NotStarted`` if the lease is lost."""
         auth = target.request.auth
         assert isinstance(auth, BasicAuth)  # noqa: S101  # by its schema
         login = message.render(auth.username), message.render(auth.password)
@@ -60,11 +60,11 @@ class Publisher:
             # The library's errors have no common base, and it cancels the waiters of a dead socket.
             if (task := asyncio.current_task()) and task.cancelling():
                 raise asyncio.CancelledError from error
-            return _failure(error, target, key, sent=sent)
+            return _failure_outcome(error, target, key, sent=sent)
         return Outcome(details={"message_id": message.id})
 
 
-def _failure(error: BaseException, target: AmqpTarget, key: str, *, sent: bool) -> Outcome:
+def _failure_outcome(error: BaseException, target: AmqpTarget, key: str, *, sent: bool) -> Outcome:
     broker, kind, code = target.request.url, ErrorKind.PROTOCOL, None
     reason = str(error.args[-1] if error.args else "it was closed")[:500]
     match error:

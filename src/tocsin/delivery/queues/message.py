@@ -4,7 +4,6 @@ from collections.abc import Mapping
 
 from tocsin.delivery.request import (
     CompiledTarget,
-    encode_input_body,
     placeholder_values,
     standard_headers,
 )
@@ -15,7 +14,7 @@ from tocsin.domain.targets.message import MessageTarget
 
 
 class Message:
-    """The message of one attempt. A trigger's input overrides the job's body."""
+    """The body and headers to send to a queue. A manual run's input replaces the job's body."""
 
     def __init__(
         self, target: MessageTarget, execution: Execution, secrets: Mapping[str, str]
@@ -23,10 +22,7 @@ class Message:
         number = len(execution.attempts) + 1
         values = self._values = {**placeholder_values(execution, number), **secrets}
         compiled = CompiledTarget(target.request)
-        if execution.input is None:
-            kind, self.body = target.request.body_kind, compiled.body(values)
-        else:
-            kind, self.body = BodyKind.JSON, encode_input_body(execution.input)
+        kind, self.body = compiled.execution_body(execution, values)
         self.id = execution.id
         self.headers = dict(compiled.headers(values, BodyKind.NONE))
         typed = {name.lower(): value for name, value in compiled.headers(values, kind)}
@@ -37,5 +33,5 @@ class Message:
         )
 
     def render(self, template: str) -> str:
-        """Fill in the placeholders of another field."""
+        """Fill in the placeholders of a template, such as a routing key, for this attempt."""
         return Template.parse(template).render(self._values)

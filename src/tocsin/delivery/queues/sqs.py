@@ -15,7 +15,7 @@ from tocsin.domain.execution import ErrorKind
 
 MAX_RESPONSE = 2**16
 MAX_RECEIVE_RESPONSE = 2**26
-"""Fits ten messages of 1 MiB in which every character is escaped."""
+"""A response size limit that fits ten messages of 1 MiB in which every character is escaped."""
 
 
 class SqsError(Exception):
@@ -40,7 +40,7 @@ class SqsQueue:
     may_send: Callable[[], bool] = lambda: True
 
     async def call(self, action: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the response to an action; raises ``SqsError`` and ``NotSent``."""
+        """Call an SQS API action and return its response; raises ``SqsError`` or ``NotSent``."""
         limit = MAX_RECEIVE_RESPONSE if action == "ReceiveMessage" else MAX_RESPONSE
         request = HttpRequest(
             method="POST",

@@ -17,7 +17,7 @@ MAX_RECEIVES = 5
 """Deliveries of a rejected message before it is deleted, if there is no dead-letter queue."""
 
 
-class _Attributes(msgspec.Struct, rename="pascal"):
+class _MessageAttributes(msgspec.Struct, rename="pascal"):
     sent_timestamp: int
     approximate_receive_count: int
 
@@ -26,7 +26,7 @@ class _Message(msgspec.Struct, rename="pascal"):
     message_id: str
     receipt_handle: str
     body: str
-    attributes: _Attributes
+    attributes: _MessageAttributes
 
 
 class SqsConsumer:
@@ -39,21 +39,21 @@ class SqsConsumer:
         self._backoff = 0.0
 
     def interval(self) -> float:
-        """Return the seconds to wait before the next step."""
+        """Return the seconds to wait before polling the queue again."""
         return self._backoff
 
     async def step(self, _now: int) -> None:
-        """Process one batch; raises ``StoreError``.
+        """Receive and store one batch of messages; raises ``StoreError`` if the database fails.
 
-        A batch is kept until the store accepts it. Receiving during a database outage would move
-        valid messages to the dead-letter queue.
+        The same batch is then retried. Receiving more during an outage would use up the messages'
+        delivery attempts, and SQS would move them to the dead-letter queue.
         """
         try:
             self._batch = self._batch or await self._receive()
-            rejected = [one for one in self._batch if not await self._store(one)]
+            rejected = [one for one in self._batch if not await self._try_ingest(one)]
             batch, self._batch = self._batch, []
             await self._delete([one for one in batch if one not in rejected])
-            await self._discard(rejected)
+            await self._discard_rejected(rejected)
         except NotLeader:
             self._batch = []  # The new leader receives these messages.
             raise
@@ -77,7 +77,7 @@ class SqsConsumer:
         messages = msgspec.convert(response.get("Messages") or [], list[_Message], strict=False)
         return sorted(messages, key=lambda one: one.attributes.sent_timestamp)
 
-    async def _store(self, message: _Message) -> bool:
+    async def _try_ingest(self, message: _Message) -> bool:
         queued = QueuedMessage(
             queue=self._queue.url,
             id=message.message_id,
@@ -99,7 +99,7 @@ class SqsConsumer:
             return False
         return True
 
-    async def _discard(self, rejected: list[_Message]) -> None:
+    async def _discard_rejected(self, rejected: list[_Message]) -> None:
         spent = [
             one for one in rejected if one.attributes.approximate_receive_count >= MAX_RECEIVES
         ]

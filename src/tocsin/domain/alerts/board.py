@@ -31,17 +31,17 @@ class RowStatus(StrEnum):
 
     FAILED = "failed"
     MISSED = "missed"
-    """It did not run when it should have."""
+    """The monitor did not report a run that was due."""
     STALE = "stale"
-    """The heartbeats of its run stopped."""
+    """The heartbeats of the monitor's run stopped."""
     OVERRUN = "overrun"
-    """Its run takes, or took, too long."""
+    """The monitor's run exceeded its maximum duration."""
     LATE = "late"
-    """Due, and within its grace."""
+    """A run is due, and the grace period has not ended."""
     UNKNOWN = "unknown"
     RUNNING = "running"
     WAITING = "waiting"
-    """Its next run is not due yet, and its last one was before the window opened."""
+    """The next run is not due yet, and the last one was before the window opened."""
     COMPLETED = "completed"
     PAUSED = "paused"
 
@@ -64,12 +64,12 @@ class BoardRow:
     completed_at: Millis | None = None
     """The time of the last successful run."""
     duration: Millis | None = None
-    """How long its last run took."""
+    """The duration of the monitor's last run."""
     error: str | None = None
     url: str | None = None
     """The URL of the monitor's page."""
     expected: bool = True
-    """Whether a run is due within the window; without one nothing has to complete."""
+    """Whether the monitor is expected to complete a run within the board's time window."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -81,37 +81,39 @@ class DailyWindow:
     """
 
     opens: int
-    """Minutes since midnight."""
+    """The opening time, in minutes since midnight."""
     closes: int
-    """Minutes since midnight; on the next day if it is not after ``opens``."""
+    """The closing time, in minutes since midnight; on the next day if not after ``opens``."""
     timezone: str = "UTC"
     days: tuple[str, ...] = DAYS
     """The weekdays on which the window opens."""
 
     @classmethod
-    def read(cls, text: str, *, timezone: str = "UTC", days: Iterable[str] = DAYS) -> "DailyWindow":
+    def parse(
+        cls, text: str, *, timezone: str = "UTC", days: Iterable[str] = DAYS
+    ) -> "DailyWindow":
         """Parse a window such as ``00:00-06:00``, with weekdays ``mon`` to ``sun``.
 
         Raises ``ValueError`` if the range, the time zone or a weekday is invalid.
         """
-        found = _WINDOW.fullmatch(text.strip())
-        hours = [int(number) for number in found.groups()] if found else [0, 0, 25, 0]
+        match = _WINDOW.fullmatch(text.strip())
+        hours = [int(number) for number in match.groups()] if match else [0, 0, 25, 0]
         if hours[2] * 60 + hours[3] > DAY // MINUTE:
-            raise ValueError(f"{text[:40]!r} is not a window such as 00:00-06:00")
+            raise ValueError(f"{text[:40]!r} is invalid; use a window such as 00:00-06:00")
         check_zone(timezone)
-        known = tuple(dict.fromkeys(day.strip().lower()[:3] for day in days))
-        if not known or not set(known) <= set(DAYS):
+        weekdays = tuple(dict.fromkeys(day.strip().lower()[:3] for day in days))
+        if not weekdays or not set(weekdays) <= set(DAYS):
             raise ValueError(f"days must be some of {', '.join(DAYS)}")
         opens, closes = hours[0] * 60 + hours[1], (hours[2] * 60 + hours[3]) % (DAY // MINUTE)
-        return cls(opens=opens, closes=closes, timezone=timezone, days=known)
+        return cls(opens=opens, closes=closes, timezone=timezone, days=weekdays)
 
     def current_range(self, now: Millis) -> tuple[Millis, Millis] | None:
         """Return the start and end of the current window, or ``None`` outside a window."""
         opened = None
         # A day has up to 25 hours, and more where a zone changed its date.
-        opening = self._openings.next_after(now - 2 * DAY)
+        opening = self._opening_times.next_after(now - 2 * DAY)
         while opening is not None and opening <= now:
-            opened, opening = opening, self._openings.next_after(opening)
+            opened, opening = opening, self._opening_times.next_after(opening)
         if opened is None:
             return None
         whole_day = self.opens == self.closes
@@ -122,10 +124,10 @@ class DailyWindow:
 
     def next_opening(self, now: Millis) -> Millis | None:
         """Return the start of the next window."""
-        return self._openings.next_after(now)
+        return self._opening_times.next_after(now)
 
     @property
-    def _openings(self) -> CronTimes:
+    def _opening_times(self) -> CronTimes:
         return _cron_at_time_of_day(self.opens, self.timezone, self.days)
 
 
@@ -150,27 +152,27 @@ class Board:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class BoardState:
-    """The stored record of the last update that was sent for a board."""
+    """The stored record of the last update that was sent for a monitor status board."""
 
     opened_at: Millis
     """The start of the window."""
     closes_at: Millis
     sent_at: Millis
     shown: str
-    """A digest of all rows."""
+    """A hash of all rows, to detect changes."""
     troubled: str
-    """A digest of the rows that were down."""
+    """A hash of the rows of monitors that were down."""
     closed: bool = False
     """Whether the window's summary was sent."""
     reference: str | None = None
     """The channel's id of the posted message."""
 
-    def write(self) -> str:
+    def to_json(self) -> str:
         """Serialise the state as JSON."""
         return json.dumps(asdict(self), separators=(",", ":"))
 
     @classmethod
-    def read(cls, text: str | None) -> "BoardState | None":
+    def from_json(cls, text: str | None) -> "BoardState | None":
         """Parse a stored state; return ``None`` if it is missing or invalid."""
         try:
             return cls(**json.loads(text or ""))
@@ -180,7 +182,7 @@ class BoardState:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class BoardSnapshot:
-    """The content of a board at one instant."""
+    """The content of a monitor status board at one point in time."""
 
     board: Board
     at: Millis
@@ -199,7 +201,7 @@ class BoardSnapshot:
     completed: int
     """The number of expected monitors that completed and are not down."""
     missing: tuple[BoardRow, ...]
-    """The first expected monitors that did not complete."""
+    """The first ``MAX_NAMED`` monitors that were due in the window and did not complete."""
     state: BoardState = field(repr=False)
     """The state to store after sending, once its ``reference`` is set."""
 
@@ -216,7 +218,7 @@ class BoardSnapshot:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class BoardPlan:
-    """The update to send, if one is due, and the time of the next check."""
+    """The status board update to send, if one is due, and the time of the next check."""
 
     send: BoardSnapshot | None
     check_at: Millis | None
@@ -226,18 +228,18 @@ class BoardPlan:
 def plan_board_update(
     board: Board, state: BoardState | None, rows: Sequence[BoardRow], now: Millis
 ) -> BoardPlan:
-    """Decide whether a board update is due.
+    """Decide whether a monitor status board must be posted or updated now.
 
-    Updates are sent when the window opens, at the interval ``every``, at once on a failure or
-    recovery, and after ``pause`` for other changes. A summary ends the window.
+    An update is sent when the board's daily time window opens, periodically, and at once on a
+    failure or recovery. Other changes wait for ``board.pause``. A summary is sent at the end.
     """
-    around = board.window.current_range(now)
-    if state is not None and not state.closed and (around is None or now >= state.closes_at):
+    current = board.window.current_range(now)
+    if state is not None and not state.closed and (current is None or now >= state.closes_at):
         snapshot = _build_snapshot(board, rows, now, state.opened_at, state.closes_at, last=True)
-        return BoardPlan(send=snapshot, check_at=now if around else board.window.next_opening(now))
-    if around is None:
+        return BoardPlan(send=snapshot, check_at=now if current else board.window.next_opening(now))
+    if current is None:
         return BoardPlan(send=None, check_at=board.window.next_opening(now))
-    opened_at, closes_at = around
+    opened_at, closes_at = current
     if state is not None and state.opened_at >= opened_at:
         if state.closed:  # its window was made longer, or the clock was set back
             return BoardPlan(send=None, check_at=board.window.next_opening(now))
@@ -252,7 +254,6 @@ def plan_board_update(
 
 
 def _next_update_at(board: Board, before: BoardState, after: BoardState) -> Millis:
-    """Return the time at which the next update is due."""
     if after.troubled != before.troubled:
         return before.sent_at
     return before.sent_at + (board.pause if after.shown != before.shown else board.every)

@@ -16,7 +16,7 @@ _TROUBLES = {
 
 def build_board_row(
     monitor: Monitor,
-    watch: MonitorState,
+    state: MonitorState,
     *,
     window: tuple[Millis, Millis],
     now: Millis,
@@ -24,28 +24,28 @@ def build_board_row(
 ) -> BoardRow:
     """Build a monitor's board row for a time window ``[start, end)``."""
     opened_at, closes_at = window
-    status = _row_status(watch, opened_at, now)
-    began = min((run.started_at for run in watch.runs), default=None)
-    since = began if status is RowStatus.RUNNING else watch.since
+    status = _row_status(state, opened_at, now)
+    began = min((run.started_at for run in state.runs), default=None)
+    since = began if status is RowStatus.RUNNING else state.since
     if status is RowStatus.COMPLETED:
-        since = watch.succeeded_at
+        since = state.succeeded_at
     return BoardRow(
         id=monitor.id,
         title=monitor.spec.title or monitor.name,
         status=status,
         since=since,
-        completed_at=watch.succeeded_at,
-        duration=watch.duration,
-        error=watch.error,
+        completed_at=state.succeeded_at,
+        duration=state.duration,
+        error=state.error,
         url=url,
-        expected=_is_run_expected(monitor, watch, opened_at, closes_at),
+        expected=_is_run_expected(monitor, state, opened_at, closes_at),
     )
 
 
-def _row_status(watch: MonitorState, opened_at: Millis, now: Millis) -> RowStatus:
-    match watch.health_at(now):
+def _row_status(state: MonitorState, opened_at: Millis, now: Millis) -> RowStatus:
+    match state.health_at(now):
         case Health.DOWN:
-            return _TROUBLES.get(watch.trouble or Trouble.FAILED, RowStatus.FAILED)
+            return _TROUBLES.get(state.trouble or Trouble.FAILED, RowStatus.FAILED)
         case Health.LATE:
             return RowStatus.LATE
         case Health.UNKNOWN:
@@ -53,24 +53,24 @@ def _row_status(watch: MonitorState, opened_at: Millis, now: Millis) -> RowStatu
         case Health.PAUSED:
             return RowStatus.PAUSED
         case Health.NEW:
-            return RowStatus.MISSED if watch.alerting else RowStatus.WAITING
+            return RowStatus.MISSED if state.alerting else RowStatus.WAITING
         case Health.UP:
-            if any(not run.expired for run in watch.runs):
+            if any(not run.expired for run in state.runs):
                 return RowStatus.RUNNING
-            done = watch.succeeded_at is not None and watch.succeeded_at >= opened_at
+            done = state.succeeded_at is not None and state.succeeded_at >= opened_at
             return RowStatus.COMPLETED if done else RowStatus.WAITING
 
 
 def _is_run_expected(
-    monitor: Monitor, watch: MonitorState, opened_at: Millis, closes_at: Millis
+    monitor: Monitor, state: MonitorState, opened_at: Millis, closes_at: Millis
 ) -> bool:
     """Whether the monitor should run in the window; always true if it has no schedule."""
-    if watch.seen_at is not None and opened_at <= watch.seen_at < closes_at:
+    if state.seen_at is not None and opened_at <= state.seen_at < closes_at:
         return True
     schedule = monitor.spec.schedule
     if schedule is None:
         return True
     if schedule.interval is not None:
-        completed = watch.succeeded_at is not None and watch.succeeded_at >= opened_at
-        return completed or (watch.due_at is not None and watch.due_at < closes_at)
+        completed = state.succeeded_at is not None and state.succeeded_at >= opened_at
+        return completed or (state.due_at is not None and state.due_at < closes_at)
     return schedule.count(opened_at, closes_at) > 0

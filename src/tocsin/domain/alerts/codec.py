@@ -1,4 +1,4 @@
-"""JSON encoding of rules and silences. Decoding does not validate."""
+"""JSON encoding of alert rules and silences. Decoding does not validate."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -11,7 +11,7 @@ from tocsin.domain.schedule import schedule_from_json
 
 
 def rule_to_json(rule: Rule) -> dict[str, Any]:
-    """Encode a rule, without its name."""
+    """Encode an alert rule as JSON, without its name."""
     return {
         "when": scope_to_json(rule.scope),
         "on": [str(trouble) for trouble in rule.troubles],
@@ -52,7 +52,12 @@ def rule_from_json(name: str, data: Mapping[str, Any]) -> Rule:
 
 
 def silence_to_json(silence: Silence) -> dict[str, Any]:
-    """Encode a silence, without its name."""
+    """Encode a silence as JSON for storage, without its name."""
+    return silence_definition(silence) | ({"quick": True} if silence.is_quick_silence else {})
+
+
+def silence_definition(silence: Silence) -> dict[str, Any]:
+    """Encode the fields of a silence that a request can set as JSON."""
     recurring = silence.recurring
     return {
         "when": scope_to_json(silence.scope),
@@ -77,6 +82,7 @@ def silence_from_json(name: str, data: Mapping[str, Any]) -> Silence:
         duration=_decode_duration(data["duration"]) or 0,
         passes=None if passes is None else Severity(passes),
         reason=data["reason"],
+        is_quick_silence="quick" in data,
     )
 
 

@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from itertools import chain, islice
 
 from tocsin.domain.alerts.incident import Closing, Incident, Severity
-from tocsin.domain.alerts.policy import WEIGHT
+from tocsin.domain.alerts.policy import SEVERITY_RANK
 from tocsin.domain.instant import Millis
 
 MAX_INCIDENTS = 5_000
-"""Incidents per digest, which are written in one transaction."""
+"""The maximum number of incidents in one digest, because one transaction writes them all."""
 
 _VARIABLE_WORD = re.compile(r"\w*\d\w*")
 
@@ -22,7 +22,7 @@ def sort_rarest_first(incidents: Sequence[Incident]) -> tuple[Incident, ...]:
 
     def rank(incident: Incident) -> tuple[int, ...]:
         frequencies = (counts[pattern] for pattern in patterns[incident.id])
-        return *frequencies, -WEIGHT[incident.severity], -incident.number
+        return *frequencies, -SEVERITY_RANK[incident.severity], -incident.number
 
     return tuple(sorted(incidents, key=rank))
 
@@ -47,7 +47,7 @@ def summarize_incidents(
         id=digest_id,
         namespace=namespace,
         number=0,
-        severity=max(severities, key=WEIGHT.__getitem__, default=Severity.INFO),
+        severity=max(severities, key=SEVERITY_RANK.__getitem__, default=Severity.INFO),
         cause="digest",
         subjects=subjects,
         more=more,

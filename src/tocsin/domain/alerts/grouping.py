@@ -22,12 +22,12 @@ from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.instant import MINUTE, Millis
 
 JOIN_WINDOW: Millis = 5 * MINUTE
-"""A subject joins an incident with the same cause up to this long after the previous one."""
+"""How long after its last new failure an incident accepts others with the same cause."""
 
 MAX_SUBJECTS = 10_000
-"""Subjects per incident. A review reads all of them in one transaction."""
+"""The maximum number of jobs and monitors in an incident. One transaction reads them all."""
 
-NEWEST = 20
+MAX_NEWEST = 20
 
 _CLOSINGS = {
     SignalKind.DOWN: Closing.RECOVERED,  # A success within the limits of its own rule.
@@ -42,18 +42,18 @@ class GroupingInput:
     """The stored incidents, jobs, monitors and policies that ``apply_signals`` reads."""
 
     subjects: Mapping[str, SubjectInfo]
-    """The subjects of the signals by id, without deleted ones."""
+    """The jobs and monitors whose health changed, by id, without deleted ones."""
     memberships: Sequence[IncidentMembership]
-    """These subjects and their parents in open or recently closed incidents."""
+    """The links from these jobs, monitors and their parents to open or recent incidents."""
     incidents: Sequence[IncidentState]
-    """Those incidents, and the open ones with the cause of a signal."""
+    """The linked incidents, and open incidents with the same cause as a new failure."""
     policies: Mapping[str, AlertPolicy]
-    """By namespace."""
+    """The alert configuration of each namespace."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class JobPauseRequest:
-    """A rule's request to pause a job."""
+    """An alert rule's request to pause a job that keeps failing."""
 
     namespace: str
     job_id: str
@@ -62,7 +62,7 @@ class JobPauseRequest:
 
 @dataclass(slots=True)
 class GroupingResult:
-    """The incident changes and job pauses that ``apply_signals`` produced, by primary key."""
+    """The incidents to save and the jobs to pause after processing failures and recoveries."""
 
     incidents: dict[str, IncidentState] = field(default_factory=dict)
     memberships: dict[tuple[str, str], IncidentMembership] = field(default_factory=dict)
@@ -81,12 +81,12 @@ def apply_signals(
         if signal.sign is SignalKind.DOWN:
             grouper.mark_down(signal)
         else:
-            grouper.resolve(signal)
+            grouper.mark_resolved(signal)
     return grouper.result
 
 
 class _IncidentGrouper:
-    """The working copy of the incidents during ``apply_signals``."""
+    """Applies health changes of jobs and monitors to an in-memory copy of the incidents."""
 
     def __init__(self, stored: GroupingInput, now: Millis, ids: Iterator[tuple[str, int]]) -> None:
         self.result = GroupingResult()
@@ -98,7 +98,7 @@ class _IncidentGrouper:
         for state in stored.incidents:
             self._by_cause[state.namespace, state.cause].append(state.id)
         self._memberships: defaultdict[str, dict[str, Subject]] = defaultdict(dict)
-        """By subject id, then by incident id."""
+        """The incident entries, by job or monitor id and then by incident id."""
         for one in stored.memberships:
             self._memberships[one.subject.id][one.incident_id] = one.subject
 
@@ -106,24 +106,26 @@ class _IncidentGrouper:
         info = self._stored.subjects.get(signal.id)
         if info is None or signal.trouble is None:
             return  # It has been deleted.
-        subject = info.subject(signal, signal.trouble)
+        subject = info.build_subject(signal, signal.trouble)
         policy = self._stored.policies.get(info.namespace, AlertPolicy())
         rule = policy.rule_for(subject)
         if signal.lasted is not None:
-            exceeded = check_run_limits(signal, RunLimits.of([rule]))
+            exceeded = check_run_limits(signal, RunLimits.from_rules([rule]))
             if exceeded is None or exceeded.trouble is None:
-                self.resolve(signal)
+                self.mark_resolved(signal)
                 return
-            signal, subject = exceeded, info.subject(exceeded, exceeded.trouble)
-        alert = policy.evaluate(self._pause_if_due(subject, info, rule), info.channels, self._now)
+            signal, subject = exceeded, info.build_subject(exceeded, exceeded.trouble)
+        alert = policy.evaluate(
+            self._pause_failing_job(subject, info, rule), info.channels, self._now
+        )
         if info.one_off:  # It has no further run with which to reach a threshold.
             alert = replace(alert, rule=replace(rule, failures=1))
         if (current := self._find_open_incident(signal.id)) is not None:
-            self._update(current, alert, succeeded=signal.lasted is not None)
+            self._record_repeat_failure(current, alert, succeeded=signal.lasted is not None)
         elif alert.meets_rule:
-            self._assign_to_incident(info, alert, info.cause_of(signal))
+            self._assign_to_incident(info, alert, info.grouping_key(signal))
 
-    def resolve(self, signal: Signal) -> None:
+    def mark_resolved(self, signal: Signal) -> None:
         info, closing = self._stored.subjects.get(signal.id), _CLOSINGS[signal.sign]
         while (state := self._find_open_incident(signal.id)) is not None:
             subject = replace(
@@ -134,7 +136,7 @@ class _IncidentGrouper:
             state = replace(state, down=state.down - 1)
             if state.down <= 0:
                 state = close_incident(state, closing, self._now)
-            self._save_incident(state, subject if info is None else info.refresh(subject))
+            self._save_incident(state, subject if info is None else info.refresh_subject(subject))
 
     def _find_open_incident(self, subject_id: str) -> IncidentState | None:
         """Return the open incident in which a job or monitor is down, if any."""
@@ -156,7 +158,7 @@ class _IncidentGrouper:
         recent = self._now - left_at <= info.reopen_within
         return state if recent and state.closing in {None, Closing.RECOVERED} else None
 
-    def _pause_if_due(self, subject: Subject, info: SubjectInfo, rule: Rule) -> Subject:
+    def _pause_failing_job(self, subject: Subject, info: SubjectInfo, rule: Rule) -> Subject:
         failed_job = info.kind is SubjectKind.JOB and subject.trouble is Trouble.FAILED
         if not failed_job or rule.pause_after is None or subject.count < rule.pause_after:
             return subject
@@ -165,7 +167,9 @@ class _IncidentGrouper:
         text = f"paused by the rule {rule.name}, after {subject.count} failures in a row"
         return replace(subject, changed=text)
 
-    def _update(self, state: IncidentState, alert: Alert, *, succeeded: bool) -> None:
+    def _record_repeat_failure(
+        self, state: IncidentState, alert: Alert, *, succeeded: bool
+    ) -> None:
         """Record another failure of a job or monitor that is already down."""
         subject = alert.subject
         before = self._memberships[subject.id][state.id]
@@ -181,7 +185,7 @@ class _IncidentGrouper:
         """Add a newly failing job or monitor to a matching incident, or open a new incident."""
         previous = self._find_recent_incident(info)
         if previous is not None and not previous.open:
-            self._start(previous, info, alert)
+            self._open_incident(previous, info, alert)
             return
         candidates = [] if previous is None else [previous]
         if (
@@ -189,13 +193,13 @@ class _IncidentGrouper:
             and (parent := self._find_open_incident(info.parent)) is not None
         ):
             candidates.append(parent)
-            cause = info.parent_cause  # Groups the siblings if they cannot join the parent.
+            cause = info.parent_grouping_key  # Groups the siblings if they cannot join the parent.
         if cause is not None:
             same_cause = (self._incidents[one] for one in self._by_cause[info.namespace, cause])
             candidates += (one for one in same_cause if self._can_share_incident(one, info, alert))
         for state in candidates:
-            has_room = state.subjects < MAX_SUBJECTS or state.id in self._memberships[info.id]
-            if has_room and _can_join_incident(state, alert):
+            fits = state.subjects < MAX_SUBJECTS or state.id in self._memberships[info.id]
+            if fits and _can_join_incident(state, alert):
                 self._join_incident(state, info, alert)
                 return
         incident_id, number = next(self._ids)
@@ -211,7 +215,7 @@ class _IncidentGrouper:
             joined_at=self._now,
             subjects=1,
         )
-        self._start(state, info, alert)
+        self._open_incident(state, info, alert)
 
     def _can_share_incident(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> bool:
         """Whether an incident is recent and already has the alert's channels and rule settings."""
@@ -224,8 +228,7 @@ class _IncidentGrouper:
             and apply_rules(state, [alert.rule]) == state
         )
 
-    def _start(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> None:
-        """Open or reopen an incident for one failing job or monitor."""
+    def _open_incident(self, state: IncidentState, info: SubjectInfo, alert: Alert) -> None:
         state = replace(
             apply_rules(state, [alert.rule]),
             severity=alert.severity,
@@ -253,7 +256,7 @@ class _IncidentGrouper:
             _merge_alert(state, alert),
             down=state.down + 1,
             subjects=state.subjects + (state.id not in self._memberships[info.id]),
-            newest=(*state.newest, info.id)[-NEWEST:],
+            newest=(*state.newest, info.id)[-MAX_NEWEST:],
             joined_at=max(self._now, state.joined_at),
             expires_at=self._now + ONE_OFF_EXPIRY if expires else None,
         )

@@ -1,5 +1,6 @@
 """Incidents, which track jobs and monitors that fail for one cause until they recover."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 
@@ -48,7 +49,7 @@ class Closing(StrEnum):
     DELETED = "deleted"
     PAUSED = "paused"
     EXPIRED = "expired"
-    """A one-off job failed 24 h ago."""
+    """The incident of a one-off job or monitor timed out after 24 hours."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -70,11 +71,11 @@ class Subject:
     """An optional display name."""
     trouble: Trouble
     since: Millis
-    """When the trouble began."""
+    """When the problem began."""
     last_at: Millis
     """The time of the latest occurrence."""
     count: int = 1
-    """Consecutive failures or misses."""
+    """The number of consecutive failures or missed runs."""
     error: str | None = None
     """The last error, as it was reported: plain text of any characters, up to 500."""
     host: str | None = None
@@ -86,18 +87,18 @@ class Subject:
     execution_id: str | None = None
     owner: str | None = None
     mention: str | None = None
-    """A Slack user id who is mentioned."""
+    """The id of the Slack user to mention in notifications."""
     links: tuple[Link, ...] = ()
     tags: tuple[str, ...] = ()
     changed: str | None = None
-    """What was changed last, and by whom."""
+    """A description of the last edit of the job or monitor, and of who made it."""
     recovered_at: Millis | None = None
     set_aside: bool = False
-    """Whether it left the incident by a pause, a correction or deletion."""
+    """Whether the alert ended by a pause, an edit or a deletion instead of a recovery."""
 
     @property
     def display_name(self) -> str:
-        """The title, or else the name."""
+        """The title of the job or monitor, or its name if it has no title."""
         return self.title or self.name
 
 
@@ -113,11 +114,11 @@ class Incident:
     cause: str
     """The grouping key, such as a target's host."""
     subjects: tuple[Subject, ...]
-    """The first subjects: down ones in order of failure, then recovered ones."""
+    """The first jobs and monitors: those that are down, by failure time, then recovered ones."""
     more: int = 0
-    """The number of omitted subjects."""
+    """The number of jobs and monitors that are omitted from ``subjects``."""
     more_down: int = 0
-    """The number of omitted subjects that are down."""
+    """The number of omitted jobs and monitors that are down."""
     opened_at: Millis
     updated_at: Millis
     closed_at: Millis | None = None
@@ -146,3 +147,15 @@ class Incident:
     def down_count(self) -> int:
         """The number of the incident's jobs and monitors that are still down."""
         return len(self.down) + self.more_down
+
+
+def measure_downtime(
+    subjects: Sequence[Subject], opened_at: Millis, closed_at: Millis, *, all_listed: bool = True
+) -> Millis:
+    """Return the time from a closed incident's first failure to its last recovery.
+
+    Both can be earlier than its opening and closing, such as when they were reported late.
+    """
+    began = min([opened_at, *(one.since for one in subjects)])
+    ends = [one.recovered_at or closed_at for one in subjects]
+    return max(0, (max(ends) if ends and all_listed else closed_at) - began)

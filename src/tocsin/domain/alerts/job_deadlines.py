@@ -16,7 +16,7 @@ from tocsin.domain.job import JobSpec, Overlap
 from tocsin.domain.monitors.state import Outage
 
 GRACE: Millis = MINUTE
-"""Added to the time that a run may take."""
+"""The margin that is added to a run's maximum duration before an alert is raised."""
 
 START_WITHIN: Millis = 5 * MINUTE
 """A due run that no node has started after this time is missed."""
@@ -24,7 +24,7 @@ START_WITHIN: Millis = 5 * MINUTE
 CRASH_LOOP_CATCH_UP: Millis = 30 * SECOND
 
 _EXEMPT = frozenset({Reason.PAUSED, Reason.DELETED, Reason.MISFIRE})
-"""A misfire is reported at once, unless another run takes its place."""
+"""Skip reasons that start no deadline. A misfire has its own alert, unless a later run fires."""
 
 _EXPLANATIONS = {
     Reason.REPLACED: "replaced by the next run before it succeeded",
@@ -37,23 +37,23 @@ _EXPLANATIONS = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class JobDeadline:
-    """A job's earliest due run since its last success, from which the alert deadline counts."""
+    """A record that a job's run was due and that the job has not succeeded since."""
 
     job_id: str
     due: Millis
     ended_at: Millis | None
     """When the run was skipped or cancelled; ``None`` if it was found waiting."""
     replaced: int
-    """The number of runs that were replaced since. They count as failures."""
+    """The number of runs that newer runs have cancelled since. They count as failures."""
 
 
 def needs_deadline(execution: Execution) -> bool:
-    """Whether a skipped or cancelled execution starts a deadline for its job to succeed."""
+    """Whether a skipped or cancelled run must raise an alert unless the job succeeds soon."""
     was_due = execution.due <= (execution.finished_at or 0)
     return was_due and execution.trigger is TriggerKind.SCHEDULE and execution.reason not in _EXEMPT
 
 
-def was_replaced(execution: Execution) -> bool:
+def was_replaced_by_newer_run(execution: Execution) -> bool:
     """Check whether a newer run cancelled the execution."""
     return execution.state is State.CANCELLED and execution.reason is Reason.REPLACED
 
@@ -68,7 +68,7 @@ def grace_after_outage(outage: Outage, previous: Outage | None = None) -> Millis
 
 
 def is_deadline_met(deadline: JobDeadline, recent: Sequence[Execution]) -> bool:
-    """Check whether one of the job's executions succeeded after the run was due."""
+    """Whether any recent execution of the job succeeded at or after ``deadline.due``."""
     successes = (one for one in recent if one.state is State.SUCCEEDED)
     return any((one.finished_at or 0) >= deadline.due for one in successes)
 
@@ -100,12 +100,12 @@ def deadline_expiry(
     return start_by + allowance if started else start_by
 
 
-def expiry_in_pool(
+def pool_wait_deadline(
     deadline: JobDeadline, spec: JobSpec, recent: Sequence[Execution], now: Millis
 ) -> Millis:
-    """Return the earliest expiry of a deadline while a pool delays the job's oldest run.
+    """Return until when to postpone a job's overdue alert because its concurrency pool delays it.
 
-    The pool's ``max_wait`` decides how long is too long, unless runs are replaced before that.
+    Returns 0 (no postponement) if newer runs cancel waiting ones. Otherwise ``max_wait`` applies.
     """
     oldest = min((one for one in recent if one.live), key=lambda one: one.id, default=None)
     if spec.pool is None or oldest is None or deadline.replaced:

@@ -10,7 +10,7 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.execution import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job
-from tocsin.domain.monitors.due_times import run_limit
+from tocsin.domain.monitors.due_times import run_time_limit
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import Run
 
@@ -51,7 +51,7 @@ def miss_signal(execution: Execution) -> Signal:
     )
 
 
-def delay_signal(execution: Execution, limits: RunLimits) -> Signal | None:
+def late_or_slow_signal(execution: Execution, limits: RunLimits) -> Signal | None:
     """Return an alert signal if a successful execution started late or took too long."""
     if not execution.attempts:
         return None
@@ -69,12 +69,12 @@ def delay_signal(execution: Execution, limits: RunLimits) -> Signal | None:
 
 
 def check_run_limits(measured: Signal, limits: RunLimits) -> Signal | None:
-    """Mark a successful run's alert signal as too long or late; ``None`` if within the limits."""
+    """Return an alert if a successful run was too slow or too late; otherwise ``None``."""
     late, lasted = measured.late or 0, measured.lasted or 0
     if limits.longest is not None and lasted > limits.longest:
         trouble, error = Trouble.OVERRUN, f"it took {format_duration(lasted)}"
     elif limits.late is not None and late > limits.late:
-        trouble, error = Trouble.LATE, f"it began {format_duration(late)} late"
+        trouble, error = Trouble.LATE, f"it started {format_duration(late)} late"
     else:
         return None
     return replace(measured, trouble=trouble, error=error, cause=trouble.value)
@@ -100,7 +100,7 @@ def overrun_signal(job: Job, began: Millis, policy: AlertPolicy, now: Millis) ->
     If no rule sets a maximum, it is derived from the job's schedule, as for monitors.
     """
     expected = MonitorSpec(schedule=job.spec.schedule, longest_run=run_duration_limit(job, policy))
-    limit = run_limit(expected, Run(id="", started_at=began, seen_at=began))
+    limit = run_time_limit(expected, Run(id="", started_at=began, seen_at=began))
     timeout = job.spec.target.expected_duration
     if expected.longest_run is None and timeout is not None:
         # Only a target that its timeout cannot interrupt gets this far.
@@ -114,7 +114,7 @@ def overrun_signal(job: Job, began: Millis, policy: AlertPolicy, now: Millis) ->
         at=now,
         trouble=Trouble.OVERRUN,
         since=limit,
-        error=f"it runs for more than {format_duration(round(limit - began, -3))}",
+        error=f"it has been running for more than {format_duration(round(limit - began, -3))}",
         cause=Trouble.OVERRUN.value,
     )
 
@@ -153,7 +153,7 @@ def _end_time(execution: Execution) -> Millis:
 
 
 def _failure_cause(execution: Execution) -> str | None:
-    """Return the class of the error, which groups jobs that call the same host."""
+    """Return an error category, such as ``5xx``, used to group failures into one incident."""
     last = execution.attempts[-1] if execution.attempts else None
     if last is None or last.error_kind is None:
         return None

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import Closing, Severity
-from tocsin.domain.alerts.policy import WEIGHT, Alert, AlertPolicy, Rule
+from tocsin.domain.alerts.policy import SEVERITY_RANK, Alert, AlertPolicy, Rule
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.instant import DAY, HOUR, Millis
 
@@ -13,10 +13,10 @@ ACKNOWLEDGED_FOR: Millis = DAY
 """How long an acknowledgement suspends reminders and escalation."""
 
 ONE_OFF_EXPIRY: Millis = DAY
-"""How long the incident of a one-off subject stays open."""
+"""How long the incident of a one-off job or monitor stays open."""
 
 REVIEW_INTERVAL: Millis = HOUR
-"""An open incident is reviewed after this time even if nothing requested it."""
+"""The maximum time between two checks of an open incident against the alert configuration."""
 
 
 def acknowledge_incident(state: IncidentState, now: Millis, *, by: str) -> IncidentState:
@@ -44,7 +44,7 @@ def close_manually(state: IncidentState, now: Millis) -> IncidentState:
 
 def raise_severity(state: IncidentState, severity: Severity) -> IncidentState:
     """Raise the incident to ``severity`` if that is higher, which clears any acknowledgement."""
-    if WEIGHT[severity] <= WEIGHT[state.severity]:
+    if SEVERITY_RANK[severity] <= SEVERITY_RANK[state.severity]:
         return state
     return replace(state, severity=severity, acknowledged_at=None, acknowledged_by=None)
 
@@ -72,7 +72,7 @@ def review_incident(state: IncidentState, alerts: Sequence[Alert], now: Millis) 
     if state.route is None:
         state = _upgrade_legacy_state(state)
     if alerts:
-        state = _apply_alerts(state, alerts, now)
+        state = _update_from_alerts(state, alerts, now)
     if state.silenced:
         return state
     if state.expires_at is not None and state.expires_at <= now:
@@ -90,15 +90,17 @@ def review_incident(state: IncidentState, alerts: Sequence[Alert], now: Millis) 
 def select_channels(
     state: IncidentState, policy: AlertPolicy, errors: Mapping[str, str], now: Millis
 ) -> IncidentState:
-    """Choose the channels of an open incident, given the ``errors`` of unreachable ones.
+    """Choose the channels to notify about an incident, adding fallbacks if all have ``errors``.
 
     Also starts the reminder and escalation timers, which count from the first message.
     """
     if not state.open or state.route is None:
         return state
-    route = () if state.muted else policy.resolve(state.route or None)
+    route = () if state.muted else policy.resolve_channels(state.route or None)
     channels = list(dict.fromkeys((*route, *escalation_channels(state, policy))))
-    while channels and errors.keys() >= set(channels) and (more := policy.fallback(channels)):
+    while (
+        channels and errors.keys() >= set(channels) and (more := policy.fallback_channels(channels))
+    ):
         channels += more
     if not state.silenced:
         if state.escalate_from is None:
@@ -117,11 +119,11 @@ def select_channels(
 
 def escalation_channels(state: IncidentState, policy: AlertPolicy) -> tuple[str, ...]:
     """Return the channels that the incident has been escalated to."""
-    return () if state.escalated_at is None else policy.resolve(state.escalate_to)
+    return () if state.escalated_at is None else policy.resolve_channels(state.escalate_to)
 
 
-def next_review(state: IncidentState, policy: AlertPolicy, now: Millis) -> Millis:
-    """Return when ``review_incident`` must next run for an open incident."""
+def next_review_time(state: IncidentState, policy: AlertPolicy, now: Millis) -> Millis:
+    """Return when an open incident must next be checked for reminders, escalation or expiry."""
     if state.route is None:
         return now
     times = [now + REVIEW_INTERVAL, policy.next_silence_change(now)]
@@ -130,23 +132,25 @@ def next_review(state: IncidentState, policy: AlertPolicy, now: Millis) -> Milli
     return min(time for time in times if time is not None)
 
 
-def _apply_alerts(state: IncidentState, alerts: Sequence[Alert], now: Millis) -> IncidentState:
-    audible = [alert for alert in alerts if not alert.silenced]
-    for alert in audible:
+def _update_from_alerts(
+    state: IncidentState, alerts: Sequence[Alert], now: Millis
+) -> IncidentState:
+    active = [alert for alert in alerts if not alert.silenced]
+    for alert in active:
         if alert.meets_rule:
             state = raise_severity(state, alert.severity)
-    if state.silenced and audible and state.expires_at is not None:
+    if state.silenced and active and state.expires_at is not None:
         state = replace(state, expires_at=now + ONE_OFF_EXPIRY)
     return replace(
-        apply_rules(state, [alert.rule for alert in audible or alerts]),
-        route=tuple(dict.fromkeys(name for one in audible or alerts for name in one.channels)),
-        muted=all(alert.muted for alert in audible or alerts),
-        silenced_until=None if audible else min(alert.silenced_until or 0 for alert in alerts),
+        apply_rules(state, [alert.rule for alert in active or alerts]),
+        route=tuple(dict.fromkeys(name for one in active or alerts for name in one.channels)),
+        muted=all(alert.muted for alert in active or alerts),
+        silenced_until=None if active else min(alert.silenced_until or 0 for alert in alerts),
     )
 
 
 def _upgrade_legacy_state(state: IncidentState) -> IncidentState:
-    """Derive the fields that version 0.1 did not store."""
+    """Fill in the fields that are missing from an incident stored by version 0.1."""
     started = state.notified_at is not None
     escalated = started and state.escalate_to and state.escalate_at is None
     return replace(

@@ -8,8 +8,8 @@ from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.due_times import (
     count_due_times,
-    first_due,
-    first_uncounted_due,
+    first_due_not_yet_missed,
+    next_due_time,
     report_deadline,
 )
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
@@ -34,21 +34,21 @@ def rebuild_down_signal(
     if not had_incident:
         return build_signal(monitor, SignalKind.DOWN, now, state)
     # A user closed the incident, which holds until the next miss. A live run has its own deadline.
-    due = first_due(spec, left_at)
+    due = next_due_time(spec, left_at)
     if due is None or state.health is Health.UNKNOWN or any(not run.expired for run in state.runs):
         return None
     due = first = max(due, state.due_at or 0)
     if not new:
-        for _ in range(spec.misses - _misses_before(spec, state, first) - 1):
-            due = first_due(spec, due) or due
+        for _ in range(spec.misses - _count_missed_runs(spec, state, first) - 1):
+            due = next_due_time(spec, due) or due
         misses = max(spec.misses, state.misses + 1)
         state = replace(state, trouble=Trouble.MISSED, since=state.due_at or first, misses=misses)
     return build_signal(monitor, SignalKind.DOWN, report_deadline(spec, due), state)
 
 
-def _misses_before(spec: MonitorSpec, state: MonitorState, due: Millis) -> int:
-    """Return the misses before a due time. While a monitor is down, they are stored only hourly."""
-    uncounted = first_uncounted_due(spec, state)
+def _count_missed_runs(spec: MonitorSpec, state: MonitorState, due: Millis) -> int:
+    """Count a monitor's missed runs before ``due``, including those that are not stored yet."""
+    uncounted = first_due_not_yet_missed(spec, state)
     if spec.schedule is None or uncounted is None or uncounted >= due:
         return state.misses
     # An interval that counts from a manual close is not aligned with the earlier due times.

@@ -14,9 +14,9 @@ class NotificationType(StrEnum):
 
     OPENED = "opened"
     CHANGED = "changed"
-    """Subjects joined, recovered or failed again; only edits an existing message."""
+    """Jobs or monitors joined, recovered or failed again. Only an existing message is edited."""
     GREW = "grew"
-    """Subjects joined or a channel became unreachable; a new message if editing is impossible."""
+    """More jobs or monitors failed, or a channel did. Sent anew where editing is impossible."""
     REOPENED = "reopened"
     REMINDER = "reminder"
     ESCALATED = "escalated"
@@ -24,20 +24,20 @@ class NotificationType(StrEnum):
     CLOSED = "closed"
     TEST = "test"
     BOARD = "board"
-    """Only in the history of a channel: a board failed, or works again."""
+    """A history entry of a channel: status board updates failed, or work again."""
     DIGEST = "digest"
-    """A reliability digest, which is about no incident."""
+    """A periodic reliability report, which belongs to no incident."""
 
 
-class Summary(Value, frozen=True, kw_only=True):
-    """The content of a reliability digest."""
+class ReportSummary(Value, frozen=True, kw_only=True):
+    """The content of a periodic reliability report that is sent to a channel."""
 
     title: str
     lines: tuple[str, ...]
     path: str
-    """The page of the full report."""
+    """The URL path of the full report."""
     data: dict[str, Any]
-    """The figures as JSON, for webhooks."""
+    """The report's statistics as JSON, for webhooks."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -52,7 +52,7 @@ class Notification:
     url: str | None = None
     """The incident's page; ``None`` if no public URL is configured."""
     timezone: str = "UTC"
-    """The zone in which instants are written."""
+    """The time zone in which the message shows times."""
     notified: bool = False
     """Whether the channel was already notified of this incident."""
     reference: str | None = None
@@ -62,22 +62,31 @@ class Notification:
     worsened: bool = False
     """Whether this reminder is sent because the severity rose."""
     digest: tuple[Incident, ...] = ()
-    """The incidents that this message stands for; ``incident`` is then their summary."""
+    """The incidents that this message summarizes; ``incident`` is then their merged summary."""
     ends_digest: bool = False
-    """Whether this only resolves an earlier digest. Channels without alert state skip it."""
-    summary: Summary | None = None
-    """Set for a reliability digest."""
+    """Whether this only closes an earlier summary alert. Only paging services need that."""
+    summary: ReportSummary | None = None
+    """The content, if this message is a periodic reliability report."""
 
     @property
-    def standalone(self) -> bool:
-        """Whether this is a test or a reliability digest, whose incident is only a placeholder."""
+    def is_test_or_report(self) -> bool:
+        """Whether this is a test message or a reliability report, and so has no real incident."""
         return self.notification_type is NotificationType.TEST or self.summary is not None
+
+    @property
+    def superseded(self) -> bool:
+        """Whether every job and monitor of this closed incident is down again in a newer one."""
+        return not (self.incident.open or self.incident.subject_count or self.ends_digest)
 
     @property
     def quiet(self) -> bool:
         """Whether the channel should only edit its existing message, without notifying anyone."""
-        unheard = self.incident.closing in {Closing.PAUSED, Closing.DELETED, Closing.EXPIRED}
-        return unheard or (self.notified and self.notification_type is NotificationType.CHANGED)
+        dismissed = self.incident.closing in {Closing.PAUSED, Closing.DELETED, Closing.EXPIRED}
+        return (
+            dismissed
+            or self.superseded
+            or (self.notified and self.notification_type is NotificationType.CHANGED)
+        )
 
 
 def make_test_notification(namespace: str, at: Millis, key: str, *, timezone: str) -> Notification:

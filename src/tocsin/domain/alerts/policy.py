@@ -9,7 +9,7 @@ from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind, Troubl
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule
 
-SEVERITY: Mapping[Trouble, Severity] = {
+DEFAULT_SEVERITY: Mapping[Trouble, Severity] = {
     Trouble.FAILED: Severity.CRITICAL,
     Trouble.MISSED: Severity.CRITICAL,
     Trouble.STALE: Severity.CRITICAL,
@@ -20,9 +20,8 @@ SEVERITY: Mapping[Trouble, Severity] = {
 }
 """The default severity of each alert type."""
 
-QUICK_PREFIX = "quick-"
 
-WEIGHT = {severity: weight for weight, severity in enumerate(Severity)}
+SEVERITY_RANK = {severity: weight for weight, severity in enumerate(Severity)}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -33,9 +32,9 @@ class SubjectSelector:
     names: tuple[str, ...] = ()
     """Names of jobs and monitors; ``*`` stands for any characters."""
     tags: tuple[str, ...] = ()
-    """Matches any of these tags."""
+    """A job or monitor must have at least one of these tags."""
 
-    def covers(self, subject: Subject) -> bool:
+    def matches(self, subject: Subject) -> bool:
         """Whether a job or monitor matches this filter."""
         return (
             (not self.kinds or subject.kind in self.kinds)
@@ -55,13 +54,13 @@ class Rule:
     failures: int = 1
     """The number of consecutive failures that opens an incident."""
     late: Millis | None = None
-    """Alert if a job's call starts more than this late."""
+    """Alert if a job starts later than this after its due time."""
     longest: Millis | None = None
     """Alert if a job's execution takes longer than this."""
     severity: Severity | None = None
-    """``None``: the default of the alert type."""
+    """The severity of the incident; ``None`` uses the default of the alert type."""
     channels: tuple[str, ...] | None = None
-    """``None``: the default channels."""
+    """The channels to notify; ``None`` uses the default channels."""
     recovered: bool = True
     """Whether to notify about a recovery."""
     remind: Millis | None = None
@@ -69,12 +68,12 @@ class Rule:
     escalate_after: Millis | None = None
     escalate_to: tuple[str, ...] = ()
     pause_after: int | None = None
-    """After how many failures in a row a job is paused."""
+    """The number of consecutive failures after which a job is paused."""
     position: int = 0
     """Rules are evaluated in this order, then by name."""
 
 
-DEFAULT = Rule()
+DEFAULT_RULE = Rule()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -92,13 +91,10 @@ class Silence:
     passes: Severity | None = None
     """The lowest severity that is sent anyway; ``None`` suppresses all."""
     reason: str = ""
+    is_quick_silence: bool = False
+    """Whether it was created from an incident, job or monitor page, so operators may end it."""
 
-    @property
-    def quick(self) -> bool:
-        """Whether it was made from an incident, job or monitor, so that operators may end it."""
-        return self.name.startswith(QUICK_PREFIX) and self.recurring is None
-
-    def until(self, now: Millis) -> Millis | None:
+    def active_until(self, now: Millis) -> Millis | None:
         """Return when the silence ends (perhaps ``FOREVER``), or ``None`` if it is not active."""
         last = FOREVER if self.ends_at is None else self.ends_at
         if last <= now or (self.starts_at is not None and self.starts_at > now):
@@ -118,7 +114,7 @@ class Silence:
     def next_start(self, now: Millis) -> Millis | None:
         """Return when the silence next takes effect, or ``None`` if it never does again."""
         if self.starts_at is not None and self.starts_at > now:
-            if self.until(self.starts_at) is not None:
+            if self.active_until(self.starts_at) is not None:
                 return self.starts_at
             now = self.starts_at
         start = None if self.recurring is None else self.recurring.next_after(now)
@@ -133,7 +129,7 @@ class RunLimits:
     longest: Millis | None = None
 
     @classmethod
-    def of(cls, rules: Iterable[Rule]) -> "RunLimits":
+    def from_rules(cls, rules: Iterable[Rule]) -> "RunLimits":
         """Return the strictest start delay and duration limits among the rules."""
         known = list(rules)
         return cls(
@@ -147,7 +143,7 @@ FOREVER: Millis = 253_402_300_799_000
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RoutableChannel:
-    """The properties of a channel that routing uses."""
+    """The properties of a notification channel that decide whether it receives an alert."""
 
     name: str
     default: bool = False
@@ -156,17 +152,17 @@ class RoutableChannel:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class BoardRoute:
-    """Routes monitors that go down during a board's window to the board's channel as well."""
+    """A route that sends a monitor's alerts to the channel whose status board shows the monitor."""
 
     channel: str
     tags: tuple[str, ...]
     window: DailyWindow
 
-    def shows(self, subject: Subject) -> bool:
-        """Whether the board was showing a monitor at the time of its first or latest failure."""
+    def applies_to(self, subject: Subject) -> bool:
+        """Whether the monitor is on the status board and failed during the board's daily hours."""
         scope = SubjectSelector(kinds=(SubjectKind.MONITOR,), tags=self.tags)
         times = subject.since, subject.last_at
-        return scope.covers(subject) and any(
+        return scope.matches(subject) and any(
             self.window.current_range(at) is not None for at in times
         )
 
@@ -180,17 +176,17 @@ class Alert:
     severity: Severity
     channels: tuple[str, ...]
     muted: bool
-    """Whether the subject or its rule has an empty list of channels."""
+    """Whether the monitor or its alert rule is configured with no channels."""
     silenced_until: Millis | None
 
     @property
     def silenced(self) -> bool:
-        """Whether a silence covers the alert."""
+        """Whether a silence suppresses the alert."""
         return self.silenced_until is not None
 
     @property
     def meets_rule(self) -> bool:
-        """Whether the alert passes its rule's type filter and failure threshold."""
+        """Whether the rule covers this type of problem, and enough runs have failed to alert."""
         rule, subject = self.rule, self.subject
         if rule.troubles and subject.trouble not in rule.troubles:
             return False
@@ -208,26 +204,26 @@ class AlertPolicy:
 
     def rule_for(self, subject: Subject) -> Rule:
         """Return the first rule that matches a job or monitor, or the default rule."""
-        return next((rule for rule in self.rules if rule.scope.covers(subject)), DEFAULT)
+        return next((rule for rule in self.rules if rule.scope.matches(subject)), DEFAULT_RULE)
 
-    def evaluate(self, subject: Subject, own: Sequence[str] | None, now: Millis) -> Alert:
+    def evaluate(self, subject: Subject, overrides: Sequence[str] | None, now: Millis) -> Alert:
         """Determine the rule, severity, channels and silence for a failing job or monitor.
 
-        ``own`` are the channels set on the monitor itself, which override the rule's.
+        ``overrides`` are the channels set on the monitor itself, which override the rule's.
         """
         rule = self.rule_for(subject)
-        severity = rule.severity or SEVERITY[subject.trouble]
-        named = rule.channels if own is None else own
+        severity = rule.severity or DEFAULT_SEVERITY[subject.trouble]
+        named = rule.channels if overrides is None else overrides
         muted = named is not None and not named
-        channels = self.resolve(named)
-        if channels and (boards := [one.channel for one in self.boards if one.shows(subject)]):
-            channels = self.resolve([*channels, *boards])
+        channels = self.resolve_channels(named)
+        if channels and (boards := [one.channel for one in self.boards if one.applies_to(subject)]):
+            channels = self.resolve_channels([*channels, *boards])
         ends = [
             until
             for silence in self.silences
-            if silence.scope.covers(subject)
-            and (silence.passes is None or WEIGHT[severity] < WEIGHT[silence.passes])
-            and (until := silence.until(now)) is not None
+            if silence.scope.matches(subject)
+            and (silence.passes is None or SEVERITY_RANK[severity] < SEVERITY_RANK[silence.passes])
+            and (until := silence.active_until(now)) is not None
         ]
         return Alert(
             subject=subject,
@@ -238,7 +234,7 @@ class AlertPolicy:
             silenced_until=max(ends, default=None),
         )
 
-    def resolve(self, names: Sequence[str] | None) -> tuple[str, ...]:
+    def resolve_channels(self, names: Sequence[str] | None) -> tuple[str, ...]:
         """Return the enabled channels among ``names``, or the fallback channels if there are none.
 
         The fallback keeps a deleted or disabled channel from muting an alert. An empty ``names``
@@ -247,14 +243,17 @@ class AlertPolicy:
         if names is not None and not names:
             return ()
         enabled = {channel.name for channel in self.channels if channel.enabled}
-        return tuple(one for one in dict.fromkeys(names or ()) if one in enabled) or self.fallback()
+        return (
+            tuple(one for one in dict.fromkeys(names or ()) if one in enabled)
+            or self.fallback_channels()
+        )
 
-    def fallback(self, excluded: Sequence[str] = ()) -> tuple[str, ...]:
+    def fallback_channels(self, excluded: Sequence[str] = ()) -> tuple[str, ...]:
         """Return the enabled default channels, or else the first enabled channel by name."""
         usable = [one for one in self.channels if one.enabled and one.name not in excluded]
         return tuple(one.name for one in [one for one in usable if one.default] or usable[:1])
 
     def next_silence_change(self, now: Millis) -> Millis | None:
         """Return when a silence next starts or ends."""
-        times = (silence.until(now) or silence.next_start(now) for silence in self.silences)
+        times = (silence.active_until(now) or silence.next_start(now) for silence in self.silences)
         return min((time for time in times if time is not None), default=None)

@@ -10,15 +10,15 @@ from enum import IntEnum
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import Closing, Severity
-from tocsin.domain.alerts.lifecycle import escalation_channels, next_review, select_channels
+from tocsin.domain.alerts.lifecycle import escalation_channels, next_review_time, select_channels
 from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.policy import WEIGHT, AlertPolicy
+from tocsin.domain.alerts.policy import SEVERITY_RANK, AlertPolicy
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.value import Value
 
 GROUP_INTERVAL: Millis = MINUTE
-"""The minimum time between messages about new subjects of an incident, and between updates."""
+"""The minimum time between follow-up messages about an incident that grows or changes."""
 
 FALLBACK_AFTER: Millis = 2 * MINUTE
 """A failing channel counts as unreachable once a message is this overdue."""
@@ -28,10 +28,10 @@ FALLBACK_RECHECK: Millis = 30 * SECOND
 FIRST_RETRY: Millis = 2 * SECOND
 MAX_RETRY: Millis = MINUTE
 PERMANENT_ERROR_RETRY: Millis = 5 * MINUTE
-"""Errors such as a revoked token are retried too: the repair may happen outside Tocsin."""
+"""The retry delay after errors such as a revoked token, which may be fixed outside Tocsin."""
 
 OBSOLETE_AFTER: Millis = DAY
-"""A channel that received nothing about an incident is retried this long after it closed."""
+"""How long after an incident closed a channel that was never notified is still retried."""
 
 
 class MessagePriority(IntEnum):
@@ -39,13 +39,13 @@ class MessagePriority(IntEnum):
 
     ALERT = 0
     RESOLVE = 1
-    """Closes or acknowledges the incident's own message, so it cannot be part of a digest."""
+    """Closes or acknowledges an earlier message, and so cannot be merged with other messages."""
     RECOVERY = 2
     REMINDER = 3
     DIGEST_END = 4
     UPDATE = 5
     SUMMARY = 6
-    """A reliability digest."""
+    """A periodic reliability report."""
 
 
 class NotifiedState(Value, frozen=True, kw_only=True, omit_defaults=True):
@@ -58,7 +58,7 @@ class NotifiedState(Value, frozen=True, kw_only=True, omit_defaults=True):
     revision: int
     severity: Severity
     joined: tuple[Millis, int]
-    """When the last subject joined, and the number of subjects."""
+    """When the last job or monitor joined the incident, and how many the incident had."""
     acknowledged_at: Millis | None = None
     reminded_at: Millis = 0
     escalated_at: Millis = 0
@@ -75,14 +75,14 @@ class OutboxEntry(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The sequence number of the last delivered message."""
     received: NotifiedState | None = None
     unconfirmed: NotifiedState | None = None
-    """A message that may or may not have arrived. Another is sent until one is confirmed."""
+    """A message whose delivery is unconfirmed. Messages are resent until one is confirmed."""
     needs_resolve: bool = False
-    """Whether the channel may hold an alert under the incident's own id."""
+    """Whether the channel may have an open alert for this incident that must be resolved."""
     has_message: bool = False
     """Whether the channel received a message about this incident alone."""
     reference: str | None = None
     digest: str | None = None
-    """The last digest that reported the incident as open."""
+    """The id of the last summary message that reported the incident as open."""
     alerted_at: Millis = 0
     updated_at: Millis = 0
     reopened_at: Millis = 0
@@ -99,7 +99,7 @@ class OutboxEntry(Value, frozen=True, kw_only=True, omit_defaults=True):
     permanent_error: bool = False
 
 
-def reconcile(
+def reconcile_outbox(
     state: IncidentState,
     entries: Mapping[str, OutboxEntry],
     policy: AlertPolicy,
@@ -114,7 +114,7 @@ def reconcile(
     errors = {}
     for name, entry in entries.items():
         error = entry.error or channel_errors.get(name)
-        fallback_at = _fallback_at(entry)
+        fallback_at = _delivery_deadline(entry)
         if error and fallback_at is not None and (entry.permanent_error or fallback_at <= now):
             errors[name] = error
     state = select_channels(state, policy, errors, now)
@@ -128,15 +128,22 @@ def reconcile(
     checks = [
         time if time > now else now + FALLBACK_RECHECK
         for entry in after
-        if entry.channel not in errors and (time := _fallback_at(entry)) is not None
+        if entry.channel not in errors and (time := _delivery_deadline(entry)) is not None
     ]
-    return state, after, min([next_review(state, policy, now), *checks])
+    # An edit waits while its channel is busy, and must not hold up the alert about new subjects.
+    checks += [
+        time
+        for entry in after
+        if entry.pending is NotificationType.CHANGED
+        and (time := _next_alert_for_new_subjects(state, entry, now)) is not None
+    ]
+    return state, after, min([next_review_time(state, policy, now), *checks])
 
 
 def schedule_notification(
     state: IncidentState, entry: OutboxEntry, policy: AlertPolicy, now: Millis
 ) -> OutboxEntry:
-    """Return the outbox entry with the message, if any, that brings its channel up to date."""
+    """Decide which message about an incident a channel needs next; return its outbox entry."""
     if state.closed_at is None:
         message = _message_for_open_incident(state, entry, policy, now)
     else:
@@ -156,7 +163,10 @@ def schedule_notification(
 
 def has_severity_risen(state: IncidentState, entry: OutboxEntry) -> bool:
     """Whether the incident's severity has risen since the channel was last notified."""
-    return entry.received is not None and WEIGHT[state.severity] > WEIGHT[entry.received.severity]
+    return (
+        entry.received is not None
+        and SEVERITY_RANK[state.severity] > SEVERITY_RANK[entry.received.severity]
+    )
 
 
 def build_notified_state(
@@ -248,7 +258,7 @@ def confirm_delivery(entry: OutboxEntry, receipt: NotifiedState, now: Millis) ->
 
 
 def retry_delay(tries: int, *, permanent: bool) -> Millis:
-    """Return the delay after a failed attempt that had ``tries`` attempts before it."""
+    """Return how long to wait before resending a message; ``tries`` counts earlier failures."""
     return PERMANENT_ERROR_RETRY if permanent else min(FIRST_RETRY << min(tries, 10), MAX_RETRY)
 
 
@@ -266,8 +276,8 @@ def _message_for_open_incident(
     if state.acknowledged_at not in {None, received.acknowledged_at}:
         candidates.append((NotificationType.ACKNOWLEDGED, now))
     if not state.silenced:
-        if state.subjects > 1 and (state.joined_at, state.subjects) != received.joined:
-            candidates.append((NotificationType.GREW, _earliest_send_time(entry.alerted_at, now)))
+        if (time := _next_alert_for_new_subjects(state, entry, now)) is not None:
+            candidates.append((NotificationType.GREW, time))
         if entry.unconfirmed is not None:
             candidates.append((NotificationType.CHANGED, now))
         elif entry.has_message and state.revision != received.revision:
@@ -346,11 +356,20 @@ def _message_priority(
     return MessagePriority.ALERT
 
 
+def _next_alert_for_new_subjects(
+    state: IncidentState, entry: OutboxEntry, now: Millis
+) -> Millis | None:
+    """Return when to tell a channel that more jobs or monitors joined the incident, if any did."""
+    received, joined = entry.received, (state.joined_at, state.subjects)
+    grew = received is not None and state.subjects > 1 and joined != received.joined
+    return _earliest_send_time(entry.alerted_at, now) if grew else None
+
+
 def _earliest_send_time(last: Millis, now: Millis) -> Millis:
     clock_set_back = last > now + GROUP_INTERVAL
     return now if clock_set_back else max(now, last + GROUP_INTERVAL)
 
 
-def _fallback_at(entry: OutboxEntry) -> Millis | None:
+def _delivery_deadline(entry: OutboxEntry) -> Millis | None:
     waiting = entry.priority is MessagePriority.ALERT or (entry.pending and entry.error)
     return entry.since + FALLBACK_AFTER if waiting else None

@@ -1,4 +1,4 @@
-"""Selection of the failed executions that "retry all" runs again for an incident."""
+"""Selection of the failed executions that a bulk retry runs again."""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -8,14 +8,14 @@ from tocsin.domain.execution import State
 
 
 class RetryCandidate(NamedTuple):
-    """A failure during an incident, or a manual retry of the same job since then."""
+    """An execution that a bulk retry examines: a failed one, or an earlier retry of one."""
 
     id: str
     job_id: str
     state: State
     retry_of: str | None
-    in_incident: bool
-    """Whether it failed during the incident."""
+    matches: bool
+    """Whether it is one of the failures to retry, and not only a retry of some run."""
 
 
 _HANDLED = frozenset({State.SUCCEEDED, State.PENDING, State.CLAIMED})
@@ -24,7 +24,7 @@ _HANDLED = frozenset({State.SUCCEEDED, State.PENDING, State.CLAIMED})
 def select_retries(
     candidates: Sequence[RetryCandidate], *, latest_only: bool
 ) -> Sequence[RetryCandidate]:
-    """Return one execution per failed run that no retry has completed or is working on.
+    """Return the executions to retry: one per failed run without a successful or active retry.
 
     A run is an execution with all its manual retries. The oldest runs come first.
     """
@@ -36,7 +36,7 @@ def select_retries(
             first = parents[first]
         runs[first].append(one)
     # Ids begin with the fire time.
-    failed = [runs[first] for first in sorted(runs) if any(one.in_incident for one in runs[first])]
+    failed = [runs[first] for first in sorted(runs) if any(one.matches for one in runs[first])]
     if latest_only:
         latest = {run[0].job_id: run for run in failed}
         failed = [run for run in failed if run is latest[run[0].job_id]]

@@ -11,11 +11,11 @@ class SignalKind(StrEnum):
     """The type of a health change."""
 
     DOWN = "down"
-    """It went down, or failed again."""
+    """The job or monitor went down, or failed again."""
     UP = "up"
-    """It recovered."""
+    """The job or monitor recovered."""
     SET_ASIDE = "set_aside"
-    """It was paused, or its schedule was corrected, so it is no longer down."""
+    """The alert ended without a recovery: the job or monitor was paused or rescheduled."""
     DELETED = "deleted"
 
 
@@ -32,15 +32,15 @@ class Signal:
     since: Millis | None = None
     """When the problem began, if before ``at``."""
     count: int = 1
-    """Consecutive failures or misses."""
+    """The number of consecutive failures or missed runs."""
     error: str | None = None
     host: str | None = None
     output: str | None = None
     hint: str | None = None
     execution_id: str | None = None
-    """These four are copied to the ``Subject``."""
+    """The failed execution. Like the four fields above, it is shown in the incident."""
     late: Millis | None = None
     lasted: Millis | None = None
-    """The lateness and duration of a successful run, to compare with its rule."""
+    """The start delay and duration of a successful run, to compare with its alert rule's limits."""
     cause: str | None = None
-    """The key that groups subjects which fail for the same reason."""
+    """The key that groups jobs and monitors that fail for the same reason."""

@@ -11,7 +11,7 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.value import Value
 
 REOPEN_WITHIN: Millis = 10 * MINUTE
-"""A subject that goes down again this soon after its recovery reopens its incident."""
+"""A job or monitor that fails again this soon after its recovery reopens its incident."""
 
 REOPEN_QUIET: Millis = 30 * MINUTE
 """The minimum time between two "down again" messages about an incident."""
@@ -34,25 +34,25 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     acknowledged_at: Millis | None = None
     acknowledged_by: str | None = None
     down: int = 0
-    """The number of subjects that are down."""
+    """The number of the incident's jobs and monitors that are down."""
     subjects: int = 0
     joined_at: Millis
-    """When a subject last went down."""
+    """When a job or monitor last joined the incident."""
     newest: tuple[str, ...] = ()
-    """The ids of the subjects that joined last. Messages list them however many there are."""
+    """The ids of the jobs and monitors that joined last. Messages always list these."""
 
     route: tuple[str, ...] | None = None
-    """The channels configured for its subjects; ``None`` if version 0.1 wrote the incident."""
+    """The channels configured for its jobs and monitors; ``None`` if written by version 0.1."""
     muted: bool = False
-    """Whether all subjects are configured to notify nobody."""
+    """Whether all of its jobs and monitors are configured to notify nobody."""
     channels: tuple[str, ...] = ()
-    """The channels to notify: the route, escalation targets and fallbacks."""
+    """The channels to notify: configured ones, escalation targets and fallbacks."""
     unreached: tuple[tuple[str, str], ...] = ()
     """The channels that cannot be notified, each with its error."""
     undeliverable: bool = False
-    """Whether it needs a channel and none works. Stored so that queries can filter on it."""
+    """Whether no channel can be notified of the incident. Stored so that queries can filter."""
     silenced_until: Millis | None = field(default=None, name="held_until")
-    """Set while silences cover every subject that is down."""
+    """When the first silence ends; set only while all failing jobs and monitors are silenced."""
     notified_at: Millis | None = field(default=None, name="loud_at")
     """When the first message, or the last reminder or escalation, was queued."""
 
@@ -68,7 +68,7 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     escalate_at: Millis | None = None
     escalated_at: Millis | None = None
     expires_at: Millis | None = None
-    """Set for one-off subjects, which cannot recover by themselves."""
+    """When the incident closes by itself. Set for one-off jobs and monitors, which never rerun."""
     legacy_pending: NotificationType | None = field(default=None, name="pending")
     """A message that version 0.1 had scheduled but not yet queued."""
 

@@ -25,7 +25,7 @@ class SubjectInfo:
     links: tuple[Link, ...] = ()
     channels: tuple[str, ...] | None = None
     parent: str | None = None
-    """The id of the monitor that it depends on."""
+    """The id of the monitor that this monitor depends on."""
     host: str | None = None
     one_off: bool = False
     reopen_within: Millis = REOPEN_WITHIN
@@ -33,21 +33,21 @@ class SubjectInfo:
     edited_at: Millis | None = None
     """When the definition was last edited, if ever."""
     changed: str | None = None
-    """A description of that edit, for messages."""
+    """A description of the last edit, for notifications."""
 
     @property
-    def parent_cause(self) -> str | None:
+    def parent_grouping_key(self) -> str | None:
         """The key that groups monitors into one incident when their parent monitor is down."""
         return None if self.parent is None else f"parent:{self.parent}"
 
-    def cause_of(self, signal: Signal) -> str | None:
+    def grouping_key(self, signal: Signal) -> str | None:
         """Return the key that groups jobs or monitors that fail for the same reason."""
         any_host = signal.trouble in {Trouble.MISSED, Trouble.LATE}
         if signal.cause is None or self.host is None or any_host:
             return signal.cause
         return f"{signal.cause}@{self.host}"
 
-    def subject(self, signal: Signal, trouble: Trouble) -> Subject:
+    def build_subject(self, signal: Signal, trouble: Trouble) -> Subject:
         """Build this job's or monitor's entry in an incident from a failure event."""
         subject = Subject(
             kind=self.kind,
@@ -64,10 +64,10 @@ class SubjectInfo:
             execution_id=signal.execution_id,
             changed=self.changed,
         )
-        return self.refresh(subject)
+        return self.refresh_subject(subject)
 
-    def refresh(self, subject: Subject) -> Subject:
-        """Return an incident entry updated with the current name, tags and contacts."""
+    def refresh_subject(self, subject: Subject) -> Subject:
+        """Update a job's or monitor's entry in an incident with its name, tags and contacts."""
         return replace(
             subject,
             name=self.name,
@@ -118,14 +118,14 @@ def monitor_info(monitor: Monitor, parent: str | None) -> SubjectInfo:
     )
 
 
-def as_subject(of: Job | Monitor) -> Subject:
-    """Wrap a job or monitor in a minimal ``Subject``, to test it against silence filters."""
+def as_subject(owner: Job | Monitor) -> Subject:
+    """Convert a job or monitor to the form that the filters of rules and silences match against."""
     return Subject(
-        kind=SubjectKind.JOB if isinstance(of, Job) else SubjectKind.MONITOR,
-        id=of.id,
-        name=of.name,
+        kind=SubjectKind.JOB if isinstance(owner, Job) else SubjectKind.MONITOR,
+        id=owner.id,
+        name=owner.name,
         trouble=Trouble.FAILED,
         since=0,
         last_at=0,
-        tags=of.spec.tags,
+        tags=owner.spec.tags,
     )

@@ -10,7 +10,7 @@ from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.value import Value
 
 PER_SECOND = 4
-"""The limit of Microsoft Teams, applied to all channels."""
+"""The maximum messages per second for any channel, which is the limit of Microsoft Teams."""
 
 PER_MINUTE: Mapping[MessagePriority, int] = {
     MessagePriority.ALERT: 12,
@@ -21,9 +21,9 @@ PER_MINUTE: Mapping[MessagePriority, int] = {
     MessagePriority.UPDATE: 8,
     MessagePriority.SUMMARY: 4,
 }
-"""A single message is sent only while the channel got fewer than this in the last minute.
+"""Per priority, the number of messages in the last minute at which a channel stops sending.
 
-With four digests that makes 20, the limit of a Telegram group. Messages that no digest can replace
+With four digests the total is 20, the limit of a Telegram group. Messages that cannot be merged
 have the highest limit, so alerts cannot starve them.
 """
 
@@ -31,7 +31,7 @@ DIGEST_INTERVAL: Millis = 15 * SECOND
 
 MAX_BACKLOG = 10
 MAX_BACKLOG_TIME: Millis = 12 * SECOND
-"""More due messages, or messages that would take longer to send, become a digest."""
+"""A backlog with more messages, or one that takes longer to send, is merged into one message."""
 
 MAX_RETRY_AFTER: Millis = HOUR
 
@@ -42,26 +42,26 @@ class ChannelState(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The sending state of a channel, shared by all nodes."""
 
     lease: str | None = None
-    """Identifies the attempt in progress. A channel has one at a time."""
+    """The id of the delivery attempt in progress. A channel has one attempt at a time."""
     blocked_until: Millis = 0
-    """The end of the lease, or of the wait that the service asked for."""
+    """When sending may resume: the end of the current attempt's lease or of a ``Retry-After``."""
     recent: tuple[tuple[Millis, bool], ...] = ()
-    """The time of each attempt of the last minute, and whether it used a digest slot."""
+    """The time of each delivery attempt in the last minute, and whether it sent a digest."""
     duration: Millis = 0
     """How long the last delivered alert took."""
     error: str | None = None
     """The error of the last attempt."""
     open_digests: tuple[str, ...] = ()
-    """The digests that a paging service may hold an open alert for."""
+    """The ids of summary messages for which a paging service may still have an open alert."""
     unconfirmed_digest: str | None = None
-    """The id of a digest that may not have arrived, to be reused by the next one."""
+    """The id of a summary message whose delivery is unconfirmed. The next summary reuses it."""
     digest_end_at: Millis = 0
-    """When to retry resolving a digest."""
+    """When to retry closing the alert that a summary message opened."""
 
 
 @dataclass(frozen=True, slots=True)
 class MessageBatch:
-    """The choice to send either the oldest message of a priority or a digest of all of them."""
+    """The choice of a channel's next message: one queued alert, or a summary of several."""
 
     priority: MessagePriority
     digest: bool

@@ -5,7 +5,7 @@ from dataclasses import replace
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.due_times import first_due, report_deadline
+from tocsin.domain.monitors.due_times import next_due_time, report_deadline
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.runs import record_run_ends
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, RunEnd, Transition
@@ -14,16 +14,16 @@ from tocsin.domain.monitors.transitions import (
     mark_down,
     next_check,
     set_health,
-    update_keeping_health,
+    update_state_only,
 )
 
 PAUSED_BY = "paused by "
-"""The prefix of a pause's detail text."""
+"""The prefix of the history text that names who paused a monitor."""
 
 
 def initial_state(spec: MonitorSpec, now: Millis) -> MonitorState:
     """Return the initial state of a new monitor."""
-    state = MonitorState(since=now, due_at=first_due(spec, now))
+    state = MonitorState(since=now, due_at=next_due_time(spec, now))
     return replace(state, check_at=next_check(spec, state))
 
 
@@ -42,7 +42,7 @@ def resume(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate:
     after = replace(
         state,
         wait_until=None,
-        due_at=first_due(monitor.spec, now),
+        due_at=next_due_time(monitor.spec, now),
         failures=0,
         misses=0,
         failed_at=None,
@@ -57,33 +57,39 @@ def cancel_runs(
     monitor: Monitor, state: MonitorState, now: Millis, run_id: str | None = None
 ) -> MonitorUpdate | None:
     """Cancel one or all unfinished runs without changing health; ``None`` if no run matches."""
-    over = [run for run in state.runs if run_id in {None, run.id}]
-    if not over:
+    cancelled = [run for run in state.runs if run_id in {None, run.id}]
+    if not cancelled:
         return None
     due = state.due_at
-    if due is not None and due <= now and not all(run.expired for run in over):
-        due = first_due(monitor.spec, now)  # A fire time that the run outlasted is forgiven.
-    after = replace(state, due_at=due, runs=tuple(run for run in state.runs if run not in over))
-    after = record_run_ends(after, {run.id: RunEnd(status=None, at=now) for run in over if run.id})
-    return MonitorUpdate(watch=replace(after, check_at=next_check(monitor.spec, after)))
+    if due is not None and due <= now and not all(run.expired for run in cancelled):
+        due = next_due_time(monitor.spec, now)  # A fire time that the run outlasted is forgiven.
+    after = replace(
+        state, due_at=due, runs=tuple(run for run in state.runs if run not in cancelled)
+    )
+    after = record_run_ends(
+        after, {run.id: RunEnd(status=None, at=now) for run in cancelled if run.id}
+    )
+    return MonitorUpdate(state=replace(after, check_at=next_check(monitor.spec, after)))
 
 
 def apply_edit(
     monitor: Monitor, before: MonitorSpec, state: MonitorState, now: Millis
 ) -> MonitorUpdate:
     """Update a monitor's state after an edit. A changed schedule resets the missed-run count."""
-    step = _apply_schedule(monitor, before, state, now)
-    spec, state = monitor.spec, step.watch
+    update = _apply_schedule(monitor, before, state, now)
+    spec, state = monitor.spec, update.state
     if state.alerting or state.health is Health.PAUSED:
-        return step
+        return update
     # A lowered threshold may already be reached, and the next run may be far away.
     if spec.failures <= state.failures < before.failures:
         trouble, detail = Trouble.FAILED, state.error
     elif spec.misses <= state.misses < before.misses:
         trouble, detail = Trouble.MISSED, "the threshold of misses was lowered"
     else:
-        return step
-    return step.then(mark_down(monitor, state, state, trouble, at=now, since=now, detail=detail))
+        return update
+    return update.followed_by(
+        mark_down(monitor, state, state, trouble, at=now, since=now, detail=detail)
+    )
 
 
 def _apply_schedule(
@@ -92,18 +98,18 @@ def _apply_schedule(
     spec = monitor.spec
     if spec.schedule == before.schedule or state.health is Health.PAUSED:
         same = replace(state, check_at=next_check(spec, state))
-        return MonitorUpdate(watch=same)
-    after = replace(state, due_at=first_due(spec, now), misses=0, offsets=())
+        return MonitorUpdate(state=same)
+    after = replace(state, due_at=next_due_time(spec, now), misses=0, offsets=())
     if state.alerting and state.health is Health.NEW:
         return _dismiss_alert(monitor, state, after, now, Health.NEW)
     if state.health is Health.DOWN and state.trouble is Trouble.MISSED:
         detail = "its schedule was changed"
         return _dismiss_alert(monitor, state, after, now, Health.UNKNOWN, detail=detail)
-    return update_keeping_health(monitor, state, after)
+    return update_state_only(monitor, state, after)
 
 
 def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate | None:
-    """Undo the effects of a server clock that was ahead; ``None`` if there are none."""
+    """Correct a monitor's state after the clock was set back; ``None`` if nothing changes."""
     times = (state.since, state.seen_at, state.succeeded_at, state.failed_at, state.missed_at)
     ahead = any(at is not None and at > now for at in times)
     new = state.health is Health.NEW
@@ -119,7 +125,7 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
         failed_at=_clamp_to_now(state.failed_at, now),
         missed_at=None,
         began_at=_clamp_to_now(state.began_at, now),
-        due_at=None if state.health is Health.PAUSED else first_due(monitor.spec, now),
+        due_at=None if state.health is Health.PAUSED else next_due_time(monitor.spec, now),
         runs=tuple(
             replace(
                 run,
@@ -137,9 +143,9 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
     if too_soon or (silent and state.since > now):
         health = Health.NEW if new else Health.UNKNOWN
         return _dismiss_alert(monitor, after, after, now, health, detail=detail)
-    step = update_keeping_health(monitor, after, after)
+    update = update_state_only(monitor, after, after)
     if state.since <= now:
-        return step
+        return update
     # Future transitions are dropped from the history.
     again = Transition(
         at=after.since,
@@ -148,7 +154,7 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
         trouble=state.trouble,
         detail=detail,
     )
-    return replace(step, transitions=(again,))
+    return replace(update, transitions=(again,))
 
 
 def _dismiss_alert(

@@ -10,14 +10,14 @@ from tocsin.domain.monitors.model import MonitorSpec, UnmatchedPolicy
 from tocsin.domain.monitors.state import Report, ReportStatus
 
 
-def classify(spec: MonitorSpec, report: Report) -> Report:
-    """Return the report reclassified by ``post_only``, then ``success_codes``, then keywords."""
+def classify_report(spec: MonitorSpec, report: Report) -> Report:
+    """Return a ping with its status adjusted by the monitor's method, exit code and keywords."""
     if spec.post_only and report.method != "POST":
         return _mark_ignored(report, f"sent by {report.method}, and only POST counts")
     code = report.exit_status
     if code and code in spec.success_codes and report.status is ReportStatus.FAILED:
         report = replace(report, status=ReportStatus.SUCCEEDED, error=None)
-    return _classify_by_keywords(spec, report) if spec.filters_body else report
+    return _classify_by_keywords(spec, report) if spec.has_keyword_filters else report
 
 
 def check_duration(spec: MonitorSpec, report: Report, duration: Millis | None) -> Report:
@@ -42,9 +42,9 @@ def _classify_by_keywords(spec: MonitorSpec, report: Report) -> Report:
     if report.exit_status is None and _find_keyword(spec.start_keywords, report):
         return replace(report, status=ReportStatus.STARTED)
     reason = "the output contains no success keyword"
-    if spec.on_unmatched is UnmatchedPolicy.IGNORE:
+    if spec.unmatched_policy is UnmatchedPolicy.IGNORE:
         return _mark_ignored(report, reason)
-    return _mark_failed(report, reason) if spec.on_unmatched is UnmatchedPolicy.FAIL else report
+    return _mark_failed(report, reason) if spec.unmatched_policy is UnmatchedPolicy.FAIL else report
 
 
 def _find_keyword(keywords: Sequence[str], report: Report) -> str | None:

@@ -12,11 +12,11 @@ from tocsin.domain.monitors.change import resume
 from tocsin.domain.monitors.due_times import (
     count_due_times,
     earliest_report_time,
-    first_due,
-    first_uncounted_due,
+    first_due_not_yet_missed,
+    next_due_time,
     report_deadline,
     run_deadline,
-    run_limit,
+    run_time_limit,
 )
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.runs import replace_run
@@ -25,11 +25,11 @@ from tocsin.domain.monitors.transitions import (
     build_signal,
     mark_down,
     set_health,
-    update_keeping_health,
+    update_state_only,
 )
 
 OUTAGE_WAIT: Millis = 5 * MINUTE
-"""The default of ``outage_wait``."""
+"""How long a monitor waits for a report after an outage of Tocsin, unless configured."""
 
 
 def check_deadlines(
@@ -39,12 +39,12 @@ def check_deadlines(
 
     Deadlines during ``outages`` of Tocsin get extra time, because reports may have been lost.
     """
-    outages = [one for one in outages if one.counts(monitor.spec)]
-    step = MonitorUpdate(watch=state)
+    outages = [one for one in outages if one.exceeds_threshold(monitor.spec)]
+    update = MonitorUpdate(state=state)
     # Each step removes a deadline or moves it forward.
-    while step.watch.check_at is not None and step.watch.check_at <= now:
-        step = step.then(_apply_next_deadline(monitor, step.watch, now, outages))
-    return step
+    while update.state.check_at is not None and update.state.check_at <= now:
+        update = update.followed_by(_apply_next_deadline(monitor, update.state, now, outages))
+    return update
 
 
 def _apply_next_deadline(
@@ -57,13 +57,13 @@ def _apply_next_deadline(
             return _expire_run(monitor, state, run, now, outages)
     if state.wait_until is not None and not state.alerting and state.wait_until <= now:
         silent = replace(state, alerting=True)
-        return update_keeping_health(
+        return update_state_only(
             monitor, state, silent, build_signal(monitor, SignalKind.DOWN, now, silent)
         )
     down = state.health is Health.DOWN
-    due = first_uncounted_due(monitor.spec, state) if down else state.due_at
+    due = first_due_not_yet_missed(monitor.spec, state) if down else state.due_at
     if due is None or report_deadline(monitor.spec, due) > now:
-        return update_keeping_health(monitor, state, state)  # Another version computed `check_at`.
+        return update_state_only(monitor, state, state)  # Another version computed `check_at`.
     return (_count_misses if down else _record_miss)(monitor, state, due, now, outages)
 
 
@@ -76,21 +76,21 @@ def _record_miss(
     monitor: Monitor, state: MonitorState, due: Millis, now: Millis, outages: Sequence[Outage]
 ) -> MonitorUpdate:
     spec = monitor.spec
-    deadline, following = report_deadline(spec, due), first_due(spec, due)
+    deadline, following = report_deadline(spec, due), next_due_time(spec, due)
     if _is_running(state):
-        return update_keeping_health(monitor, state, replace(state, due_at=following))
+        return update_state_only(monitor, state, replace(state, due_at=following))
     if outage := _find_outage(outages, earliest_report_time(spec, due), deadline):
         return _mark_unknown(monitor, state, outage, now)
     if state.health is Health.NEW:
         after = replace(state, alerting=True)
         never = replace(after, trouble=Trouble.NEVER_REPORTED, since=due)
-        return update_keeping_health(
+        return update_state_only(
             monitor, state, after, build_signal(monitor, SignalKind.DOWN, deadline, never)
         )
     after = replace(state, misses=state.misses + 1)
     if after.misses < spec.misses and following is not None:
-        return update_keeping_health(monitor, state, replace(after, due_at=following))
-    after, detail = replace(after, missed_at=due), "no report arrived within the grace"
+        return update_state_only(monitor, state, replace(after, due_at=following))
+    after, detail = replace(after, missed_at=due), "no report arrived within the grace period"
     return mark_down(monitor, state, after, Trouble.MISSED, at=deadline, since=due, detail=detail)
 
 
@@ -106,12 +106,12 @@ def _count_misses(
     count, until = count_due_times(spec.schedule, due, now - (report_deadline(spec, due) - due))
     after = replace(state, missed_at=until)
     if _is_running(state) or _find_outage(outages, earliest_report_time(spec, due), now):
-        return update_keeping_health(monitor, state, after)
+        return update_state_only(monitor, state, after)
     after = replace(after, misses=state.misses + count)
     if after.misses < spec.misses:
-        return update_keeping_health(monitor, state, after)
+        return update_state_only(monitor, state, after)
     missed = replace(after, trouble=Trouble.MISSED, since=state.due_at or due)
-    return update_keeping_health(
+    return update_state_only(
         monitor, state, after, build_signal(monitor, SignalKind.DOWN, now, missed)
     )
 
@@ -126,7 +126,7 @@ def _expire_run(
         # The end of the first of these starts may have been lost.
         after = replace_run(state, run, replace(run, started_at=run.last_start))
         return _handle_run_in_outage(monitor, after, run, outage, now)
-    deadline, limit = run_deadline(monitor.spec, run), run_limit(monitor.spec, run)
+    deadline, limit = run_deadline(monitor.spec, run), run_time_limit(monitor.spec, run)
     after = replace_run(state, run, replace(run, expired=True))
     was_down = state.health is Health.DOWN
     if outage := _find_outage(outages, run.seen_at, deadline):
@@ -136,18 +136,18 @@ def _expire_run(
         error = f"no heartbeat for {format_duration(deadline - run.seen_at)}"
     else:
         trouble = Trouble.OVERRUN
-        error = f"a run did not end within {format_duration(limit - run.started_at)}"
+        allowed = limit - run.started_at
+        error = f"a run did not end within {format_duration(round(allowed, -3) or allowed)}"
     # The run's own success ends the alert, as does that of any later run.
     after = replace(after, failed_at=max(run.started_at, state.failed_at or 0))
     failed = replace(after, error=error, output=None, failures=max(1, state.failures))
-    step = mark_down(monitor, state, failed, trouble, at=deadline, since=deadline, detail=error)
-    return update_keeping_health(monitor, state, after, *step.signals) if was_down else step
+    update = mark_down(monitor, state, failed, trouble, at=deadline, since=deadline, detail=error)
+    return update_state_only(monitor, state, after, *update.signals) if was_down else update
 
 
 def _handle_run_in_outage(
     monitor: Monitor, state: MonitorState, run: Run, outage: Outage, now: Millis
 ) -> MonitorUpdate:
-    """Handle a run whose result may have been lost in an outage."""
     if state.excused_at <= max(state.succeeded_at or 0, state.failed_at or 0):
         state = replace(state, excused_at=outage.end)
     elif run.started_at > state.excused_at and not state.alerting:
@@ -155,7 +155,7 @@ def _handle_run_in_outage(
         return _mark_unknown(monitor, replace(state, wait_until=now), outage, now)
     later_run = (state.began_at or 0) > run.last_start or _is_running(state)
     if later_run or state.health is Health.DOWN:
-        return update_keeping_health(monitor, state, state)
+        return update_state_only(monitor, state, state)
     return _mark_unknown(monitor, state, outage, now)
 
 
@@ -164,7 +164,7 @@ def _mark_unknown(
 ) -> MonitorUpdate:
     """Allow more time for a report that may have been lost in an outage."""
     spec, due = monitor.spec, state.due_at
-    after = replace(state, due_at=first_due(spec, max(now, outage.end)))
+    after = replace(state, due_at=next_due_time(spec, max(now, outage.end)))
     wait = max(
         OUTAGE_WAIT if spec.outage_wait is None else spec.outage_wait,
         0 if due is None else report_deadline(spec, due) - due,

@@ -7,10 +7,10 @@ from tocsin.domain.monitors.state import MonitorState, Report
 
 MAX_ERROR = 500
 MAX_OUTPUT = 1_000
-"""Characters of an error, and of the end of the output."""
+"""The maximum lengths, in characters, of a failure's error line and output excerpt."""
 
 _MASKED_BYTES = 16 * MAX_OUTPUT
-"""More is masked than kept, so that the cut does not separate a credential from its label."""
+"""Masking covers more output than is kept, so truncation cannot strip a credential's label."""
 
 _OFFSETS = sorted(range(-14, 15), key=abs)
 
@@ -28,8 +28,10 @@ def describe_failure(report: Report) -> tuple[str | None, str | None]:
     return error or None, None if text in error else text[-MAX_OUTPUT:]
 
 
-def track_hour_offsets(spec: MonitorSpec, state: MonitorState, began: Millis) -> tuple[int, ...]:
-    """Return by how many whole hours the last two successful runs were off schedule, if at all."""
+def detect_timezone_offsets(
+    spec: MonitorSpec, state: MonitorState, began: Millis
+) -> tuple[int, ...]:
+    """Return by how many hours the last two successes missed the schedule, to spot a wrong zone."""
     schedule = spec.schedule
     if schedule is None or not schedule.uses_timezone:
         return ()
@@ -42,7 +44,7 @@ def track_hour_offsets(spec: MonitorSpec, state: MonitorState, began: Millis) ->
 
 
 def timezone_hint(spec: MonitorSpec, state: MonitorState) -> str | None:
-    """Return a time zone hint if the last two successes were off schedule by the same hours."""
+    """Suggest checking the time zone if two runs in a row were equally many hours off schedule."""
     match state.offsets:
         case (previous, hours) if previous == hours and spec.schedule is not None:
             return (

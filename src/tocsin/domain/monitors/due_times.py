@@ -21,13 +21,13 @@ ONCE_GRACE: Millis = 10 * MINUTE
 """The default grace of a one-off schedule."""
 
 
-def first_due(spec: MonitorSpec, since: Millis) -> Millis | None:
+def next_due_time(spec: MonitorSpec, since: Millis) -> Millis | None:
     """Return the first time after ``since`` at which a run of the monitor is due."""
     schedule = spec.schedule
     if schedule is None:
         return None
     if schedule.interval:
-        return _drop_if_past_end(schedule, max(since, schedule.starts_at or 0) + schedule.interval)
+        return _none_if_past_end(schedule, max(since, schedule.starts_at or 0) + schedule.interval)
     return schedule.next_after(since)
 
 
@@ -36,7 +36,7 @@ def due_after_report(spec: MonitorSpec, reported_at: Millis) -> Millis | None:
 
     A report that arrives shortly before a due time satisfies that due time.
     """
-    due = first_due(spec, reported_at)
+    due = next_due_time(spec, reported_at)
     schedule = spec.schedule
     if due is None or schedule is None or schedule.interval:
         return due
@@ -45,15 +45,15 @@ def due_after_report(spec: MonitorSpec, reported_at: Millis) -> Millis | None:
     return schedule.next_after(due) if reported_at >= earliest_report_time(spec, due) else due
 
 
-def first_uncounted_due(spec: MonitorSpec, state: MonitorState) -> Millis | None:
+def first_due_not_yet_missed(spec: MonitorSpec, state: MonitorState) -> Millis | None:
     """Return the earliest due time that has not yet been counted as a missed run."""
     if state.due_at is None or state.missed_at is None or state.missed_at < state.due_at:
         return state.due_at
-    return first_due(spec, state.missed_at)
+    return next_due_time(spec, state.missed_at)
 
 
 def count_due_times(schedule: Schedule, first: Millis, until: Millis) -> tuple[int, Millis]:
-    """Return the number of due times in a period, and the time up to which they were counted."""
+    """Count the runs due from ``first`` to ``until``; also return the last time counted."""
     if schedule.interval:
         more = (min(until, schedule.ends_at or until) - first) // schedule.interval
         return more + 1, first + more * schedule.interval
@@ -76,11 +76,11 @@ def due_after_run(spec: MonitorSpec, began: Millis, ended: Millis) -> Millis | N
     if spec.schedule is not None and spec.schedule.interval:
         return due_after_report(spec, ended)
     due = due_after_report(spec, began)
-    return due if due is None or due > ended else first_due(spec, ended)
+    return due if due is None or due > ended else next_due_time(spec, ended)
 
 
 def report_deadline(spec: MonitorSpec, due: Millis) -> Millis:
-    """Return the due time plus grace, by which a run must have reported its start or end."""
+    """Return the deadline for a monitor's report: the due time plus the grace period."""
     schedule = spec.schedule
     if schedule is None:
         return due
@@ -95,7 +95,7 @@ def report_deadline(spec: MonitorSpec, due: Millis) -> Millis:
     return due + grace + schedule.jitter
 
 
-def run_limit(spec: MonitorSpec, run: Run) -> Millis:
+def run_time_limit(spec: MonitorSpec, run: Run) -> Millis:
     """Return when a run exceeds its time limit."""
     if spec.longest_run is not None:
         return run.started_at + spec.longest_run
@@ -113,21 +113,20 @@ def stale_at(spec: MonitorSpec, run: Run) -> Millis | None:
 
 def run_deadline(spec: MonitorSpec, run: Run) -> Millis:
     """Return when a run exceeds its time limit or its heartbeat timeout, whichever is first."""
-    limit = max(run_limit(spec, run), run.wait_until)
+    limit = max(run_time_limit(spec, run), run.wait_until)
     return min(limit, stale_at(spec, run) or limit)
 
 
 def _gap_to_next_due(schedule: Schedule, due: Millis) -> Millis | None:
-    """Return the time from one due time to the next."""
     return schedule.interval or schedule.interval_at(due)
 
 
-def _drop_if_past_end(schedule: Schedule, due: Millis) -> Millis | None:
+def _none_if_past_end(schedule: Schedule, due: Millis) -> Millis | None:
     return None if schedule.ends_at is not None and due > schedule.ends_at else due
 
 
 def _is_near_clock_change(schedule: Schedule, due: Millis) -> bool:
-    """Whether a due time is near a clock change, which schedulers handle differently."""
+    """Whether a due time is near a daylight saving change, which schedulers handle differently."""
     if not schedule.uses_timezone:
         return False
     offsets = zone_offsets(schedule.timezone)

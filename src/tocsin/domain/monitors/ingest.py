@@ -6,20 +6,20 @@ from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.change import resume
-from tocsin.domain.monitors.classify import check_duration, classify
-from tocsin.domain.monitors.diagnosis import describe_failure, track_hour_offsets
+from tocsin.domain.monitors.classify import check_duration, classify_report
+from tocsin.domain.monitors.diagnosis import describe_failure, detect_timezone_offsets
 from tocsin.domain.monitors.due_times import (
     due_after_report,
     due_after_run,
     report_deadline,
-    run_limit,
+    run_time_limit,
     stale_at,
 )
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.ordering import (
     is_duplicate,
-    is_outdated,
-    is_overtaken,
+    is_out_of_order,
+    is_superseded,
     update_client_times,
 )
 from tocsin.domain.monitors.runs import (
@@ -35,7 +35,7 @@ from tocsin.domain.monitors.transitions import (
     build_signal,
     mark_down,
     set_health,
-    update_keeping_health,
+    update_state_only,
 )
 
 START_RETRY_WINDOW: Millis = 2 * MINUTE
@@ -44,25 +44,29 @@ START_RETRY_WINDOW: Millis = 2 * MINUTE
 
 def apply_report(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
     """Apply a report to a monitor; return the new state, health changes and alert signals."""
-    effective = classify(monitor.spec, report)
-    step = _apply_classified(monitor, state, effective)
-    return step if effective is report else replace(step, report=step.report or effective)
+    effective = classify_report(monitor.spec, report)
+    update = _apply_classified_report(monitor, state, effective)
+    return update if effective is report else replace(update, report=update.report or effective)
 
 
-def _apply_classified(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
+def _apply_classified_report(
+    monitor: Monitor, state: MonitorState, report: Report
+) -> MonitorUpdate:
     paused = state.health is Health.PAUSED
     if report.status is ReportStatus.LOG:
-        if report.pending and not (paused or is_overtaken(report, state.seen_at, state.pending_at)):
+        if report.pending and not (
+            paused or is_out_of_order(report, state.seen_at, state.pending_at)
+        ):
             at = min(report.client_time or report.at, report.happened_at)
             state = replace(state, pending_at=at, details=report.details or state.details)
-        return MonitorUpdate(watch=state)
+        return MonitorUpdate(state=state)
     if paused and not monitor.spec.resume_on_report:
-        return MonitorUpdate(watch=state, report=replace(report, ignored=True))
+        return MonitorUpdate(state=state, report=replace(report, ignored=True))
     if is_duplicate(monitor.spec, state, report):
-        return MonitorUpdate(watch=state)
+        return MonitorUpdate(state=state)
     if paused:
         resumed = resume(monitor, state, report.at)
-        return resumed.then(_apply_classified(monitor, resumed.watch, report))
+        return resumed.followed_by(_apply_classified_report(monitor, resumed.state, report))
     if report.status in RESULTS:
         return _apply_result(monitor, state, report)
     handle = _apply_start if report.status is ReportStatus.STARTED else _apply_heartbeat
@@ -71,7 +75,7 @@ def _apply_classified(monitor: Monitor, state: MonitorState, report: Report) -> 
 
 def _record_last_seen(state: MonitorState, report: Report) -> MonitorState:
     """Copy a report's time, host and details to the monitor's state."""
-    if report.queued and is_overtaken(report, state.seen_at, state.pending_at):
+    if report.queued and is_out_of_order(report, state.seen_at, state.pending_at):
         return replace(
             state,
             seen_at=max(state.seen_at or 0, report.happened_at),
@@ -117,7 +121,7 @@ def _apply_heartbeat(monitor: Monitor, state: MonitorState, report: Report) -> M
         if report.run:  # Its start was lost.
             return _record_run_start(monitor, state, add_run(after, report), at)
         return _mark_alive(monitor, state, after, at)
-    overrun = run.expired and run_limit(spec, run) <= at
+    overrun = run.expired and run_time_limit(spec, run) <= at
     seen = replace(run, seen_at=report.at, has_heartbeat=True, expired=overrun)
     after = replace_run(after, run, seen)
     stale = any(one.expired and (stale_at(spec, one) or 0) >= state.since for one in after.runs)
@@ -131,8 +135,8 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
     run, after = end_run(spec, state, received)
     duration = measure_run_duration(run, received)
     report = check_duration(spec, received, duration)
-    if is_outdated(state, report, was_live=run is not None):
-        step = update_keeping_health(monitor, state, after)
+    if is_superseded(state, report, was_live=run is not None):
+        update = update_state_only(monitor, state, after)
     else:
         began = at - (duration or 0) if run is None else run.last_start
         if previous := state.ends.get(report.run):  # A retry with the same id.
@@ -144,10 +148,10 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
             due_at=_advance_due_time(state, due_after_run(spec, began, at)),
         )
         if report.status is ReportStatus.FAILED:
-            step = _apply_failure(monitor, state, after, report)
+            update = _apply_failure(monitor, state, after, report)
         else:
-            step = _apply_success(monitor, state, after, report, began)
-    return step if report is received else replace(step, report=report)
+            update = _apply_success(monitor, state, after, report, began)
+    return update if report is received else replace(update, report=report)
 
 
 def _apply_success(
@@ -158,12 +162,12 @@ def _apply_success(
     after = replace(
         after,
         succeeded_at=max(at, state.succeeded_at or 0) if report.delay else at,
-        offsets=track_hour_offsets(spec, state, began) if off_schedule else (),
+        offsets=detect_timezone_offsets(spec, state, began) if off_schedule else (),
     )
     if state.alerting:
         overdue = after.due_at is not None and report_deadline(spec, after.due_at) < report.at
         if overdue or began < (state.failed_at or 0):
-            return update_keeping_health(monitor, state, after)
+            return update_state_only(monitor, state, after)
         # The alert has covered the runs that died meanwhile. Each would otherwise raise it again.
         runs = (replace(run, expired=True) if run.seen_at < began else run for run in after.runs)
         after = replace(after, runs=tuple(runs))
@@ -194,9 +198,9 @@ def _advance_due_time(state: MonitorState, due: Millis | None) -> Millis | None:
 def _mark_alive(
     monitor: Monitor, state: MonitorState, after: MonitorState, at: Millis
 ) -> MonitorUpdate:
-    """Mark a monitor up unless it is alerting, without resetting its failure and miss counts."""
+    """Mark a monitor up, unless it has an active alert. Failure and miss counts are kept."""
     if state.alerting:
-        return update_keeping_health(monitor, state, after)
+        return update_state_only(monitor, state, after)
     return set_health(monitor, state, replace(after, wait_until=None), Health.UP, at)
 
 

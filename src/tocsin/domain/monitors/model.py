@@ -1,10 +1,12 @@
 """The definition of a monitor."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
 from enum import StrEnum
 
+from msgspec import field
+
 from tocsin.domain.alerts.incident import Link
+from tocsin.domain.duration import Duration
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.job import Json
 from tocsin.domain.schedule import Schedule
@@ -12,7 +14,7 @@ from tocsin.domain.value import Value
 
 MIN_GRACE: Millis = MINUTE
 MAX_GRACE: Millis = HOUR
-"""Bounds of the default grace."""
+"""The lower and upper bounds of the default grace period."""
 
 LONGEST_RUN: Millis = 24 * HOUR
 """Upper bound of the default ``longest_run``."""
@@ -20,27 +22,27 @@ LONGEST_RUN: Millis = 24 * HOUR
 STALE_AFTER: Millis = 10 * MINUTE
 """How long a run that sends heartbeats may be silent."""
 
-OUTAGE: Millis = 30 * SECOND
-"""The default of ``outage_after``."""
+OUTAGE_AFTER: Millis = 30 * SECOND
+"""The default minimum length of an outage of Tocsin that excuses a missing report."""
 
 SHORTEST_OUTAGE: Millis = 10 * SECOND
 """The minimum of ``outage_after``: shorter gaps are not stored."""
 
 REPORTS_KEPT = 1_000
-"""Reports, and changes of health, that are kept of a monitor."""
+"""How many reports and health changes are kept for each monitor by default."""
 
 
 class Health(StrEnum):
     """The health of a monitor."""
 
     NEW = "new"
-    """It has not reported a run yet."""
+    """The monitor has not reported a run yet."""
     UP = "up"
     LATE = "late"
-    """Due, and within its grace."""
+    """A run is due, and the grace period has not ended."""
     DOWN = "down"
     UNKNOWN = "unknown"
-    """It was resumed, or was due during an outage of Tocsin."""
+    """The monitor was resumed, or a run was due during an outage of Tocsin."""
     PAUSED = "paused"
 
 
@@ -49,7 +51,7 @@ class MonitorOrigin(StrEnum):
 
     PERSON = "person"
     REPORT = "report"
-    """A program that reported: its later reports may change the definition."""
+    """The monitored program created the monitor, and its later reports may redefine it."""
 
 
 class UnmatchedPolicy(StrEnum):
@@ -60,45 +62,49 @@ class UnmatchedPolicy(StrEnum):
     IGNORE = "ignore"
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class MonitorSpec:
-    """A monitor's definition. Fields that are ``None`` use a computed default."""
+class MonitorSpec(Value, frozen=True, kw_only=True):
+    """A monitor's definition. Fields that are ``None`` use a computed default.
 
+    The codec derives the stored JSON from these fields, in this order.
+    """
+
+    title: str = ""
+    description: str = ""
     schedule: Schedule | None = None
-    """``None``: no reports are due; only failures and overruns count."""
-    grace: Millis | None = None
-    """How long after it was due the first report may come."""
-    longest_run: Millis | None = None
-    stale_after: Millis | None = None
+    """When runs are expected. If ``None``, only failed and overlong runs raise alerts."""
+    grace: Duration | None = None
+    """How long after a run's due time its first report may arrive."""
+    longest_run: Duration | None = None
+    stale_after: Duration | None = None
     """Time without a heartbeat after which any run is stale.
 
     ``None`` means 10 minutes, and applies only to runs that have sent a heartbeat.
     """
-    early: Millis | None = None
-    """How long before a fire time a success counts for it."""
-    clock_change_grace: Millis | None = None
-    """Extra grace around a clock change."""
-    outage_after: Millis | None = None
+    early: Duration | None = None
+    """How long before a due time a successful run counts for that due time."""
+    clock_change_grace: Duration | None = None
+    """The extra grace period around a daylight saving time change."""
+    outage_after: Duration | None = None
     """Minimum length of an outage of Tocsin that excuses a missing report."""
-    outage_wait: Millis | None = None
+    outage_wait: Duration | None = None
     """Minimum wait for a report after an outage of Tocsin."""
-    reopen_within: Millis | None = None
+    reopen_within: Duration | None = None
     """A failure this soon after a recovery reopens the incident."""
-    reopen_quiet: Millis | None = None
+    reopen_quiet: Duration | None = None
     """Minimum time between "down again" messages."""
     max_reports: int | None = None
-    """How many of its reports are kept."""
-    retention: Millis | None = None
+    """How many of the monitor's reports are kept."""
+    retention: Duration | None = None
     """How long history is kept; ``None`` uses the server's setting."""
     failures: int = 1
-    """Consecutive failures before it is down."""
+    """The number of consecutive failures after which the monitor is down."""
     misses: int = 1
     resume_on_report: bool = False
     """Whether a report ends a pause."""
     post_only: bool = False
     """Whether only POST pings count, so that link scanners cannot report."""
-    shortest_run: Millis | None = None
-    """A success of a shorter run is a failure."""
+    shortest_run: Duration | None = None
+    """A successful run that is shorter than this counts as a failure."""
     success_codes: tuple[int, ...] = ()
     """Exit codes that count as success in addition to 0."""
     start_keywords: tuple[str, ...] = ()
@@ -107,8 +113,6 @@ class MonitorSpec:
     unmatched: UnmatchedPolicy | None = None
     ignore_keywords: bool = False
     """Whether the keywords and ``unmatched`` are stored but not applied."""
-    title: str = ""
-    description: str = ""
     owner: str | None = None
     mention: str | None = None
     links: tuple[Link, ...] = ()
@@ -120,14 +124,14 @@ class MonitorSpec:
     metadata: Mapping[str, Json] = field(default_factory=dict)
 
     @property
-    def filters_body(self) -> bool:
+    def has_keyword_filters(self) -> bool:
         """Whether the body of a report can change its status."""
         keywords = self.start_keywords or self.success_keywords or self.failure_keywords
         return bool(keywords or self.unmatched) and not self.ignore_keywords
 
     @property
-    def on_unmatched(self) -> UnmatchedPolicy:
-        """The ``unmatched`` policy, by default ``FAIL`` only if success keywords are set."""
+    def unmatched_policy(self) -> UnmatchedPolicy:
+        """How to treat a report with no keyword; by default it fails if success keywords exist."""
         return self.unmatched or (
             UnmatchedPolicy.FAIL if self.success_keywords else UnmatchedPolicy.SUCCEED
         )
@@ -143,9 +147,9 @@ class Monitor(Value, frozen=True, kw_only=True):
     ping_id: str
     """The secret UUID in the ping URL."""
     slug: str
-    """Identifies it in URLs with a ping key; not unique."""
+    """The monitor's name in ping URLs that use a ping key; not unique."""
     scheduler_id: str | None = None
-    """The id that a program registered it under."""
+    """The id under which an external scheduler registered the monitor."""
     origin: MonitorOrigin = MonitorOrigin.PERSON
     version: int = 1
     created_at: Millis

@@ -7,14 +7,14 @@ from tocsin.domain.monitors.runs import find_run, is_delayed
 from tocsin.domain.monitors.state import RESULTS, MonitorState, Report, ReportStatus, RunEnd
 
 RESEND_WINDOW: Millis = 30 * SECOND
-"""The same result with the same run id within this time is a retried request."""
+"""A result that repeats for the same run id within this time counts as a retried request."""
 
 MAX_SKEW: Millis = 15 * MINUTE
 """The largest time difference that is attributed to a wrong clock, not to a late report."""
 
 
-def is_overtaken(report: Report, *events: Millis | None) -> bool:
-    """Whether a queue delivered a report after an event that happened later."""
+def is_out_of_order(report: Report, *events: Millis | None) -> bool:
+    """Whether a report came through a message queue and is older than any of ``events``."""
     return report.queued and any(report.happened_at < (at or 0) for at in events)
 
 
@@ -27,13 +27,15 @@ def is_duplicate(spec: MonitorSpec, state: MonitorState, report: Report) -> bool
             return True
         end = state.ends.get(report.run)
         return end is not None and _belongs_to_ended_run(spec, state, report, end)
-    if report.status not in RESULTS and is_overtaken(report, state.succeeded_at, state.failed_at):
+    if report.status not in RESULTS and is_out_of_order(
+        report, state.succeeded_at, state.failed_at
+    ):
         return True
     if report.client_time is None or report.host != state.host:
         return False
     if report.client_time == state.client_times.get(report.status):
         return True
-    if report.status is not ReportStatus.STARTED or _is_due(spec, state, report.at):
+    if report.status is not ReportStatus.STARTED or _is_report_expected(spec, state, report.at):
         return False
     if state.seen_at is None or report.at - state.seen_at > MAX_SKEW:
         return False
@@ -49,17 +51,17 @@ def _belongs_to_ended_run(
     repeated, start = report.status is end.status, report.status is ReportStatus.STARTED
     if report.client_time is not None and end.client_time is not None:
         return (repeated or start) and report.client_time <= end.client_time
-    if abs(report.at - end.at) > RESEND_WINDOW or _is_due(spec, state, report.at):
+    if abs(report.at - end.at) > RESEND_WINDOW or _is_report_expected(spec, state, report.at):
         return False
     return repeated or (start and end.status is ReportStatus.SUCCEEDED)
 
 
-def _is_due(spec: MonitorSpec, state: MonitorState, now: Millis) -> bool:
+def _is_report_expected(spec: MonitorSpec, state: MonitorState, now: Millis) -> bool:
     return state.due_at is not None and now >= earliest_report_time(spec, state.due_at)
 
 
-def is_outdated(state: MonitorState, result: Report, *, was_live: bool) -> bool:
-    """Whether a failure report predates the last success, or a success the last failure.
+def is_superseded(state: MonitorState, result: Report, *, was_live: bool) -> bool:
+    """Whether a reported result is outdated, because a newer run had the opposite result.
 
     If the order is uncertain, a failure is treated as current.
     """

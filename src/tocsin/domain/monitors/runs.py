@@ -15,7 +15,7 @@ from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Run, RunEnd
 
 NEGLIGIBLE_DELAY: Millis = 5 * SECOND
-"""Reports with less delay count in the order of arrival: clients round their timestamps."""
+"""Reports delayed by less than this keep their arrival order, since clients round timestamps."""
 
 MAX_LIVE_RUNS = 100
 MAX_PAST_RUNS = 10
@@ -23,7 +23,7 @@ MAX_PAST_RUNS = 10
 
 
 def is_delayed(report: Report) -> bool:
-    """Whether a report is ordered by when it happened, not by when it arrived."""
+    """Whether a report was queued or arrived noticeably later than the event that it describes."""
     return report.queued or (report.delay or 0) > NEGLIGIBLE_DELAY
 
 
@@ -37,11 +37,11 @@ def find_continued_run(spec: MonitorSpec, state: MonitorState, start: Report) ->
     run = find_run(state, start.run)
     if run is None or (run.expired and not run.id):
         return None
-    separable = run.expired or _may_have_died(spec, state, run, start.happened_at)
+    separable = run.expired or _run_may_have_died(spec, state, run, start.happened_at)
     return None if separable and _is_next_run(spec, run, start.happened_at) else run
 
 
-def _may_have_died(spec: MonitorSpec, state: MonitorState, run: Run, at: Millis) -> bool:
+def _run_may_have_died(spec: MonitorSpec, state: MonitorState, run: Run, at: Millis) -> bool:
     """Whether an unfinished run may have died, so that a start with its id could be a new run."""
     if run.id and run.id not in state.ended:  # The client does not reuse its ids.
         return False
@@ -53,7 +53,7 @@ def _may_have_died(spec: MonitorSpec, state: MonitorState, run: Run, at: Millis)
 
 
 def _is_next_run(spec: MonitorSpec, run: Run, at: Millis) -> bool:
-    """Whether the next run is due and ``run`` has sent no report for most of its duration."""
+    """Whether a start report probably begins a new run: one is due and ``run`` has gone silent."""
     due = due_after_report(spec, run.started_at)
     silent = at - run.seen_at > run.seen_at - run.started_at
     return silent and due is not None and at >= earliest_report_time(spec, due)
@@ -86,7 +86,7 @@ def end_run(
     spec: MonitorSpec, state: MonitorState, report: Report
 ) -> tuple[Run | None, MonitorState]:
     """Remove the run that a success or failure report ends; return it (if any) and the state."""
-    closed = _runs_ended_by(spec, state, report) if state.runs else ()
+    closed = _match_runs_to_report(spec, state, report) if state.runs else ()
     if closed:
         runs = tuple(run for run in state.runs if run not in closed)
         state = replace(state, runs=runs, overlapped=sum(not run.expired for run in closed) > 1)
@@ -96,7 +96,7 @@ def end_run(
     return closed[-1] if closed else None, state
 
 
-def _runs_ended_by(spec: MonitorSpec, state: MonitorState, report: Report) -> list[Run]:
+def _match_runs_to_report(spec: MonitorSpec, state: MonitorState, report: Report) -> list[Run]:
     runs = [run for run in state.runs if run.id == report.run]
     if report.run and len(runs) == 1:
         return runs
@@ -112,7 +112,7 @@ def _runs_ended_by(spec: MonitorSpec, state: MonitorState, report: Report) -> li
 
 
 def _has_usual_duration(spec: MonitorSpec, state: MonitorState, run: Run, result: Report) -> bool:
-    """Whether a run took as long as the previous one, to within a tenth of the interval."""
+    """Whether a run took as long as the previous one, within 10% of the schedule's interval."""
     following = due_after_report(spec, run.last_start)
     if following is None or state.duration is None or state.overlapped:
         return False
@@ -123,8 +123,8 @@ def _has_usual_duration(spec: MonitorSpec, state: MonitorState, run: Run, result
 def record_run_ends(state: MonitorState, ends: Mapping[str, RunEnd]) -> MonitorState:
     """Record the outcomes of recent runs by run id, to recognize late and duplicate reports."""
     ended = (*(one for one in state.ended if one not in ends), *ends)[-MAX_PAST_RUNS:]
-    known = {**state.ends, **ends}
-    return replace(state, ended=ended, ends={one: known[one] for one in ended if one in known})
+    merged = {**state.ends, **ends}
+    return replace(state, ended=ended, ends={one: merged[one] for one in ended if one in merged})
 
 
 def measure_run_duration(run: Run | None, result: Report) -> Millis | None:

@@ -8,7 +8,7 @@ from msgspec import field
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.model import OUTAGE, Health, MonitorSpec
+from tocsin.domain.monitors.model import OUTAGE_AFTER, Health, MonitorSpec
 from tocsin.domain.value import Value
 
 _STORED_KEYS = {
@@ -50,15 +50,15 @@ class Report(Value, frozen=True, kw_only=True):
     exit_status: int | None = None
     duration: Millis | None = None
     error: str | None = None
-    """One line: why the run failed, or why the report was ignored."""
+    """One line: why the run failed, or why the report or a part of it was ignored."""
     details: str | None = None
     """JSON that the program attached, as text."""
     continues: bool = False
-    """Whether a start during a live run is a heartbeat of that run."""
+    """Whether a start report during an unfinished run counts as a heartbeat of that run."""
     pending: bool = False
-    """Whether a log announces that the next run has not started yet."""
+    """Whether this log report announces that the next run has not started yet."""
     ignored: bool = False
-    """Whether it had no effect because of a filter or a pause."""
+    """Whether the report had no effect because of a filter or a pause."""
     body: bytes | None = None
     size: int = 0
     """Size of the body in bytes, when it is not loaded."""
@@ -68,7 +68,7 @@ class Report(Value, frozen=True, kw_only=True):
     source: str | None = None
     """Client address and user agent."""
     queued: bool = False
-    """Whether it came through a queue: its delay is exact, and a redelivery has the same id."""
+    """Whether a message queue delivered it, so its delay is exact and duplicates share an id."""
 
     @property
     def happened_at(self) -> Millis:
@@ -77,21 +77,21 @@ class Report(Value, frozen=True, kw_only=True):
 
 
 class Run(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_KEYS):
-    """A run that has not ended."""
+    """A run of a monitored program that has started and not yet ended."""
 
     id: str
     started_at: Millis
     seen_at: Millis
-    """Arrival time of its last report."""
+    """The arrival time of the run's last report."""
     has_heartbeat: bool = False
     expired: bool = False
-    """Whether it can raise no more alerts: its deadline has passed, or an alert has covered it."""
+    """Whether the run can raise no more alerts, because it timed out or was already alerted on."""
     restarted_at: Millis | None = None
     """The latest of several starts without a run id. The deadline counts from the first."""
     client_time: Millis | None = None
-    """Its latest start by the client's clock."""
+    """The time of the run's latest start report, by the client's clock."""
     wait_until: Millis = 0
-    """The earliest deadline of a start that was delivered late: its end may be right behind it."""
+    """The run does not time out before this: after a delayed start, its end may be in transit."""
 
     @property
     def last_start(self) -> Millis:
@@ -103,7 +103,7 @@ class RunEnd(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The final status and end time of a run, kept to recognize duplicate reports."""
 
     status: ReportStatus | None
-    """As the client reported it; ``None`` if a user cancelled the run."""
+    """The status that the client reported; ``None`` if a user cancelled the run."""
     at: Millis
     client_time: Millis | None = None
 
@@ -113,15 +113,15 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
 
     health: Health = Health.NEW
     since: Millis
-    """When it entered this health."""
+    """When the monitor entered its current health."""
     trouble: Trouble | None = None
-    """Why it is down or unknown."""
+    """Why the monitor is down or unknown."""
     due_at: Millis | None = None
     """When the next run is due; ``None``: never."""
     check_at: Millis | None = None
     """The earliest deadline; ``None``: there is none."""
     seen_at: Millis | None = None
-    """Time of the newest report that counted."""
+    """The time of the newest report that was not ignored."""
     began_at: Millis | None = None
     """When the newest run began."""
     beat_at: Millis | None = None
@@ -134,9 +134,9 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     failures: int = 0
     """Failures since the last success."""
     misses: int = 0
-    """Misses since the last success."""
+    """The number of missed runs since the last success."""
     missed_at: Millis | None = None
-    """While down: the time up to which misses are counted."""
+    """The time up to which missed runs have been counted while the monitor is down."""
     error: str | None = None
     """The error of the last failure."""
     output: str | None = None
@@ -146,17 +146,17 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     duration: Millis | None = None
     """Duration of the last run that ended."""
     wait_until: Millis | None = None
-    """While unknown after an outage: when to alert. While paused: when to resume."""
+    """When a paused monitor resumes, or when one that is unknown after an outage alerts."""
     alerting: bool = False
-    """Whether it belongs in an open incident. A new or unknown monitor can, too."""
+    """Whether the monitor has an active alert. A new or unknown monitor can have one too."""
     details: str | None = None
-    """The JSON that was attached last, as text."""
+    """The JSON that the program last attached to a report, as text."""
     runs: tuple[Run, ...] = ()
     """Runs that have not ended, oldest first."""
     ended: tuple[str, ...] = ()
     """Ids of the runs that ended last."""
     ends: dict[str, RunEnd] = field(default_factory=dict)
-    """How those runs ended. States stored by 0.1 have only the ids."""
+    """The results of the runs in ``ended``. Version 0.1 did not store them."""
     client_times: dict[ReportStatus, Millis] = field(default_factory=dict)
     """The client's timestamp in the last report of each status."""
     defined_by: str | None = None
@@ -166,7 +166,7 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     overlapped: bool = False
     """Whether the last result ended several runs, so that ``duration`` is unreliable."""
     excused_at: Millis = 0
-    """The end of the first outage that excused a missing result. Void after any later result."""
+    """The end of the first outage that excused a missing result. Ignored once a result arrives."""
 
     def health_at(self, now: Millis) -> Health:
         """Return the health to display, which is ``LATE`` if a healthy monitor is overdue."""
@@ -183,22 +183,22 @@ class Transition:
     health: Health
     trouble: Trouble | None = None
     detail: str | None = None
-    """A sentence for the history."""
+    """An explanation that is shown in the monitor's history."""
 
 
 class MonitorUpdate(Value, frozen=True, kw_only=True):
     """A monitor's new state, with the resulting health changes and alert signals."""
 
-    watch: MonitorState
+    state: MonitorState
     transitions: tuple[Transition, ...] = ()
     signals: tuple[Signal, ...] = ()
     report: Report | None = None
     """The report to store instead of the received one, if it was reclassified."""
 
-    def then(self, following: "MonitorUpdate") -> "MonitorUpdate":
+    def followed_by(self, following: "MonitorUpdate") -> "MonitorUpdate":
         """Combine this update with the update that follows it."""
         return MonitorUpdate(
-            watch=following.watch,
+            state=following.state,
             transitions=(*self.transitions, *following.transitions),
             signals=(*self.signals, *following.signals),
             report=following.report,
@@ -212,7 +212,7 @@ class Outage:
     start: Millis
     end: Millis
 
-    def counts(self, spec: MonitorSpec | None = None) -> bool:
-        """Whether the outage lasted longer than the monitor's ``outage_after`` or its default."""
+    def exceeds_threshold(self, spec: MonitorSpec | None = None) -> bool:
+        """Whether the outage was long enough to excuse a monitor's missing report."""
         own = None if spec is None else spec.outage_after
-        return self.end - self.start > (own or OUTAGE)
+        return self.end - self.start > (own or OUTAGE_AFTER)

@@ -6,18 +6,18 @@ from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import HOUR, MINUTE, Millis
 from tocsin.domain.monitors.diagnosis import timezone_hint
-from tocsin.domain.monitors.due_times import first_uncounted_due, report_deadline, run_deadline
+from tocsin.domain.monitors.due_times import first_due_not_yet_missed, report_deadline, run_deadline
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Transition
 
 MIN_LOGGED_LATENESS: Millis = MINUTE
-"""Shorter lateness is not logged."""
+"""A monitor that is late for less than this gets no "late" entry in its history."""
 
-COUNTED_EVERY: Millis = HOUR
+MISS_COUNT_INTERVAL: Millis = HOUR
 """Minimum time between counts of the misses of a monitor that is down."""
 
 _GROUPED = frozenset({Trouble.MISSED, Trouble.STALE, Trouble.SILENT, Trouble.NEVER_REPORTED})
-"""Troubles for which monitors share an incident."""
+"""The alert types for which several monitors are grouped into one incident."""
 
 
 def set_health(
@@ -31,7 +31,7 @@ def set_health(
     detail: str | None = None,
     signals: tuple[Signal, ...] = (),
 ) -> MonitorUpdate:
-    """Set a monitor's health, and record any change with a strictly increasing timestamp."""
+    """Set a monitor's health, and add an entry to its health history if the health changed."""
     transitions = []
     was = before.health
     at = max(at, before.since + 1)
@@ -49,16 +49,16 @@ def set_health(
     since = at if transitions else before.since
     after = replace(after, health=health, since=since, trouble=trouble)
     return MonitorUpdate(
-        watch=replace(after, check_at=next_check(monitor.spec, after)),
+        state=replace(after, check_at=next_check(monitor.spec, after)),
         transitions=tuple(transitions),
         signals=signals,
     )
 
 
-def update_keeping_health(
+def update_state_only(
     monitor: Monitor, before: MonitorState, after: MonitorState, *signals: Signal
 ) -> MonitorUpdate:
-    """Change the state of a monitor but not its health."""
+    """Return an update that changes a monitor's state but keeps its health."""
     return set_health(
         monitor, before, after, before.health, before.since, trouble=before.trouble, signals=signals
     )
@@ -111,9 +111,9 @@ def next_check(spec: MonitorSpec, state: MonitorState) -> Millis | None:
         return state.wait_until
     limits = [run_deadline(spec, run) for run in state.runs if not run.expired]
     if state.health is Health.DOWN:
-        if (due := first_uncounted_due(spec, state)) is not None:
-            rested = 0 if state.missed_at is None else state.missed_at + COUNTED_EVERY
-            limits.append(report_deadline(spec, due) + max(0, rested - due))
+        if (due := first_due_not_yet_missed(spec, state)) is not None:
+            recount_at = 0 if state.missed_at is None else state.missed_at + MISS_COUNT_INTERVAL
+            limits.append(report_deadline(spec, due) + max(0, recount_at - due))
     elif state.due_at is not None and not (state.alerting and state.health is Health.NEW):
         limits.append(report_deadline(spec, state.due_at))
     if state.wait_until is not None and not state.alerting:

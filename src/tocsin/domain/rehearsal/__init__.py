@@ -1,10 +1,10 @@
 """Rehearsals: simulations of how job changes affect future fire times.
 
-``rehearse`` compares jobs before and after a change. ``replay`` simulates an outage.
+``rehearse`` compares jobs before and after a change. ``simulate_outage`` simulates an outage.
 """
 
 from tocsin.domain.rehearsal.finding import Finding, Kind
-from tocsin.domain.rehearsal.outage import MissedFires, OutageReplay, replay
+from tocsin.domain.rehearsal.outage import MissedFires, SimulatedOutage, simulate_outage
 from tocsin.domain.rehearsal.rehearsal import BURST_THRESHOLD, ProposedChange, Rehearsal, rehearse
 
 __all__ = [
@@ -12,9 +12,9 @@ __all__ = [
     "Finding",
     "Kind",
     "MissedFires",
-    "OutageReplay",
     "ProposedChange",
     "Rehearsal",
+    "SimulatedOutage",
     "rehearse",
-    "replay",
+    "simulate_outage",
 ]

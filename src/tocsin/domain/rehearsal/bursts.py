@@ -31,10 +31,10 @@ def find_peak_minute(
             continue
         seen.add(day)
         minutes = unpack_minutes(day)[: size - number * (DAY // MINUTE)]
-        most = max(minutes)
-        if most >= CALL and (best is None or most // CALL > best.calls):
-            at = start + number * DAY + minutes.index(most) * MINUTE
-            best = PeakMinute(calls=most // CALL, at=at)
+        peak = max(minutes)
+        if peak >= CALL and (best is None or peak // CALL > best.calls):
+            at = start + number * DAY + minutes.index(peak) * MINUTE
+            best = PeakMinute(calls=peak // CALL, at=at)
     return best
 
 
@@ -42,4 +42,4 @@ def max_calls_per_minute(schedule: Schedule) -> int:
     """Return the maximum number of times that a schedule can fire in one minute."""
     if schedule.interval is not None:
         return -(-MINUTE // schedule.interval)
-    return len({second for one in schedule.patterns() for second in one.second.values}) or 1
+    return len({second for one in schedule.cron_fields() for second in one.second.values}) or 1

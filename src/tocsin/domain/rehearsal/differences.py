@@ -1,20 +1,20 @@
-"""Comparison of two schedules' fire times, with similar days grouped together.
+"""Comparison of two schedules, to find the fire times that were added, removed or moved.
 
-A removed and an added fire on the same day count as one moved fire. A whole day's fires count as
-moved if a previously empty day within six days or in the same month gains as many. Days are split
-at noon instead of midnight if that gives much closer pairs, such as 23:30 and 00:30.
+A removed and an added fire on the same day count as one moved fire. If a day loses all its fires
+and an empty day within six days or in the same month gains as many, they count as moved too. Days
+are split at noon instead of midnight if that gives much closer pairs (23:30 and 00:30).
 """
 
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from enum import StrEnum
 from itertools import pairwise
 from typing import TypeAlias
 
-from tocsin.domain.instant import DAY, HOUR, Millis
-from tocsin.domain.rehearsal.date_format import Calendar, day_boundaries
-from tocsin.domain.rehearsal.local_time import TimeOfDay, day_to_date, to_local_times
+from tocsin.domain.instant import DAY, HOUR, Millis, day_to_date
+from tocsin.domain.rehearsal.date_format import LocalDays, day_boundaries
+from tocsin.domain.rehearsal.finding import Kind
+from tocsin.domain.rehearsal.local_time import TimeOfDay, to_local_times
 from tocsin.domain.schedule import Schedule
 
 MAX_DAILY_FIRES = 6
@@ -24,25 +24,17 @@ MAX_DIFFERENCES = 6
 """Above this many differences, only counts are compared."""
 
 NEAR_DAYS = 6
-"""Maximum days that a fire can move across months."""
+"""The maximum number of days by which a fire counts as moved into another month."""
 
 _MAX_PAIRED_BY_DISTANCE = 24
-"""Above this many fires a day, they are paired by order, not distance."""
+"""Above this many fires a day, old and new ones are paired in order instead of by distance."""
 
 _MARGIN = 31 * DAY
 """How far outside the window to search for moved fires."""
 
 TimesOfDay: TypeAlias = tuple[TimeOfDay, ...]
 Fire: TypeAlias = tuple[int, TimeOfDay]
-"""The local day of a fire, and the time."""
-
-
-class DifferenceKind(StrEnum):
-    """Whether fire times were removed, moved or added."""
-
-    REMOVED = "removed"
-    MOVED = "moved"
-    ADDED = "added"
+"""A fire's local day number and time of day."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -52,7 +44,8 @@ class Difference:
     If ``days`` is empty, only the count is known.
     """
 
-    kind: DifferenceKind
+    kind: Kind
+    """``REMOVED``, ``MOVED`` or ``ADDED``."""
     fires: int
     days: Sequence[int] = ()
     """The local days of the old fires, or of the added ones."""
@@ -61,7 +54,7 @@ class Difference:
     after: TimesOfDay = ()
     """The new times of day."""
     later: int = 0
-    """Days from the old fires to the new ones; negative where these come first."""
+    """The number of days by which the fires moved; negative if they moved earlier."""
 
 
 def compare_schedules(
@@ -71,39 +64,39 @@ def compare_schedules(
 
     A moved fire is included if its old or its new time is in that range.
     """
-    calendar = Calendar.of(since, until, after.timezone)
+    calendar = LocalDays.covering(since, until, after.timezone)
     start, end = calendar.since, calendar.until
-    most = max(schedule.count(start, end) for schedule in (before, after))
-    if most * DAY > MAX_DAILY_FIRES * (end - start + DAY) or _intervals_differ(before, after):
+    peak = max(schedule.count(start, end) for schedule in (before, after))
+    if peak * DAY > MAX_DAILY_FIRES * (end - start + DAY) or _intervals_differ(before, after):
         return _compare_counts(before, after, since, until)
     old, new = (set(one.between(start - _MARGIN, end + _MARGIN)) for one in (before, after))
     if old == new:
         return ()
-    gone, come = (
+    removed, added = (
         list(to_local_times(sorted(one), calendar.timezone)) for one in (old - new, new - old)
     )
-    match = _FirePairing(gone, come, _day_from_midnight)
-    if match.cost > 12 * HOUR * len(gone):
-        from_noon = _FirePairing(gone, come, _day_from_noon)
+    match = _FirePairing(removed, added, _calendar_day)
+    if match.cost > 12 * HOUR * len(removed):
+        from_noon = _FirePairing(removed, added, _day_starting_at_noon)
         match = from_noon if 2 * from_noon.cost < match.cost else match
-    if match.gone and match.come:
-        was, is_ = (
+    if match.removed and match.added:
+        old_days, new_days = (
             {day for day, _ in to_local_times(sorted(one), calendar.timezone)} for one in (old, new)
         )
-        match.move_days(was, is_)
+        match.pair_whole_days(old_days, new_days)
     in_window = sorted(fire for fire in old ^ new if since <= fire < until)
-    groups = match.groups(
+    groups = match.group_differences(
         range(calendar.first, calendar.last + 1), set(to_local_times(in_window, calendar.timezone))
     )
     if len(groups) <= MAX_DIFFERENCES:
         return groups
-    if all(group.kind is DifferenceKind.MOVED for group in groups):
-        return (Difference(kind=DifferenceKind.MOVED, fires=sum(group.fires for group in groups)),)
+    if all(group.kind is Kind.MOVED for group in groups):
+        return (Difference(kind=Kind.MOVED, fires=sum(group.fires for group in groups)),)
     return _compare_counts(before, after, since, until)
 
 
 def _intervals_differ(before: Schedule, after: Schedule) -> bool:
-    """Whether both schedules are intervals of different lengths."""
+    """Whether both schedules are fixed intervals, and their lengths differ."""
     old, new = before.interval, after.interval
     return old is not None and new is not None and old != new
 
@@ -111,8 +104,8 @@ def _intervals_differ(before: Schedule, after: Schedule) -> bool:
 def _compare_counts(
     before: Schedule, after: Schedule, since: Millis, until: Millis
 ) -> Sequence[Difference]:
-    """Compare two schedules by fire counts, reporting days that lose all fires separately."""
-    calendar = Calendar.of(since, until, after.timezone)
+    """Compare how often two schedules fire, and list the days on which only the old one does."""
+    calendar = LocalDays.covering(since, until, after.timezone)
     total = after.count(since, until)
     gain = total - before.count(since, until)
     lost_by_day = {
@@ -123,8 +116,8 @@ def _compare_counts(
     lost = sum(lost_by_day.values())
     if lost > max(0, -gain):
         return (
-            Difference(kind=DifferenceKind.REMOVED, fires=lost, days=list(lost_by_day)),
-            Difference(kind=DifferenceKind.ADDED, fires=lost + gain),
+            Difference(kind=Kind.REMOVED, fires=lost, days=list(lost_by_day)),
+            Difference(kind=Kind.ADDED, fires=lost + gain),
         )
     # Fires that move across an edge of the window, within their day, are not lost or gained.
     whole_days = calendar.since, calendar.until
@@ -134,18 +127,14 @@ def _compare_counts(
         and before.count(*whole_days) == after.count(*whole_days)
     )
     if gain and not only_moved:
-        return (
-            Difference(
-                kind=DifferenceKind.REMOVED if gain < 0 else DifferenceKind.ADDED, fires=abs(gain)
-            ),
-        )
+        return (Difference(kind=Kind.REMOVED if gain < 0 else Kind.ADDED, fires=abs(gain)),)
     if _have_same_fires(before, after, since, until):
         return ()
-    return (Difference(kind=DifferenceKind.MOVED, fires=total),)
+    return (Difference(kind=Kind.MOVED, fires=total),)
 
 
 def _days_without_fires(
-    schedule: Schedule, calendar: Calendar
+    schedule: Schedule, calendar: LocalDays
 ) -> Iterator[tuple[int, Millis, Millis]]:
     """Yield the day number, start and end of each day on which a schedule does not fire."""
     fire = schedule.next_after(calendar.since - 1)
@@ -157,7 +146,6 @@ def _days_without_fires(
 
 
 def _start_time(schedule: Schedule) -> Millis:
-    """Return when a schedule starts."""
     return max(schedule.starts_at or 0, schedule.anchor)
 
 
@@ -172,11 +160,11 @@ def _have_same_fires(before: Schedule, after: Schedule, since: Millis, until: Mi
     ) and all(before.count(*day) == after.count(*day) for day in days)
 
 
-def _day_from_midnight(fire: Fire) -> int:
+def _calendar_day(fire: Fire) -> int:
     return fire[0]
 
 
-def _day_from_noon(fire: Fire) -> int:
+def _day_starting_at_noon(fire: Fire) -> int:
     day, clock = fire
     return day if clock.time >= 12 * HOUR else day - 1
 
@@ -189,9 +177,9 @@ class _FirePairing:
     """A matching of removed fire times to added ones, used to detect moved fires."""
 
     def __init__(
-        self, gone: Iterable[Fire], come: Iterable[Fire], day_of: Callable[[Fire], int]
+        self, removed: Iterable[Fire], added: Iterable[Fire], day_of: Callable[[Fire], int]
     ) -> None:
-        old, new = _group_by_day(day_of, gone), _group_by_day(day_of, come)
+        old, new = _group_by_day(day_of, removed), _group_by_day(day_of, added)
         self.moved: list[tuple[Fire, Fire]] = []
         for day in old.keys() & new.keys():
             pairs = _pair_fires(old[day], new[day])
@@ -202,56 +190,49 @@ class _FirePairing:
             taken = {fire for pair in pairs for fire in pair}
             for left in (old, new):
                 left[day] = [fire for fire in left[day] if fire not in taken]
-        self.gone = [fire for fires in old.values() for fire in fires]
-        self.come = [fire for fires in new.values() for fire in fires]
+        self.removed = [fire for fires in old.values() for fire in fires]
+        self.added = [fire for fires in new.values() for fire in fires]
 
     @property
     def cost(self) -> Millis:
-        """The total time by which paired fires moved, plus one day for each unpaired fire."""
-        left = len(self.gone) + len(self.come)
+        """A score for comparing matchings: the total time moved, plus a day per unmatched fire."""
+        left = len(self.removed) + len(self.added)
         return left * DAY + sum(_time_between(old, new) for old, new in self.moved)
 
-    def move_days(self, was: set[int], is_: set[int]) -> None:
-        """Pair days that lost all their fires with new days that gained as many.
+    def pair_whole_days(self, old_days: set[int], new_days: set[int]) -> None:
+        """Treat a day's fires as moved if they all vanish and a nearby empty day gains as many.
 
-        ``was`` and ``is_`` are the days with fires before and after.
+        ``old_days`` and ``new_days`` are the days on which the old and the new schedule fire.
         """
-        gone, come = (
-            _group_by_day(_day_from_midnight, self.gone),
-            _group_by_day(_day_from_midnight, self.come),
-        )
+        removed = _group_by_day(_calendar_day, self.removed)
+        added = _group_by_day(_calendar_day, self.added)
         for is_near in (_are_days_close, _in_same_month):
             free: dict[int, deque[int]] = defaultdict(deque)
-            for day in sorted(come.keys() - was):
-                free[len(come[day])].append(day)
-            for day in sorted(gone.keys() - is_):
-                fitting = free[len(gone[day])]
+            for day in sorted(added.keys() - old_days):
+                free[len(added[day])].append(day)
+            for day in sorted(removed.keys() - new_days):
+                fitting = free[len(removed[day])]
                 while fitting and fitting[0] < day and not is_near(day, fitting[0]):
                     fitting.popleft()
                 if fitting and is_near(day, fitting[0]):
-                    self.moved += zip(gone.pop(day), come.pop(fitting.popleft()), strict=True)
-        self.gone = [fire for fires in gone.values() for fire in fires]
-        self.come = [fire for fires in come.values() for fire in fires]
+                    self.moved += zip(removed.pop(day), added.pop(fitting.popleft()), strict=True)
+        self.removed = [fire for fires in removed.values() for fire in fires]
+        self.added = [fire for fires in added.values() for fire in fires]
 
-    def groups(self, days: range, in_window: set[Fire]) -> Sequence[Difference]:
-        """Group the differences on ``days`` by time of day, counting only fires ``in_window``."""
+    def group_differences(self, days: range, in_window: set[Fire]) -> Sequence[Difference]:
+        """Group the days on which the same times of day were added, removed or moved."""
         moved: dict[tuple[int, int], list[tuple[Fire, Fire]]] = defaultdict(list)
         for old, new in sorted(self.moved):
             moved[old[0], new[0] - old[0]].append((old, new))
-        counts: dict[tuple[DifferenceKind, TimesOfDay, TimesOfDay, int], dict[int, int]] = (
-            defaultdict(dict)
-        )
+        counts: dict[tuple[Kind, TimesOfDay, TimesOfDay, int], dict[int, int]] = defaultdict(dict)
         for (day, later), pairs in moved.items():
             before, after = zip(*((old[1], new[1]) for old, new in pairs), strict=True)
             if day in days and (count := sum(not in_window.isdisjoint(pair) for pair in pairs)):
-                counts[DifferenceKind.MOVED, before, after, later][day] = count
-        for kind, unmatched in (
-            (DifferenceKind.REMOVED, self.gone),
-            (DifferenceKind.ADDED, self.come),
-        ):
-            for day, fires in _group_by_day(_day_from_midnight, sorted(unmatched)).items():
+                counts[Kind.MOVED, before, after, later][day] = count
+        for kind, unmatched in ((Kind.REMOVED, self.removed), (Kind.ADDED, self.added)):
+            for day, fires in _group_by_day(_calendar_day, sorted(unmatched)).items():
                 times = tuple(clock for _, clock in fires)
-                before, after = (times, ()) if kind is DifferenceKind.REMOVED else ((), times)
+                before, after = (times, ()) if kind is Kind.REMOVED else ((), times)
                 if count := len(in_window.intersection(fires)):
                     counts[kind, before, after, 0][day] = count
         found = [
@@ -265,7 +246,7 @@ class _FirePairing:
             )
             for (kind, before, after, later), by_day in counts.items()
         ]
-        return sorted(found, key=lambda one: (list(DifferenceKind).index(one.kind), one.days[0]))
+        return sorted(found, key=lambda one: (list(Kind).index(one.kind), one.days[0]))
 
 
 def _group_by_day(day_of: Callable[[Fire], int], fires: Iterable[Fire]) -> dict[int, list[Fire]]:
@@ -275,12 +256,14 @@ def _group_by_day(day_of: Callable[[Fire], int], fires: Iterable[Fire]) -> dict[
     return dict(found)
 
 
-def _pair_fires(gone: Sequence[Fire], come: Sequence[Fire]) -> Sequence[tuple[Fire, Fire]]:
-    """Pair a day's removed and added fires, nearest first."""
-    if len(gone) == len(come) or max(len(gone), len(come)) > _MAX_PAIRED_BY_DISTANCE:
-        return list(zip(gone, come, strict=False))
+def _pair_fires(removed: Sequence[Fire], added: Sequence[Fire]) -> Sequence[tuple[Fire, Fire]]:
+    """Match each fire time that a day lost with the nearest one that it gained."""
+    if len(removed) == len(added) or max(len(removed), len(added)) > _MAX_PAIRED_BY_DISTANCE:
+        return list(zip(removed, added, strict=False))
     found: dict[Fire, Fire] = {}
-    for _, old, new in sorted((_time_between(old, new), old, new) for old in gone for new in come):
+    for _, old, new in sorted(
+        (_time_between(old, new), old, new) for old in removed for new in added
+    ):
         if old not in found and new not in found.values():
             found[old] = new
     return list(found.items())

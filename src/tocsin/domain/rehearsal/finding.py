@@ -16,7 +16,7 @@ MAX_LISTED_JOBS = 3
 
 
 class Kind(StrEnum):
-    """The kind of finding, most important first."""
+    """The kind of effect that a simulated job change has, most important first."""
 
     GONE = "gone"
     REMOVED = "removed"
@@ -38,18 +38,18 @@ class Finding:
     """The job names."""
     fires: int
     one: str
-    """The text after a single job's name; for a burst, the whole sentence."""
+    """The sentence that follows a single job's name; for a load spike, the whole sentence."""
     many: str
     """The plural form of ``one``."""
     by_change: bool = True
     """Whether the change causes this finding."""
     at: Millis | None = None
-    """The first occurrence, if it has an instant."""
+    """The time of the first occurrence, if there is one."""
     host: str | None = None
-    """The host of a burst."""
+    """The host that receives a load spike."""
 
     def text(self, mark: Callable[[str], str] = str, plain: Callable[[str], str] = str) -> str:
-        """Render the sentence without a period; ``mark`` styles names, ``plain`` the rest."""
+        """Return the finding as a sentence; ``mark`` formats job names, ``plain`` other text."""
         message = (self.one if len(self.jobs) == 1 else self.many).replace(
             FIRES, format_fire_count(self.fires)
         )
@@ -61,8 +61,8 @@ class Finding:
 
 
 def format_fire_count(number: int) -> str:
-    """Format a count as ``1 fire`` or ``2 fires``."""
-    return f"{number:,} fire{'' if number == 1 else 's'}"
+    """Format a count as ``1 run`` or ``2 runs``."""
+    return f"{number:,} run{'' if number == 1 else 's'}"
 
 
 def format_job_names(jobs: Sequence[str], mark: Callable[[str], str] = str) -> str:
@@ -86,15 +86,15 @@ _SUMMARIES = {
     Kind.ADDED: (f"gains {FIRES}", f"gain {FIRES}"),
     Kind.CROWD: ("Another host gets a load spike", "Other hosts get load spikes"),
     Kind.CLOCKS: (
-        "fires at times that the clocks skip or repeat",
-        "fire at times that the clocks skip or repeat",
+        "runs at times that the clocks skip or repeat",
+        "run at times that the clocks skip or repeat",
     ),
     Kind.OVERLAP: ("may overlap its next run", "may overlap their next runs"),
 }
 
 
 def merge_findings(findings: Iterable[Finding]) -> Sequence[Finding]:
-    """Merge equal findings, sort by importance, and summarize those beyond the limit per kind."""
+    """Merge duplicate findings and sort them; if a kind has too many, summarize the excess."""
     alike = _merge_by_key(findings, lambda one: (one.kind, one.by_change, one.one))
     alike.sort(key=lambda one: (-len(one.jobs), -one.fires, one.jobs[:1]))
     found: list[Finding] = []
@@ -112,14 +112,12 @@ def merge_findings(findings: Iterable[Finding]) -> Sequence[Finding]:
 
 
 def _finding_sort_key(finding: Finding) -> tuple[float, Sequence[str]]:
-    """Sort key: infrequent jobs first, and the largest bursts first."""
     if finding.kind is Kind.CROWD:
         return -finding.fires, finding.jobs[:1]
     return finding.fires / len(finding.jobs), finding.jobs[:1]
 
 
 def _merge_by_key(findings: Iterable[Finding], key: Callable[[Finding], object]) -> list[Finding]:
-    """Merge findings with the same key into the first of them."""
     groups: dict[object, list[Finding]] = defaultdict(list)
     for one in findings:
         groups[key(one)].append(one)

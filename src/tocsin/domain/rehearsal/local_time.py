@@ -2,17 +2,15 @@
 
 from calendar import isleap
 from collections.abc import Iterable, Iterator
-from datetime import MAXYEAR, date
+from datetime import MAXYEAR
 from typing import NamedTuple
 
-from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
+from tocsin.domain.instant import DAY, EPOCH_ORDINAL, HOUR, MINUTE, SECOND, Millis, day_to_date
 from tocsin.domain.schedule.zones import zone_offsets
-
-_EPOCH = date(1970, 1, 1).toordinal()
 
 
 class TimeOfDay(NamedTuple):
-    """A time of day; ``again`` marks its repeat after a clock change."""
+    """A local time of day; ``again`` is set for its second occurrence when clocks go back."""
 
     time: Millis
     again: bool = False
@@ -45,11 +43,6 @@ def local_day(instant: Millis, timezone: str) -> int:
     return (instant + zone_offsets(timezone).offset_at(instant)) // DAY
 
 
-def day_to_date(day: int) -> date:
-    """Convert days since 1970-01-01 to a date."""
-    return date.fromordinal(day + _EPOCH)
-
-
 def years_after(instant: Millis, years: int) -> Millis:
     """Add calendar years to an instant in UTC, up to the year 9999.
 
@@ -60,4 +53,4 @@ def years_after(instant: Millis, years: int) -> Millis:
     year = min(date.year + years, MAXYEAR)
     no_such_day = (date.month, date.day) == (2, 29) and not isleap(year)
     later = date.replace(year=year, day=28 if no_such_day else date.day)
-    return (later.toordinal() - _EPOCH) * DAY + time
+    return (later.toordinal() - EPOCH_ORDINAL) * DAY + time

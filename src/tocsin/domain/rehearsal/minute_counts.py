@@ -1,8 +1,8 @@
-"""Calls per minute for many jobs, in time proportional to the number of days.
+"""Fast counting of how many calls a set of jobs makes in each minute.
 
-A day's counts are packed into one integer, so days add in one operation. Cron expressions with the
-same day rule share a daily pattern. Fires are enumerated only around clock changes and on a
-schedule's first and last day.
+The 1,440 counts of a day are packed into one large integer, so that one addition sums two days.
+Cron expressions that match the same dates are counted together. Individual fire times are listed
+only around clock changes and on a schedule's first and last day.
 """
 
 from array import array
@@ -19,7 +19,7 @@ from tocsin.domain.schedule.cron_times import matching_days
 from tocsin.domain.schedule.zones import zone_offsets
 
 CALL = 1 << 20
-"""One call in fixed point, so that jitter can split it across minutes."""
+"""One call as a fixed-point number, so that jitter can spread a call over several minutes."""
 
 _MINUTES = DAY // MINUTE
 _DIGIT = 64
@@ -55,21 +55,21 @@ def calls_by_day(schedules: Mapping[Schedule, int], since: Millis, days: int) ->
         if regular:
             _add_repeating_schedules(part, alike, 1)
             for number, day in zip(regular, part.daily_totals(), strict=True):
-                found.put(_spread_over_minutes(day, minutes), since + number * DAY)
-        found.list_fires(alike, minutes, since, part.since)
-        found.list_fires(alike, minutes, part.until, found.until)
+                found.add_packed_counts(_spread_over_minutes(day, minutes), since + number * DAY)
+        found.add_each_fire(alike, minutes, since, part.since)
+        found.add_each_fire(alike, minutes, part.until, found.until)
     return found.daily_totals()
 
 
 def _fully_active_days(schedule: Schedule, since: Millis, days: int) -> range:
-    """Return the whole days between a schedule's start and end, to count by a daily pattern.
+    """Return the days on which a schedule is active all day, which can be counted in bulk.
 
-    The range is empty if enumerating the fire times is faster.
+    The range is empty if listing the individual fire times is faster.
     """
     interval, first = schedule.interval, max(since, schedule.starts_at or since)
     if interval is not None and _repeat_period_minutes(interval) <= _MAX_PERIOD:
         first = max(first, schedule.anchor)
-    elif len(schedule.patterns()) != 1:
+    elif len(schedule.cron_fields()) != 1:
         return range(0)
     last = days if schedule.ends_at is None else min(days, (schedule.ends_at - since) // DAY)
     regular = range(-((since - first) // DAY), last)
@@ -88,7 +88,7 @@ def _add_repeating_schedules(
     intervals: dict[Millis, Counter[Millis]] = defaultdict(Counter)
     for schedule, calls in schedules.items():
         if schedule.interval is None:
-            crons[schedule.timezone, schedule.patterns()[0].day_rule][schedule] = calls
+            crons[schedule.timezone, schedule.cron_fields()[0].day_rule][schedule] = calls
         else:
             intervals[schedule.interval][schedule.anchor] += calls
     for (timezone, rule), alike in crons.items():
@@ -98,7 +98,7 @@ def _add_repeating_schedules(
 
 
 def unpack_minutes(day: int) -> Sequence[int]:
-    """Unpack a day's integer into per-minute call counts, in units of ``1 / CALL``."""
+    """Split the integer that encodes a day into its calls per minute, each scaled by ``CALL``."""
     return array("Q", day.to_bytes(_DAY_BITS // 8, "little"))
 
 
@@ -111,15 +111,15 @@ def jitter_minutes(schedule: Schedule) -> int:
 
 
 class _MinuteCounts:
-    """Calls per minute, packed into one integer per 24 hours."""
+    """Counts of calls per minute. Each day's counts are stored as bit fields of one integer."""
 
     def __init__(self, since: Millis, days: int) -> None:
         self.since = since
         self.until = since + days * DAY
         self._days = [0] * days
 
-    def put(self, minutes: int, *starts: Millis) -> None:
-        """Add bit-packed per-minute counts at each start time, clipped to the counted days."""
+    def add_packed_counts(self, minutes: int, *starts: Millis) -> None:
+        """Add a series of per-minute counts, encoded as one integer, once at each start time."""
         shifted: dict[int, int] = {}
         for at in starts:
             day, first = divmod((at - self.since) // MINUTE, _MINUTES)
@@ -130,10 +130,10 @@ class _MinuteCounts:
             elif day < 0:
                 self._days[0] += shifted[first] >> -day * _DAY_BITS
 
-    def list_fires(
+    def add_each_fire(
         self, schedules: Mapping[Schedule, int], minutes: int, since: Millis, until: Millis
     ) -> None:
-        """Add the fires of some schedules between two instants, one by one."""
+        """Add the calls of schedules in a time range by enumerating their fire times."""
         since, until = max(since, self.since), min(until, self.until)
         days: dict[int, array[int]] = defaultdict(_empty_day)
         for schedule, calls in schedules.items():
@@ -141,10 +141,12 @@ class _MinuteCounts:
                 day, minute = divmod((fire_time - self.since) // MINUTE, _MINUTES)
                 days[day][minute] += calls
         for day, found in days.items():
-            self.put(_spread_over_minutes(_pack_minutes(found), minutes), self.since + day * DAY)
+            self.add_packed_counts(
+                _spread_over_minutes(_pack_minutes(found), minutes), self.since + day * DAY
+            )
 
     def daily_totals(self) -> Sequence[int]:
-        """Return each day's bit-packed counts, moving minutes past a day's end to the next day."""
+        """Return each day's per-minute counts as one integer, carrying overflow to the next day."""
         found, over = [], 0
         for day in self._days:
             calls = day + over
@@ -159,7 +161,7 @@ def _add_crons(
     """Add the per-minute calls of cron schedules that share a time zone and matching dates."""
     of_day = _empty_day()
     for schedule, calls in alike.items():
-        (fields,) = schedule.patterns()
+        (fields,) = schedule.cron_fields()
         calls_a_minute = calls * len(fields.second.values)
         for hour in fields.hour.values:
             for minute in fields.minute.values:
@@ -175,16 +177,16 @@ def _add_crons(
             (change_at.second + change_at.before, change_at.second + change_at.after)
         )
         odd = range((low - 1) // _DAY_SECONDS, high // _DAY_SECONDS + 1)
-        found.put(
+        found.add_packed_counts(
             day_minutes, *_day_start_times(matching_days(rule, day, odd.start), change_at.before)
         )
         since, until = (
             odd.start * _DAY_SECONDS - change_at.before,
             odd.stop * _DAY_SECONDS - change_at.after,
         )
-        found.list_fires(alike, minutes, since * SECOND, until * SECOND)
+        found.add_each_fire(alike, minutes, since * SECOND, until * SECOND)
         day, offset = odd.stop, change_at.after
-    found.put(
+    found.add_packed_counts(
         day_minutes,
         *_day_start_times(matching_days(rule, day, (last + offset) // _DAY_SECONDS), offset),
     )
@@ -210,7 +212,7 @@ def _add_intervals(
         if start not in days:
             of_day = array("Q", islice(cycle(calls), start, start + _MINUTES))
             days[start] = _spread_over_minutes(_pack_minutes(of_day), minutes)
-        found.put(days[start], at)
+        found.add_packed_counts(days[start], at)
 
 
 def _repeat_period_minutes(interval: Millis) -> int:
@@ -227,7 +229,7 @@ def _pack_minutes(minutes: "array[int]") -> int:
 
 
 def _spread_over_minutes(calls: int, minutes: int) -> int:
-    """Repeat each packed count over ``minutes`` consecutive minutes."""
+    """Copy each minute's call count to ``minutes`` consecutive minutes, to model jitter."""
     found, done, width = 0, 0, 1
     while minutes:
         if minutes & 1:

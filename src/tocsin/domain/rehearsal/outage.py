@@ -9,10 +9,17 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.execution import Reason, State
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.job import Job, JobStatus, MisfirePolicy
-from tocsin.domain.planning import ClaimWindow, LiveCounts, Timer, first_timer, plan_fires, timer_at
+from tocsin.domain.planning import (
+    ClaimWindow,
+    LiveCounts,
+    Timer,
+    build_timer,
+    first_timer,
+    plan_fires,
+)
 
 _UNLIMITED_CAPACITY = 1_000_000_000
-"""Capacity affects only when calls start, not whether they do."""
+"""The claim capacity in a simulation. It affects only when calls start, not whether they do."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -33,7 +40,7 @@ class MissedFires:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class OutageReplay:
+class SimulatedOutage:
     """The result of a simulated outage: the delayed and skipped fires of each job."""
 
     since: Millis
@@ -54,7 +61,7 @@ class OutageReplay:
         return sum(one.due - one.late for one in self.jobs)
 
     def to_json(self) -> dict[str, Any]:
-        """Encode as JSON."""
+        """Encode the simulated outage as JSON for the API."""
         return {
             "since": format_instant(self.since),
             "until": format_instant(self.until),
@@ -74,34 +81,36 @@ class OutageReplay:
         }
 
 
-def replay(
+def simulate_outage(
     jobs: Sequence[Job], since: Millis, until: Millis, policy: MisfirePolicy | None = None
-) -> OutageReplay:
-    """Simulate an outage during ``[since, until)``.
+) -> SimulatedOutage:
+    """Compute which fires would be late or skipped if Tocsin were down during ``[since, until)``.
 
-    Uses current definitions from each job's creation on, and omits paused and cancelled jobs.
-    Assumes that no execution ends during planning.
+    Uses the jobs' current definitions, and ignores paused and cancelled jobs and times before a job
+    was created. Assumes that no execution finishes while the missed fires are handled.
     """
     found = []
     for job in jobs:
         if job.status in {JobStatus.ACTIVE, JobStatus.COMPLETED} and job.created_at < until:
-            missed = _replay_job(_with_policy(job, policy), max(since, job.created_at + 1), until)
+            missed = _simulate_job(
+                _with_misfire(job, policy), max(since, job.created_at + 1), until
+            )
             if missed.due:
                 found.append(missed)
     found.sort(key=lambda one: (one.late - one.due, -one.late, one.job))
-    return OutageReplay(since=since, until=until, policy=policy, jobs=found)
+    return SimulatedOutage(since=since, until=until, policy=policy, jobs=found)
 
 
-def _with_policy(job: Job, policy: MisfirePolicy | None) -> Job:
+def _with_misfire(job: Job, policy: MisfirePolicy | None) -> Job:
     if policy is None:
         return job
     return replace(job, spec=replace(job.spec, misfire=replace(job.spec.misfire, policy=policy)))
 
 
-def _replay_job(job: Job, since: Millis, until: Millis) -> MissedFires:
+def _simulate_job(job: Job, since: Millis, until: Millis) -> MissedFires:
     timer, live = _first_due_timer(job, since), LiveCounts()
     late, latest, skipped = 0, 0, Counter[Reason]()
-    window = ClaimWindow(now=until, until=until - 1, owner="", room=_UNLIMITED_CAPACITY)
+    window = ClaimWindow(now=until, until=until - 1, owner="", capacity=_UNLIMITED_CAPACITY)
     while timer is not None and timer.due_at < until:
         plan = plan_fires(job, timer, live, window)
         for execution in plan.executions:
@@ -125,5 +134,5 @@ def _first_due_timer(job: Job, since: Millis) -> Timer | None:
     # A jitter never reaches the next fire time: only the last one before can be due after it.
     before = schedule.between(since - schedule.jitter, since)[-1:]
     if before and schedule.due(before[0], job.id) >= since:
-        return timer_at(job.id, job.spec, before[0])
+        return build_timer(job.id, job.spec, before[0])
     return first_timer(job.id, job.spec, since - 1)

@@ -9,7 +9,7 @@ from tocsin.domain.instant import MINUTE, Millis, format_instant
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.rehearsal.bursts import find_peak_minute, max_calls_per_minute
 from tocsin.domain.rehearsal.changes import fire_change_findings
-from tocsin.domain.rehearsal.date_format import Calendar
+from tocsin.domain.rehearsal.date_format import LocalDays
 from tocsin.domain.rehearsal.finding import Finding, Kind, format_job_names, merge_findings
 from tocsin.domain.rehearsal.minute_counts import jitter_minutes
 from tocsin.domain.rehearsal.schedule_findings import (
@@ -40,15 +40,15 @@ class Rehearsal:
     new: int
     gone: int
     changed: int
-    """Existing jobs whose fires differ."""
+    """The number of existing jobs whose fire times change."""
     unchanged: int
     fires_before: int
     fires_after: int
     findings: Sequence[Finding]
-    """Findings caused by the change first, then by kind."""
+    """The effects found, those that the change causes first, then ordered by kind."""
 
     def to_json(self, *, jobs: int | None = None) -> dict[str, Any]:
-        """Encode for the API, with at most ``jobs`` names per finding."""
+        """Encode the result for the API, with at most ``jobs`` job names per finding."""
         return {
             "since": format_instant(self.since),
             "until": format_instant(self.until),
@@ -87,8 +87,8 @@ def rehearse(
 ) -> Rehearsal:
     """Compare the fire times in ``[since, until)`` before and after job changes.
 
-    ``crowd`` is the number of calls per host and minute that is reported as a burst; the unchanged
-    jobs in ``other_jobs`` count only towards bursts. ``took`` has the last duration by job name.
+    A host that gets ``crowd`` calls in a minute is reported, counting the unchanged ``other_jobs``
+    too. ``took`` maps each job's name to the duration of its last run.
     """
     groups: dict[tuple[Schedule | None, Schedule | None, bool], list[Job]] = defaultdict(list)
     for change in changes:
@@ -119,7 +119,7 @@ def rehearse(
                     found += overlap_findings(job.name, last, job.spec.overlap, before, after)
     for host, jobs_before, jobs_after in _jobs_by_affected_host(changes, other_jobs):
         found += _burst_findings(
-            host, jobs_before, jobs_after, since=since, until=until, least=crowd
+            host, jobs_before, jobs_after, since=since, until=until, threshold=crowd
         )
     new = sum(change.before is None for change in changes)
     gone = sum(change.after is None for change in changes)
@@ -137,7 +137,6 @@ def rehearse(
 
 
 def _active_schedule(job: Job | None) -> Schedule | None:
-    """Return the job's schedule if the job is active."""
     return None if job is None or job.status is not JobStatus.ACTIVE else job.spec.schedule
 
 
@@ -147,7 +146,7 @@ _Hosts: TypeAlias = dict[str, list[Job]]
 def _jobs_by_affected_host(
     changes: Sequence[ProposedChange], other_jobs: Sequence[Job]
 ) -> Iterator[tuple[str, Sequence[Job], Sequence[Job]]]:
-    """Yield each affected host with its jobs before and after."""
+    """Yield each host that a changed job calls, with all its jobs before and after the change."""
     before, after, others = (
         _group_by_host(jobs)
         for jobs in ([one.before for one in changes], [one.after for one in changes], other_jobs)
@@ -172,14 +171,14 @@ def _burst_findings(
     *,
     since: Millis,
     until: Millis,
-    least: int,
+    threshold: int,
 ) -> Sequence[Finding]:
-    """Report a host's busiest minute if it has ``least`` calls or more."""
+    """Report a host's busiest minute if it has ``threshold`` calls or more."""
     schedules = Counter(job.spec.schedule for job in after)
-    if sum(max_calls_per_minute(one) * times for one, times in schedules.items()) < least:
+    if sum(max_calls_per_minute(one) * times for one, times in schedules.items()) < threshold:
         return ()
     top = find_peak_minute(schedules, since, until)
-    if top is None or top.calls < least:
+    if top is None or top.calls < threshold:
         return ()
     old = Counter(job.spec.schedule for job in before)
     was = top if old == schedules else (find_peak_minute(old, since, until))
@@ -188,7 +187,7 @@ def _burst_findings(
     there.sort(key=lambda job: (-calls[job.spec.schedule], job.name))
     busiest = Counter({one: times * calls[one] for one, times in schedules.items()})
     zone = busiest.most_common(1)[0][0].timezone
-    when = f"{Calendar.of(since, until, zone).format_moment(top.at)} ({zone})"
+    when = f"{LocalDays.covering(since, until, zone).format_moment(top.at)} ({zone})"
     more = "" if was is None or was == top else f", previous peak {was.calls:,}"
     message = f"{top.calls:,} calls go to {host} at {when}{more}"
     if there:
@@ -208,7 +207,7 @@ def _burst_findings(
 
 
 def _calls_in_minute(schedule: Schedule, minute: Millis) -> float:
-    """Return a job's calls in a minute, averaged over its jitter."""
+    """Return the expected number of a job's calls in a given minute, allowing for jitter."""
     minutes = jitter_minutes(schedule)
     since = minute - (minutes - 1) * MINUTE
     return schedule.count(since, minute + MINUTE) / minutes

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.job import Overlap
-from tocsin.domain.rehearsal.date_format import Calendar, format_times
+from tocsin.domain.rehearsal.date_format import LocalDays, format_times
 from tocsin.domain.rehearsal.finding import Finding, Kind
 from tocsin.domain.rehearsal.local_time import TimeOfDay
 from tocsin.domain.schedule import Schedule
@@ -26,13 +26,15 @@ def schedule_end_findings(
     went_on = before is not None and last is not None and before.next_after(last) is not None
     if last is None or (after.is_once and not went_on):
         return
-    when = f"{Calendar.of(since, until, after.timezone).format_moment(last)} ({after.timezone})"
+    when = (
+        f"{LocalDays.covering(since, until, after.timezone).format_moment(last)} ({after.timezone})"
+    )
     yield Finding(
         kind=Kind.NEVER,
         jobs=jobs,
         fires=0,
-        one=f"never fires after {when}",
-        many=f"never fire after {when}",
+        one=f"never runs after {when}",
+        many=f"never run after {when}",
         by_change=before is None or went_on,
         at=last,
     )
@@ -77,10 +79,10 @@ def clock_change_findings(
         found := list_clock_changes(schedule.timezone, since, until)
     ):
         return
-    fields = max(schedule.patterns(), key=lambda one: len(one.hour.values))
+    fields = max(schedule.cron_fields(), key=lambda one: len(one.hour.values))
     if len(fields.hour.values) == 24:
         return
-    calendar = Calendar.of(since, until, schedule.timezone)
+    calendar = LocalDays.covering(since, until, schedule.timezone)
     # Evaluate in UTC, where each local time occurs once.
     meant = Schedule(kind=schedule.kind)
     for change in found:
@@ -94,13 +96,13 @@ def clock_change_findings(
         if goes_forward and fields.fixed and fields.fires_skipped:
             verbs, rest = ("moves", "move"), f"from {times} to {TimeOfDay(high * SECOND % DAY)}"
         elif goes_forward:
-            verbs, rest = ("does not fire", "do not fire"), f"at {times}"
+            verbs, rest = ("does not run", "do not run"), f"at {times}"
         elif fields.fixed:
-            verbs, rest = ("fires", "fire"), f"once, at the first {times},"
+            verbs, rest = ("runs", "run"), f"once, at the first {times},"
         else:
-            verbs, rest = ("fires", "fire"), f"twice at {times}"
+            verbs, rest = ("runs", "run"), f"twice at {times}"
         why = f"when the clocks go {'forward' if goes_forward else 'back'} ({schedule.timezone})"
-        rest = f"{rest} on {calendar.date(walls[0] // DAY)}, {why}"
+        rest = f"{rest} on {calendar.format_date(walls[0] // DAY)}, {why}"
         yield Finding(
             kind=Kind.CLOCKS,
             jobs=jobs,
@@ -134,7 +136,7 @@ def overlap_findings(
         return
     old_gap = None if before is None else before.shortest_gap()
     message = (
-        f"took {describe_duration(took - took % SECOND)}, and the next fire may come after "
+        f"took {describe_duration(took - took % SECOND)}, and the next run may start after "
         f"{describe_duration(gap)}: {_CONSEQUENCES[policy]}"
     )
     yield Finding(

@@ -1,1 +1,1 @@
-"""Reliability reports: what is counted per day, and how the counts become a report."""
+"""Reliability reports, which sum the daily counts of jobs and monitors over a period."""

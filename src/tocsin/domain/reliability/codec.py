@@ -4,10 +4,10 @@ from collections.abc import Mapping
 from typing import Final, TypeAlias
 
 from tocsin.domain.reliability.period import Period, format_day
-from tocsin.domain.reliability.report import Figures, ReportRow
+from tocsin.domain.reliability.report import ReportRow, ReportStats
 from tocsin.domain.value import Json
 
-FigureValues: TypeAlias = dict[str, int | float | None]
+StatValues: TypeAlias = dict[str, int | float | None]
 
 COMPARED: Final = (
     "success_rate",
@@ -18,19 +18,19 @@ COMPARED: Final = (
     "time_to_recover_ms",
     "mean_duration_ms",
 )
-"""The figures whose change from the previous period is reported."""
+"""The statistics whose change from the previous period is reported."""
 
 
-def figure_values(figures: Figures) -> FigureValues:
-    """Return the figures by name; a rate or mean of nothing is ``None``."""
-    counts = figures.counts
+def stats_by_name(stats: ReportStats) -> StatValues:
+    """Return a report's statistics by name; a rate or mean without data is ``None``."""
+    counts, incidents = stats.counts, len(stats.incidents)
     return {
         "success_rate": counts.success_rate,
         "on_time_rate": counts.on_time_rate,
         "uptime": counts.uptime,
-        "incidents": len(figures.incidents),
-        "time_to_acknowledge_ms": _round(figures.time_to_acknowledge),
-        "time_to_recover_ms": _round(figures.time_to_recover),
+        "incidents": incidents,
+        "time_to_acknowledge_ms": _round(stats.time_to_acknowledge) if incidents else None,
+        "time_to_recover_ms": _round(stats.time_to_recover) if incidents else None,
         "mean_duration_ms": _round(counts.mean_duration),
         "succeeded": counts.succeeded,
         "failed": counts.failed,
@@ -46,9 +46,9 @@ def _round(value: float | None) -> int | None:
     return None if value is None else round(value)
 
 
-def compare(current: FigureValues | None, previous: FigureValues | None) -> FigureValues:
-    """Subtract the previous figures from the current ones, where both are known."""
-    change: FigureValues = dict.fromkeys(COMPARED)
+def stat_deltas(current: StatValues | None, previous: StatValues | None) -> StatValues:
+    """Return the change of each statistic since the previous period, where both are known."""
+    change: StatValues = dict.fromkeys(COMPARED)
     if current and previous:
         for name in COMPARED:
             after, before = current[name], previous[name]
@@ -57,15 +57,19 @@ def compare(current: FigureValues | None, previous: FigureValues | None) -> Figu
     return change
 
 
-def comparison_json(current: Figures, previous: Figures) -> dict[str, Json]:
-    """Encode the figures of a period and of its predecessor; a period without data is null."""
-    after = figure_values(current) if current.has_data else None
-    before = figure_values(previous) if previous.has_data else None
-    change = compare(after, before)
-    return {"current": _json(after), "previous": _json(before), "change": _json(change)}
+def comparison_json(current: ReportStats, previous: ReportStats) -> dict[str, Json]:
+    """Encode the statistics of a period and the previous one; a period without data is null."""
+    after = stats_by_name(current) if current.has_data else None
+    before = stats_by_name(previous) if previous.has_data else None
+    change = stat_deltas(after, before)
+    return {
+        "current": _dict_or_none(after),
+        "previous": _dict_or_none(before),
+        "change": _dict_or_none(change),
+    }
 
 
-def _json(values: Mapping[str, Json] | None) -> Json:
+def _dict_or_none(values: Mapping[str, Json] | None) -> Json:
     return None if values is None else dict(values)
 
 

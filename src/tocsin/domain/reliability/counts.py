@@ -1,4 +1,4 @@
-"""What is counted for each job and monitor per day, and the rates that follow from it."""
+"""Daily counts of the runs and uptime of jobs and monitors, and the rates derived from them."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from enum import IntEnum
@@ -12,14 +12,14 @@ from tocsin.domain.job import Job
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import Outage, Transition
 from tocsin.domain.reliability.period import Day
-from tocsin.domain.reliability.subjects import ONE_OFF_KIND, group_key
+from tocsin.domain.reliability.subjects import group_key
 
 ON_TIME: Millis = MINUTE
 """A scheduled run is on time if its first attempt starts at most this long after it was due."""
 
 
 class Counts(Struct, gc=False):
-    """Sums over executions and monitored time. Stored by position, so new fields go last."""
+    """Execution counts and uptime totals. They are stored by position, so new fields go last."""
 
     succeeded: int = 0
     on_time: int = 0
@@ -45,18 +45,18 @@ class Counts(Struct, gc=False):
 
     @property
     def success_rate(self) -> float | None:
-        """The share of the executions that succeeded, of those that succeeded or failed."""
-        return _share(self.succeeded, self.failed)
+        """Successful executions divided by the sum of successful and failed ones."""
+        return _success_ratio(self.succeeded, self.failed)
 
     @property
     def on_time_rate(self) -> float | None:
         """The share of the scheduled runs that were neither late nor skipped."""
-        return _share(self.on_time, self.late + self.skipped)
+        return _success_ratio(self.on_time, self.late + self.skipped)
 
     @property
     def uptime(self) -> float | None:
         """The share of the monitored time in which a monitor was not down."""
-        return _share(self.up, self.down)
+        return _success_ratio(self.up, self.down)
 
     @property
     def mean_duration(self) -> float | None:
@@ -64,7 +64,7 @@ class Counts(Struct, gc=False):
         return self.duration / self.succeeded if self.succeeded else None
 
 
-def _share(good: int, bad: int) -> float | None:
+def _success_ratio(good: int, bad: int) -> float | None:
     return good / (good + bad) if good or bad else None
 
 
@@ -85,7 +85,7 @@ class Punctuality(IntEnum):
 
 
 class ResultGroup(Struct, array_like=True, gc=False):
-    """Executions of one namespace and day that ended alike, within the same second."""
+    """Executions of one namespace and day with the same outcome that ended in the same second."""
 
     namespace: str
     day: Day
@@ -93,7 +93,7 @@ class ResultGroup(Struct, array_like=True, gc=False):
     state: State
     punctuality: Punctuality
     resolved: bool
-    """Whether the ids of one-off jobs have been replaced with the keys of their groups."""
+    """Whether the ids of one-off jobs were already replaced with the keys of their tag groups."""
     jobs: list[str]
     amounts: list[int]
     """For each job: the duration of the last attempt, or the number of skipped runs."""
@@ -115,10 +115,10 @@ _UNSCHEDULED, _ON_TIME, _LATE = Punctuality.UNSCHEDULED, Punctuality.ON_TIME, Pu
 def group_results(
     executions: Iterable[Execution], known: JobLookup | None = None
 ) -> list[ResultGroup]:
-    """Reduce finished executions to what is counted. Runs once per fire, so it must stay cheap.
+    """Group finished executions by outcome for reports. This runs for every fire, so keep it fast.
 
     Cancelled executions are left out, as are runs that were skipped because of a user's action.
-    ``known`` returns a job if that needs no query, which saves one when the results are counted.
+    ``known`` looks up jobs that are already in memory, which saves a database query later.
     """
     groups: dict[tuple[str, Day, int, State, Punctuality, bool], ResultGroup] = {}
     for one in executions:
@@ -137,7 +137,7 @@ def group_results(
             punctuality = _LATE
         subject, namespace = one.job_id, one.namespace
         job = None if known is None else known(subject)
-        if job is not None and job.spec.schedule.kind.name == ONE_OFF_KIND:
+        if job is not None and job.spec.schedule.is_once:
             subject = group_key(namespace, job.spec.tags)
         second = (one.finished_at or 0) // SECOND
         key = (namespace, one.fire_time // DAY, second, state, punctuality, job is not None)

@@ -1,16 +1,16 @@
-"""Reliability digests: when one is due, and what it says."""
+"""The schedule and text of reliability digests: weekly or monthly reports sent to a channel."""
 
 from collections.abc import Iterator
 from enum import StrEnum
 from urllib.parse import urlencode
 
-from tocsin.domain.alerts.notification import Summary
+from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.reliability.codec import comparison_json, period_json, row_json
 from tocsin.domain.reliability.counts import format_rate
 from tocsin.domain.reliability.period import Period, format_day
-from tocsin.domain.reliability.report import Figures, ReliabilityReport, ReportRow
+from tocsin.domain.reliability.report import ReliabilityReport, ReportRow, ReportStats
 
 SEND_AFTER: Millis = 8 * HOUR
 """How long after its period a digest is sent, so that the last runs of the period have ended."""
@@ -20,30 +20,32 @@ _MAX_NAME = 60
 
 
 class Frequency(StrEnum):
-    """How often a digest is sent."""
+    """How often a reliability report is sent to a channel."""
 
     WEEK = "week"
     MONTH = "month"
 
-    def running_period(self, now: Millis) -> Period:
-        """Return the period whose digest is the next one after ``now``."""
+    def next_period(self, now: Millis) -> Period:
+        """Return the week or month whose report will be sent next."""
         day = (now - SEND_AFTER) // DAY
         return Period.week_of(day) if self is Frequency.WEEK else Period.month_of(day)
 
 
 def send_time(period: Period) -> Millis:
-    """Return when the digest of a period is due."""
+    """Return when the reliability report of a period is due to be sent."""
     return period.end * DAY + SEND_AFTER
 
 
-def summarize(report: ReliabilityReport, name: str, title: str, tags: list[str]) -> Summary:
-    """Write the message of the digest ``name``, which covers what has all of ``tags``."""
+def build_digest(
+    report: ReliabilityReport, name: str, title: str, tags: list[str]
+) -> ReportSummary:
+    """Build the weekly or monthly message that summarizes a reliability report for a channel."""
     period = report.period
     dates = {"from": format_day(period.start), "to": format_day(period.end - 1)}
     query = {"month": str(period)} if period.is_month else dates
-    return Summary(
+    return ReportSummary(
         title=f"{title}, {period}" + (f" ({', '.join(tags)})" if tags else ""),
-        lines=tuple(_describe(report)),
+        lines=tuple(_digest_lines(report)),
         path=f"/reliability?{urlencode({**query, 'tag': tags}, doseq=True)}",
         data={
             "digest": name,
@@ -56,40 +58,40 @@ def summarize(report: ReliabilityReport, name: str, title: str, tags: list[str])
     )
 
 
-def _describe(report: ReliabilityReport) -> Iterator[str]:
+def _digest_lines(report: ReliabilityReport) -> Iterator[str]:
     if not report.current.has_data:
         yield "No data for this period."
         return
-    before = _format_figures(report.previous) if report.previous.has_data else {}
-    for name, value in _format_figures(report.current).items():
+    before = _format_stats(report.previous) if report.previous.has_data else {}
+    for name, value in _format_stats(report.current).items():
         yield f"{name}: {value}" + (f" (was {before[name]})" if name in before else "")
     if empty := sum(not day.has_data for day in report.days.values()):
         yield f"Days without data: {empty} of {len(report.days)}"
     if report.worst:
         yield "Worst offenders:"
     for row in report.worst[:LISTED]:
-        yield f"• {_name(row)}: {_describe_problem(row.current)}"
+        yield f"• {_short_name(row)}: {_describe_problem(row.current)}"
     if report.slower:
         yield "Getting slower:"
     for row in report.slower[:LISTED]:
         old, new = (one.counts.mean_duration or 0 for one in (row.previous, row.current))
-        yield f"• {_name(row)}: {_format_time(new)} (was {_format_time(old)})"
+        yield f"• {_short_name(row)}: {_format_time(new)} (was {_format_time(old)})"
 
 
-def _format_figures(figures: Figures) -> dict[str, str]:
+def _format_stats(stats: ReportStats) -> dict[str, str]:
     times = {
-        "Mean time to acknowledge": figures.time_to_acknowledge,
-        "Mean time to recover": figures.time_to_recover,
+        "Mean time to acknowledge": stats.time_to_acknowledge,
+        "Mean time to recover": stats.time_to_recover,
     }
     return {
-        **{name: format_rate(rate) for name, rate in _rates(figures).items()},
-        "Incidents": f"{len(figures.incidents):,}",
+        **{name: format_rate(rate) for name, rate in _rates_by_label(stats).items()},
+        "Incidents": f"{len(stats.incidents):,}",
         **{name: _format_time(time) for name, time in times.items() if time is not None},
     }
 
 
-def _rates(figures: Figures) -> dict[str, float]:
-    counts = figures.counts
+def _rates_by_label(stats: ReportStats) -> dict[str, float]:
+    counts = stats.counts
     rates = {
         "Success rate": counts.success_rate,
         "On-time rate": counts.on_time_rate,
@@ -98,15 +100,15 @@ def _rates(figures: Figures) -> dict[str, float]:
     return {name: rate for name, rate in rates.items() if rate is not None}
 
 
-def _describe_problem(figures: Figures) -> str:
-    rates = _rates(figures).items()
+def _describe_problem(stats: ReportStats) -> str:
+    rates = _rates_by_label(stats).items()
     parts = [f"{name.lower()} {format_rate(rate)}" for name, rate in rates if rate < 1]
-    if count := len(figures.incidents):
+    if count := len(stats.incidents):
         parts.append(f"{count:,} incident{'s' if count > 1 else ''}")
     return ", ".join(parts)
 
 
-def _name(row: ReportRow) -> str:
+def _short_name(row: ReportRow) -> str:
     name = row.label.name
     return name if len(name) <= _MAX_NAME else f"{name[: _MAX_NAME - 1]}…"
 

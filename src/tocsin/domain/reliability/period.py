@@ -2,21 +2,20 @@
 
 import re
 from dataclasses import dataclass
-from datetime import date, timedelta
+from datetime import date
 from typing import TypeAlias
 
-from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.instant import DAY, EPOCH_ORDINAL, Millis, day_to_date
 
 Day: TypeAlias = int
 """Days since 1970-01-01."""
 
 MONTHS_KEPT = 13
-"""The complete calendar months that are kept before the current one."""
+"""The number of complete calendar months for which counts are kept."""
 
 MAX_DAYS = 430
-"""The longest period. It covers everything that is kept."""
+"""The maximum length of a reporting period, which covers all retained counts."""
 
-_EPOCH = date(1970, 1, 1)
 _DATE = re.compile(r"2\d{3}-\d\d-\d\d", re.ASCII)
 
 
@@ -30,13 +29,13 @@ class Period:
     @classmethod
     def month_of(cls, day: Day) -> "Period":
         """Return the calendar month that contains a day."""
-        start = day - to_date(day).day + 1
-        return cls(start, start + 32 - to_date(start + 31).day)
+        start = day - day_to_date(day).day + 1
+        return cls(start, start + 32 - day_to_date(start + 31).day)
 
     @classmethod
     def week_of(cls, day: Day) -> "Period":
         """Return the week, Monday to Sunday, that contains a day."""
-        start = day - to_date(day).weekday()
+        start = day - day_to_date(day).weekday()
         return cls(start, start + 7)
 
     @property
@@ -51,7 +50,7 @@ class Period:
 
     @property
     def previous(self) -> "Period":
-        """The month before a month; otherwise as many days, directly before this period."""
+        """The previous month if this is a month; otherwise the preceding period of equal length."""
         if self.is_month:
             return Period.month_of(self.start - 1)
         return Period(2 * self.start - self.end, self.start)
@@ -62,21 +61,16 @@ class Period:
         return first[:7] if self.is_month else f"{first} to {format_day(self.end - 1)}"
 
 
-def to_date(day: Day) -> date:
-    """Convert a day number to a date."""
-    return _EPOCH + timedelta(days=day)
-
-
 def format_day(day: Day) -> str:
     """Format a day as ``2026-11-30``."""
-    return to_date(day).isoformat()
+    return day_to_date(day).isoformat()
 
 
 def parse_day(text: str) -> Day:
     """Parse ``2026-11-30``; raises ``ValueError`` unless it is a date of this millennium."""
     if _DATE.fullmatch(text) is None:
         raise ValueError(text)
-    return (date.fromisoformat(text) - _EPOCH).days
+    return date.fromisoformat(text).toordinal() - EPOCH_ORDINAL
 
 
 def oldest_day_kept(now: Millis) -> Day:

@@ -11,8 +11,8 @@ from msgspec import Struct, field
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.reliability.counts import Counts
 from tocsin.domain.reliability.period import Day, Period
-from tocsin.domain.reliability.subjects import Label, LabelKind
-from tocsin.domain.reliability.table import CountTable, all_keys, sum_tables
+from tocsin.domain.reliability.subjects import LabelKind, RowLabel
+from tocsin.domain.reliability.table import CountTable, WeeklyCounts, all_keys, sum_tables
 from tocsin.domain.value import Value
 
 LISTED = 10
@@ -25,7 +25,7 @@ SLOWER_MIN_RUNS = 3
 
 
 class GroupBy(StrEnum):
-    """What the rows of a report are."""
+    """What a reliability report groups its rows by."""
 
     NAMESPACE = "namespace"
     TAG = "tag"
@@ -35,41 +35,47 @@ class GroupBy(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ReliabilityQuery:
-    """Selects what a report covers."""
+    """The period and filters of a reliability report."""
 
     period: Period
     namespace: str | None
-    """``None``: all namespaces."""
+    """The namespace to report on; ``None`` selects all."""
     by: GroupBy = GroupBy.JOB
     tags: frozenset[str] = frozenset()
-    """Only jobs and monitors with all of these."""
+    """Selects the jobs and monitors that have all of these tags."""
     any_tags: frozenset[str] | None = None
-    """Only those with one of these: the limit of the caller's key."""
+    """Selects those that have one of these tags, to which the caller's API key is limited."""
     subject: str | None = None
-    """Only the job or monitor with this id."""
+    """Selects only the job or monitor with this id."""
 
-    def covers(self, label: Label) -> bool:
+    @property
+    def needs_each_day(self) -> bool:
+        """Whether filters or grouping force the report to read daily counts, not weekly sums."""
+        filtered = bool(self.tags) or self.any_tags is not None or self.subject is not None
+        return filtered or self.by is GroupBy.MONITOR
+
+    def includes(self, label: RowLabel) -> bool:
         """Whether a job, monitor or group of one-off jobs belongs in the report."""
         return (
-            self.subject in {None, label.id}
-            and self.tags.issubset(label.tags)
+            (self.subject is None or self.subject == label.id)
+            and (not self.tags or self.tags.issubset(label.tags))
             and (self.any_tags is None or not self.any_tags.isdisjoint(label.tags))
         )
 
 
 class IncidentRecord(Value, frozen=True, kw_only=True, omit_defaults=True):
-    """What a report needs to know about an incident."""
+    """The fields of an incident that reliability reports use."""
 
     namespace: str
     opened_at: Millis
     acknowledged_after: Millis | None = None
     recovered_after: Millis | None = None
-    """``None`` unless the incident closed because everything recovered."""
+    """The downtime; ``None`` unless the incident closed because everything recovered."""
     subjects: tuple[str, ...] = ()
     """The ids of its jobs and monitors, and the group keys of its one-off jobs."""
 
 
-class Figures(Struct):
+class ReportStats(Struct):
     """The counts and incidents of one row or day of a report."""
 
     counts: Counts = field(default_factory=Counts)
@@ -82,13 +88,13 @@ class Figures(Struct):
 
     @property
     def time_to_acknowledge(self) -> float | None:
-        """The mean over the incidents that were acknowledged, in milliseconds."""
-        return _mean(one.acknowledged_after for one in self.incidents) if self.incidents else None
+        """The mean time until an incident was acknowledged, in milliseconds."""
+        return _mean(one.acknowledged_after for one in self.incidents)
 
     @property
     def time_to_recover(self) -> float | None:
-        """The mean over the incidents that recovered, in milliseconds."""
-        return _mean(one.recovered_after for one in self.incidents) if self.incidents else None
+        """The mean time until an incident recovered, in milliseconds."""
+        return _mean(one.recovered_after for one in self.incidents)
 
     @property
     def lowest_rate(self) -> float:
@@ -109,11 +115,11 @@ def _mean(values: Iterable[Millis | None]) -> float | None:
 
 
 class ReportRow(Struct):
-    """One job, monitor, tag or namespace in a period, and in the period before."""
+    """The statistics of one job, monitor, tag or namespace, for a period and the previous one."""
 
-    label: Label
-    current: Figures = field(default_factory=Figures)
-    previous: Figures = field(default_factory=Figures)
+    label: RowLabel
+    current: ReportStats = field(default_factory=ReportStats)
+    previous: ReportStats = field(default_factory=ReportStats)
     history: dict[Day, Counts] | None = None
     """A monitor's counts by day, in a report by monitor."""
 
@@ -123,9 +129,9 @@ class ReliabilityReport:
     """A reliability report. Rows are ordered from the least reliable."""
 
     period: Period
-    current: Figures
-    previous: Figures
-    days: Mapping[Day, Figures]
+    current: ReportStats
+    previous: ReportStats
+    days: Mapping[Day, ReportStats]
     rows: Sequence[ReportRow]
     worst: Sequence[ReportRow]
     slower: Sequence[ReportRow]
@@ -133,32 +139,47 @@ class ReliabilityReport:
     """False while executions from before an upgrade are still being counted."""
 
 
-LabelLookup: TypeAlias = Callable[[str, Collection[str]], Mapping[str, Label]]
-"""Returns the label of each given key of a namespace."""
+LabelLookup: TypeAlias = Callable[[str, Collection[str]], Mapping[str, RowLabel]]
+"""Looks up the name and tags of each given job, monitor or group key in a namespace."""
 
 
 class ReportBuilder:
-    """Sums the daily counts and incidents of a period and its predecessor, given in any order."""
+    """Builds a report from daily counts and incidents, for a period and the one before it."""
 
     def __init__(self, query: ReliabilityQuery, lookup: LabelLookup) -> None:
         self._query = query
         self._lookup = lookup
         self._subjects: dict[str, ReportRow | None] = {}
-        """By key; ``None`` for those that the report does not cover."""
-        self._days = {day: Figures() for day in query.period.days}
+        """The rows by job, monitor or group key; ``None`` for those that the report excludes."""
+        self._days = {day: ReportStats() for day in query.period.days}
         self._incidents: list[IncidentRecord] = []
 
-    def add_days(self, namespace: str, tables: Mapping[Day, CountTable]) -> None:
-        """Add counts of a namespace. This is fastest if the days have much the same keys."""
-        keys, only = all_keys(tables.values()), self._query.subject
-        subjects = self._resolve(namespace, keys if only is None else [only])
+    def add_days(
+        self, namespace: str, tables: Mapping[Day, CountTable], weeks: Iterable[WeeklyCounts] = ()
+    ) -> None:
+        """Add a namespace's daily and weekly counts to the report.
+
+        No week may span both periods. If ``needs_each_day``, only the previous period may use
+        weeks.
+        """
+        previous = [table for day, table in tables.items() if day not in self._days]
+        current_weeks = []
+        for week in weeks:
+            if self._days.keys().isdisjoint(week.by_day):
+                previous.append(week.by_key)
+            else:
+                current_weeks.append(week.by_key)
+                for day, counts in week.by_day.items():
+                    self._days[day].counts.add(counts)
+        current = {day: table for day, table in tables.items() if day in self._days}
+        keys, only = all_keys([*previous, *current_weeks, *current.values()]), self._query.subject
+        subjects = self._load_rows(namespace, keys if only is None else [only])
         rows = {key: row for key in keys if (row := subjects.get(key)) is not None}
         keys = list(rows)
-        current = {day: table.select(keys) for day, table in tables.items() if day in self._days}
-        previous = [table for day, table in tables.items() if day not in current]
+        current = {day: table.select(keys) for day, table in current.items()}
         for key, counts in sum_tables(keys, previous).rows():
             rows[key].previous.counts.add(counts)
-        for key, counts in sum_tables(keys, list(current.values())).rows():
+        for key, counts in sum_tables(keys, [*current_weeks, *current.values()]).rows():
             rows[key].current.counts.add(counts)
         histories = {key: row.history for key, row in rows.items() if row.history is not None}
         monitors = list(histories)
@@ -173,7 +194,7 @@ class ReportBuilder:
         for incident in incidents:
             keys[incident.namespace].update(incident.subjects)
         for namespace, of_namespace in keys.items():
-            self._resolve(namespace, of_namespace)
+            self._load_rows(namespace, of_namespace)
         for incident in incidents:
             rows = [row for key in incident.subjects if (row := self._subjects[key]) is not None]
             day = self._days.get(incident.opened_at // DAY)
@@ -185,57 +206,59 @@ class ReportBuilder:
     def build(self, *, complete: bool) -> ReliabilityReport:
         """Return the report of everything that was added."""
         subjects = [row for row in self._subjects.values() if row is not None]
-        previous = _sum_figures(row.previous for row in subjects)
-        ranked = sorted((row for row in subjects if row.current.has_data), key=_rank)
-        worst = [row for row in ranked[:LISTED] if _rank(row)[:2] != (1, 0)]
+        previous = _sum_stats(row.previous for row in subjects)
+        ranked = sorted((row for row in subjects if row.current.has_data), key=_worst_first_key)
+        worst = [row for row in ranked[:LISTED] if _worst_first_key(row)[:2] != (1, 0)]
         return ReliabilityReport(
             period=self._query.period,
-            current=_sum_figures(self._days.values()),
-            previous=Figures(previous.counts, self._incidents),
+            current=_sum_stats(self._days.values()),
+            previous=ReportStats(previous.counts, self._incidents),
             days=self._days,
             rows=_group_rows(subjects, ranked, self._query.by),
             worst=worst,
-            slower=sorted(filter(_is_slower, ranked), key=_slowdown, reverse=True)[:LISTED],
+            slower=sorted(filter(_is_slower, ranked), key=_duration_ratio, reverse=True)[:LISTED],
             complete=complete,
         )
 
-    def _resolve(self, namespace: str, keys: Collection[str]) -> Mapping[str, ReportRow | None]:
+    def _load_rows(self, namespace: str, keys: Collection[str]) -> Mapping[str, ReportRow | None]:
         query, subjects = self._query, self._subjects
         if unknown := [key for key in keys if key not in subjects]:
+            by_monitor = query.by is GroupBy.MONITOR
             for key, label in self._lookup(namespace, unknown).items():
-                daily = query.by is GroupBy.MONITOR and label.kind is LabelKind.MONITOR
+                daily = by_monitor and label.kind is LabelKind.MONITOR
                 row = ReportRow(label, history={} if daily else None)
-                subjects[key] = row if query.covers(label) else None
+                subjects[key] = row if query.includes(label) else None
         return subjects
 
 
-def _rank(row: ReportRow) -> tuple[float, int, str, str]:
-    figures, label = row.current, row.label
-    return figures.lowest_rate, -len(figures.incidents), label.name, label.namespace or ""
+def _worst_first_key(row: ReportRow) -> tuple[float, int, str, str]:
+    stats, label = row.current, row.label
+    return stats.lowest_rate, -len(stats.incidents), label.name, label.namespace or ""
 
 
-def _slowdown(row: ReportRow) -> float:
+def _duration_ratio(row: ReportRow) -> float:
     return (row.current.counts.mean_duration or 0) / max(1, row.previous.counts.mean_duration or 0)
 
 
 def _is_slower(row: ReportRow) -> bool:
     now, before = row.current.counts, row.previous.counts
     return (
-        row.label.kind is LabelKind.JOB
-        and min(now.succeeded, before.succeeded) >= SLOWER_MIN_RUNS
-        and (now.mean_duration or 0) - (before.mean_duration or 0) >= SLOWER_BY_AT_LEAST
-        and _slowdown(row) >= SLOWER_BY
+        now.succeeded >= SLOWER_MIN_RUNS
+        and before.succeeded >= SLOWER_MIN_RUNS
+        and now.duration / now.succeeded - before.duration / before.succeeded >= SLOWER_BY_AT_LEAST
+        and row.label.kind is LabelKind.JOB
+        and _duration_ratio(row) >= SLOWER_BY
     )
 
 
-def _sum_figures(parts: Iterable[Figures]) -> Figures:
-    """Sum figures, counting an incident once even if it is in several of them."""
+def _sum_stats(parts: Iterable[ReportStats]) -> ReportStats:
+    """Sum statistics, counting an incident once even if it appears in several."""
     counts, incidents = Counts(), {}
     for part in parts:
         counts.add(part.counts)
         for incident in part.incidents:
             incidents[id(incident)] = incident
-    return Figures(counts, list(incidents.values()))
+    return ReportStats(counts, list(incidents.values()))
 
 
 def _group_rows(
@@ -258,10 +281,10 @@ def _group_rows(
             assert_never(by)
     rows = (
         ReportRow(
-            Label(kind=LabelKind(by.value), name=name),
-            _sum_figures(row.current for row in of_group),
-            _sum_figures(row.previous for row in of_group),
+            RowLabel(kind=LabelKind(by.value), name=name),
+            _sum_stats(row.current for row in of_group),
+            _sum_stats(row.previous for row in of_group),
         )
         for name, of_group in members.items()
     )
-    return sorted((row for row in rows if row.current.has_data), key=_rank)
+    return sorted((row for row in rows if row.current.has_data), key=_worst_first_key)

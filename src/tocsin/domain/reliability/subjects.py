@@ -1,4 +1,4 @@
-"""What a report counts separately: recurring jobs, monitors, and groups of one-off jobs."""
+"""The rows of reliability reports: recurring jobs, monitors, and groups of one-off jobs."""
 
 import json
 from enum import StrEnum
@@ -10,14 +10,14 @@ ONE_OFF_KIND = "at"
 """The schedule kind of one-off jobs."""
 
 MAX_GROUPS = 500
-"""Groups of one-off jobs per namespace and day, beyond which rare tags are dropped."""
+"""The most tag groups of one-off jobs per namespace and day; rare tags are dropped beyond it."""
 
 GROUP_PREFIX = "["
 """The key of a group is a JSON array: its namespace, then its tags."""
 
 
 class LabelKind(StrEnum):
-    """What a row of a report stands for."""
+    """The kind of resource that a row of a reliability report describes."""
 
     JOB = "job"
     MONITOR = "monitor"
@@ -27,8 +27,8 @@ class LabelKind(StrEnum):
     NAMESPACE = "namespace"
 
 
-class Label(Value, frozen=True, kw_only=True, gc=False):
-    """The identity of something that is counted."""
+class RowLabel(Value, frozen=True, kw_only=True, gc=False):
+    """The name, kind and tags that identify a row of a reliability report."""
 
     kind: LabelKind
     name: str
@@ -44,8 +44,8 @@ def group_key(namespace: str, tags: tuple[str, ...]) -> str:
     return json.dumps([namespace, *sorted(set(tags))], separators=(",", ":"))
 
 
-def group_label(key: str) -> Label:
-    """Return the label of a group of one-off jobs."""
+def group_label(key: str) -> RowLabel:
+    """Return the name and tags of the report row for a group of one-off jobs."""
     namespace, *tags = json.loads(key)
     name = f"One-off jobs ({', '.join(tags)})" if tags else "One-off jobs"
-    return Label(kind=LabelKind.ONE_OFF, name=name, namespace=namespace, tags=tuple(tags))
+    return RowLabel(kind=LabelKind.ONE_OFF, name=name, namespace=namespace, tags=tuple(tags))

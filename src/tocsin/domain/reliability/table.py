@@ -1,5 +1,6 @@
-"""Counts of many jobs and monitors by column, which sum several times as fast as by row."""
+"""Daily counts of many jobs and monitors, stored by column because that sums much faster."""
 
+from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import count, repeat, zip_longest
@@ -9,19 +10,23 @@ from msgspec import Struct, field
 from msgspec.structs import astuple
 
 from tocsin.domain.reliability.counts import Counts, CountsBySubject
+from tocsin.domain.reliability.period import Day
 from tocsin.domain.reliability.subjects import MAX_GROUPS, group_key, group_label
+
+_MAX_INSERTED = 200
+"""The most zeros that ``select`` inserts into a column; for more, it rebuilds the column."""
 
 
 class CountTable(Struct, array_like=True):
-    """The stored form of daily counts."""
+    """The daily counts of many jobs and monitors, stored by column."""
 
     keys: list[str] = field(default_factory=list)
     """The ids of jobs and monitors, or the keys of groups of one-off jobs; sorted."""
     columns: list[list[int]] = field(default_factory=list)
-    """One per field of ``Counts``, with a value per key; empty if all are zero."""
+    """One column per field of ``Counts``, with a value per key; empty if all values are zero."""
 
     @classmethod
-    def of(cls, counts: CountsBySubject) -> "CountTable":
+    def from_counts(cls, counts: CountsBySubject) -> "CountTable":
         """Convert counts by key to a table."""
         keys = sorted(counts)
         columns = zip(*map(astuple, map(counts.__getitem__, keys)), strict=True)
@@ -37,24 +42,41 @@ class CountTable(Struct, array_like=True):
         return Counts(*map(sum, self.columns))
 
     def select(self, keys: list[str]) -> "CountTable":
-        """Return a table with exactly these keys; those that this table lacks have zeros."""
+        """Return a table with one row for each of the sorted ``keys``; missing rows are zero."""
         if keys == self.keys:
             return self
         if not keys:
             return CountTable()
+        if 0 < len(keys) - len(self.keys) <= _MAX_INSERTED:
+            # The usual day lacks a few jobs of the period. Inserting those is four times as fast.
+            missing = set(keys).difference(self.keys)
+            if len(missing) == len(keys) - len(self.keys):
+                columns = [one.copy() for one in self.columns]
+                gaps = sorted(bisect_left(keys, key) for key in missing)
+                for column in filter(None, columns):
+                    for position in gaps:
+                        column.insert(position, 0)
+                return CountTable(keys, columns)
         positions = map(dict(zip(self.keys, count())).get, keys, repeat(-1))
         # The extra position makes the result a tuple even for one key.
         pick = itemgetter(*positions, -1)
         return CountTable(keys, [one and list(pick([*one, 0])[:-1]) for one in self.columns])
 
 
+class WeeklyCounts(Struct, array_like=True):
+    """The sums of seven consecutive days, which a report reads instead of each day."""
+
+    by_key: CountTable
+    by_day: dict[Day, Counts]
+
+
 def all_keys(tables: Iterable[CountTable]) -> list[str]:
-    """Return the keys of any of the tables, sorted."""
+    """Return the sorted union of the tables' row keys."""
     return sorted(set().union(*(table.keys for table in tables)))
 
 
 def sum_tables(keys: list[str], tables: Sequence[CountTable]) -> CountTable:
-    """Sum the counts that tables have for these keys."""
+    """Sum several tables into one that has exactly the given keys."""
     selected = [table.select(keys).columns for table in tables if table.columns]
     columns = []
     for of_field in zip_longest(*selected):
@@ -64,7 +86,7 @@ def sum_tables(keys: list[str], tables: Sequence[CountTable]) -> CountTable:
     return CountTable(keys, columns)
 
 
-def limit_groups(namespace: str, table: CountTable) -> CountTable:
+def merge_excess_groups(namespace: str, table: CountTable) -> CountTable:
     """Merge a day's groups of one-off jobs, if there are too many, by dropping their rarest tags.
 
     Otherwise a tag such as ``order:1234`` would give each one-off job a group of its own.
@@ -74,9 +96,9 @@ def limit_groups(namespace: str, table: CountTable) -> CountTable:
         uses: Counter[str] = Counter()
         for tags, counts in groups:
             uses.update(dict.fromkeys(tags, counts.succeeded + counts.failed + counts.skipped))
-        kept = {tag for tag, _ in uses.most_common(min(len(uses), MAX_GROUPS) // 2)}
+        common = {tag for tag, _ in uses.most_common(min(len(uses), MAX_GROUPS) // 2)}
         merged: CountsBySubject = defaultdict(Counts)
         for tags, counts in groups:
-            merged[group_key(namespace, tuple(kept.intersection(tags)))].add(counts)
-        table = CountTable.of(merged)
+            merged[group_key(namespace, tuple(common.intersection(tags)))].add(counts)
+        table = CountTable.from_counts(merged)
     return table

@@ -26,7 +26,7 @@ class ClockChanges:
     unit: int
 
     def preserves_interval(self, minutes: int) -> bool:
-        """Whether every clock change is a multiple of ``minutes``, keeping such intervals even."""
+        """Whether firing every ``minutes`` minutes stays evenly spaced across clock changes."""
         return self.unit % minutes == 0
 
 

@@ -133,10 +133,10 @@ def _describe_hour_range(hour: CronField) -> str:
 
 
 def _describe_interval(unit: str, field: CronField, clocks: ClockChanges) -> str | None:
-    """Describe a field as ``every 15 minutes`` if the interval is always even."""
+    """Describe a cron field as ``every 15 minutes``; ``None`` if its gaps are not all equal."""
     step = _constant_step(field)
     if not _matches_every_value(unit, field) and (
-        len(field.terms) > 1 or not _wraps_evenly(unit, field)
+        len(field.terms) > 1 or not _is_evenly_spaced(unit, field)
     ):
         return None
     if unit != "second" and not clocks.preserves_interval(step if unit == "minute" else 60 * step):
@@ -144,8 +144,8 @@ def _describe_interval(unit: str, field: CronField, clocks: ClockChanges) -> str
     return f"every {unit}" if step == 1 else f"every {step} {unit}s"
 
 
-def _wraps_evenly(unit: str, field: CronField) -> bool:
-    """Whether a field starts at 0 and keeps its step across the wraparound, as ``*/15`` does."""
+def _is_evenly_spaced(unit: str, field: CronField) -> bool:
+    """Whether a cron field's values start at 0 and divide the range evenly, as ``*/15`` does."""
     step = _constant_step(field)
     return step > 0 and field.values[0] == 0 and field.values[-1] == _SIZES[unit] - step
 
@@ -170,12 +170,14 @@ def _describe_values(unit: str, field: CronField) -> str:
         return f"{unit} {values[0]}"
     if len(field.terms) == 1 and (step == 1 or len(values) > _MAX_LISTED):
         which = f"every {unit}" if step == 1 else f"every {ordinal(step)} {unit}"
-        return which if _wraps_evenly(unit, field) else f"{which} from {values[0]} to {values[-1]}"
+        return (
+            which if _is_evenly_spaced(unit, field) else f"{which} from {values[0]} to {values[-1]}"
+        )
     return f"{unit}s {join_with_and(list(dict.fromkeys(_describe_terms(field))))}"
 
 
 def _describe_terms(field: CronField) -> Iterator[str]:
-    """Describe each term, such as ``1 to 5``."""
+    """Describe each comma-separated item of a cron field, such as ``1 to 5``."""
     for term in field.terms:
         values = range(term.start, term.stop + 1, term.step)
         if term.step == 1 and len(values) > 1:
@@ -198,7 +200,7 @@ def _is_contiguous(field: CronField) -> bool:
 
 
 def _prefix_every_day(date: str) -> str:
-    """Prefix ``every day`` unless the text names days."""
+    """Prefix a date description with ``every day``, unless it already names days."""
     return date if date.startswith("on ") else f"every day {date}".rstrip()
 
 
@@ -221,7 +223,6 @@ def _describe_date(fields: CronFields) -> str:
 
 
 def _describe_months(field: CronField) -> str:
-    """Describe the months; empty if all match."""
     if len(field.values) == 12:
         return ""
     if len(field.values) > 2 and _is_contiguous(field):
@@ -230,7 +231,6 @@ def _describe_months(field: CronField) -> str:
 
 
 def _describe_days(fields: CronFields) -> str:
-    """Describe the days of the month."""
     field, values = fields.day, fields.day.values
     shortest = min(_MONTH_DAYS[month - 1] for month in fields.month.values)
     special = [

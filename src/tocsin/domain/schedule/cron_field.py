@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 LAST, LAST_WEEKDAY = -1, -2
-"""Values of `Term.nth`: the last such day of the month, the last weekday of the month."""
+"""Values of `CronTerm.nth`: the last such day of the month, the last weekday of the month."""
 
 _MONTH_NAMES = ("JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC")
 _MONTHS = {name: i for i, name in enumerate(_MONTH_NAMES, start=1)}
@@ -30,7 +30,7 @@ class CronSyntaxError(ValueError):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Term:
+class CronTerm:
     """One comma-separated item of a cron field: `start` through `stop` by `step`.
 
     In day-of-week, `nth` selects the n-th such weekday of the month (-1 is the last). In
@@ -53,7 +53,7 @@ class _FieldKind:
     size: int
 
     @property
-    def accepted(self) -> str:
+    def accepted_values(self) -> str:
         words = list(self.names)
         return f"{self.low}-{self.high}" + (f" or {words[0]}-{words[-1]}" if words else "")
 
@@ -74,21 +74,21 @@ class CronField:
     `values` excludes special days such as ``L`` and ``5#2``.
     """
 
-    terms: tuple[Term, ...]
+    terms: tuple[CronTerm, ...]
     values: tuple[int, ...]
     starred: bool
-    """The field starts with ``*``."""
+    """Whether the field starts with ``*``."""
 
 
 # Many schedules are made of few distinct fields, so this makes reading a new one cheap.
 @lru_cache(maxsize=1024)
-def read_field(number: int, text: str) -> CronField:
+def parse_field(number: int, text: str) -> CronField:
     """Parse an upper-case cron field; ``number`` is its position, 0 (second) to 5 (weekday).
 
     Raises `CronSyntaxError` with one reason for each invalid item.
     """
     kind = _KINDS[number]
-    terms: list[Term] = []
+    terms: list[CronTerm] = []
     values: set[int] = set()
     reasons: list[str] = []
     for item in text.split(","):
@@ -105,11 +105,11 @@ def read_field(number: int, text: str) -> CronField:
     return CronField(terms=tuple(terms), values=tuple(sorted(values)), starred=terms[0].star)
 
 
-def _read_term(kind: _FieldKind, text: str) -> Term:
+def _read_term(kind: _FieldKind, text: str) -> CronTerm:
     if text == "*":
-        return Term(start=kind.low, stop=kind.high, star=True)
+        return CronTerm(start=kind.low, stop=kind.high, star=True)
     if text == "":
-        raise ValueError("there is an empty item in the list")
+        raise ValueError("the list has an empty item")
     if text == "?":
         raise ValueError("? is not accepted; * stands for any value")
     if special := _read_special_day(kind, text):
@@ -131,20 +131,22 @@ def _read_term(kind: _FieldKind, text: str) -> Term:
         start = _read_value(kind, base)
         stop = kind.high if slash else start
     if not slash:
-        return Term(start=start, stop=stop)
+        return CronTerm(start=start, stop=stop)
     if not _is_number(step_text) or not 1 <= int(step_text) <= kind.size:
         is_long = _is_number(step_text) and int(step_text) > kind.size
         hint = '; for longer intervals use {"every": …}' if is_long else ""
-        raise ValueError(f"{quote_for_error(step_text)} is not a step of 1-{kind.size}{hint}")
-    return Term(start=start, stop=stop, step=int(step_text), star=base == "*")
+        raise ValueError(
+            f"{quote_for_error(step_text)} is an invalid step; use 1-{kind.size}{hint}"
+        )
+    return CronTerm(start=start, stop=stop, step=int(step_text), star=base == "*")
 
 
-def _read_special_day(kind: _FieldKind, text: str) -> Term | None:
+def _read_special_day(kind: _FieldKind, text: str) -> CronTerm | None:
     if kind is _DAY:
         if text == "L":
-            return Term(start=_NO_DAY, stop=_NO_DAY, nth=LAST)
+            return CronTerm(start=_NO_DAY, stop=_NO_DAY, nth=LAST)
         if text == "LW":
-            return Term(start=_NO_DAY, stop=_NO_DAY, nth=LAST_WEEKDAY)
+            return CronTerm(start=_NO_DAY, stop=_NO_DAY, nth=LAST_WEEKDAY)
         if "L" in text or "W" in text:
             raise ValueError(
                 f"{quote_for_error(text)} is not accepted; only L and LW are, on their own"
@@ -154,13 +156,13 @@ def _read_special_day(kind: _FieldKind, text: str) -> Term | None:
             day_text, _, nth_text = text.partition("#")
             day = _read_value(kind, day_text)
             if nth_text not in {"1", "2", "3", "4", "5"}:
-                raise ValueError(f"{quote_for_error(nth_text)} after # is not in 1-5")
-            return Term(start=day, stop=day, nth=int(nth_text))
+                raise ValueError(f"{quote_for_error(nth_text)} after # is out of range; use 1-5")
+            return CronTerm(start=day, stop=day, nth=int(nth_text))
         if text.endswith("L"):
             if text == "L":
                 raise ValueError("L needs a day in front of it, as in 5L for the last Friday")
             day = _read_value(kind, text[:-1])
-            return Term(start=day, stop=day, nth=LAST)
+            return CronTerm(start=day, stop=day, nth=LAST)
     elif "L" in text and text not in kind.names and kind is not _MONTH:
         raise ValueError("L is only accepted in day-of-month and day-of-week")
     if "#" in text:
@@ -172,7 +174,7 @@ def _read_value(kind: _FieldKind, text: str) -> int:
     if text in kind.names:
         return kind.names[text]
     if not _is_number(text) or not kind.low <= int(text) <= kind.high:
-        raise ValueError(f"{quote_for_error(text)} is not in {kind.accepted}")
+        raise ValueError(f"{quote_for_error(text)} is invalid; use {kind.accepted_values}")
     return int(text)
 
 
@@ -187,8 +189,8 @@ def quote_for_error(text: str) -> str:
     return text if re.fullmatch(r"[\w@*/#.-]+", text) else repr(text)
 
 
-def format_term(term: Term) -> str:
-    """Format a term so that cronsim interprets it as cron does."""
+def format_term(term: CronTerm) -> str:
+    """Format one item of a cron field so that the cronsim library gives it the standard meaning."""
     if term.nth == LAST_WEEKDAY:
         return "LW"
     if term.nth:

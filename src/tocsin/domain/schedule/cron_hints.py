@@ -5,7 +5,7 @@ import re
 
 from tocsin.domain.instant import Millis, parse_instant
 from tocsin.domain.schedule.cron_field import CronSyntaxError
-from tocsin.domain.schedule.cron_syntax import read_cron
+from tocsin.domain.schedule.cron_syntax import parse_cron
 from tocsin.domain.schedule.dialects import CronTranslation, translate_dialects
 from tocsin.domain.schedule.kinds import Cron
 from tocsin.domain.schedule.model import Schedule
@@ -31,9 +31,9 @@ def cron_hint(expression: str, *, timezone: str, now: Millis) -> str | None:
         return _paste_error_hint(expression)
     if len(found) > 1:
         meanings = (
-            f"for {reading.dialect} {_format_suggestion(reading)}"
-            f"{_describe_next_fire(reading, timezone, now)}"
-            for reading in found
+            f"for {translation.dialect} {_format_suggestion(translation)}"
+            f"{_describe_next_fire(translation, timezone, now)}"
+            for translation in found
         )
         return f"means different things to other schedulers: {'; '.join(meanings)}"
     (only,) = found
@@ -64,20 +64,22 @@ def _paste_error_hint(expression: str) -> str | None:
     return None
 
 
-def _format_suggestion(reading: CronTranslation) -> str:
-    if reading.schedule is None:
-        return str(reading.reason)
-    given = reading.schedule
+def _format_suggestion(translation: CronTranslation) -> str:
+    if translation.schedule is None:
+        return str(translation.reason)
+    given = translation.schedule
     written = given["cron"] if set(given) == {"cron"} else json.dumps(given)
-    return f"{reading.reason}; closest is {written}" if reading.reason else f"write {written}"
+    return (
+        f"{translation.reason}; closest is {written}" if translation.reason else f"write {written}"
+    )
 
 
-def _describe_next_fire(reading: CronTranslation, timezone: str, now: Millis) -> str:
-    if reading.schedule is None:
+def _describe_next_fire(translation: CronTranslation, timezone: str, now: Millis) -> str:
+    if translation.schedule is None:
         return ""
-    start, end = (reading.schedule.get(bound) for bound in ("starts_at", "ends_at"))
+    start, end = (translation.schedule.get(bound) for bound in ("starts_at", "ends_at"))
     found = Schedule(
-        kind=Cron(expression=reading.schedule["cron"]),
+        kind=Cron(expression=translation.schedule["cron"]),
         timezone=timezone,
         starts_at=None if start is None else parse_instant(start),
         ends_at=None if end is None else parse_instant(end),
@@ -85,13 +87,13 @@ def _describe_next_fire(reading: CronTranslation, timezone: str, now: Millis) ->
     return (
         f" (next at {format_local_time(found, timezone)})"
         if found
-        else " (all its fires have passed)"
+        else " (all its runs have passed)"
     )
 
 
 def _is_valid(expression: str) -> bool:
     try:
-        read_cron(expression)
+        parse_cron(expression)
     except CronSyntaxError:
         return False
     return True

@@ -13,8 +13,8 @@ from tocsin.domain.schedule.cron_field import (
     CronField,
     CronSyntaxError,
     format_term,
+    parse_field,
     quote_for_error,
-    read_field,
 )
 
 MAX_EXPRESSION = 256
@@ -71,10 +71,10 @@ class CronFields:
     day_rule: DayRule
     fixed: bool
     fires_skipped: bool = True
-    """With `fixed`: whether a time that a clock change skips fires at the change."""
+    """Whether a fixed time of day that a clock change skips fires at the moment of the change."""
 
 
-def read_cron(expression: str) -> CronFields:
+def parse_cron(expression: str) -> CronFields:
     """Parse a cron expression of 5 fields, 6 with seconds first, or a macro such as ``@daily``.
 
     Raises `CronSyntaxError`, listing each error, if the expression is invalid. A valid expression
@@ -91,14 +91,20 @@ def read_cron(expression: str) -> CronFields:
     fixed = len(parts) == 5 and not parts[0].startswith("*") and not parts[1].startswith("*")
     if len(parts) == 5:
         parts = ["0", *parts]
-    try:
-        second, minute, hour, day, month, weekday = map(read_field, range(6), parts)
-    except CronSyntaxError:
-        raise CronSyntaxError(*_collect_field_errors(parts)) from None
+    fields: list[CronField] = []
+    reasons: list[str] = []
+    for number, part in enumerate(parts):
+        try:
+            fields.append(parse_field(number, part))
+        except CronSyntaxError as error:
+            reasons += error.reasons
+    if reasons:
+        raise CronSyntaxError(*reasons)
+    second, minute, hour, day, month, weekday = fields
     day_rule = _day_rule(*parts[3:])
     if day_rule is None:
         raise NeverFiresError(
-            "would never fire: no date matches its day-of-month, month and day-of-week"
+            "would never run: no date matches its day-of-month, month and day-of-week"
         )
     return CronFields(
         second=second,
@@ -112,21 +118,11 @@ def read_cron(expression: str) -> CronFields:
     )
 
 
-def _collect_field_errors(parts: list[str]) -> list[str]:
-    reasons: list[str] = []
-    for number, part in enumerate(parts):
-        try:
-            read_field(number, part)
-        except CronSyntaxError as error:
-            reasons.extend(error.reasons)
-    return reasons
-
-
 @lru_cache(maxsize=1024)
 def _day_rule(day_text: str, month_text: str, weekday_text: str) -> DayRule | None:
     """Combine the three date fields; ``None`` if no date matches."""
     days, months, weekdays = (
-        read_field(number, text)
+        parse_field(number, text)
         for number, text in ((3, day_text), (4, month_text), (5, weekday_text))
     )
     written = " ".join(
@@ -179,7 +175,7 @@ def _split_fields(expression: str) -> list[str]:
             f"{quote_for_error(macro)} is not a macro: {', '.join(MACROS)} are accepted{hint}"
         )
     if parts and re.match(r"(CRON_)?TZ=", parts[0]):
-        raise CronSyntaxError("a zone does not belong into the expression: give it as `timezone`")
+        raise CronSyntaxError("must not contain a time zone; set it in `timezone`")
     if len(parts) not in {5, 6}:
         raise CronSyntaxError(
             f"has {len(parts)} field{'' if len(parts) == 1 else 's'}: "

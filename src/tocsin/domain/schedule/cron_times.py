@@ -17,14 +17,13 @@ from collections.abc import Iterator, Sequence
 from datetime import date
 from functools import lru_cache
 
-from tocsin.domain.instant import MAX_INSTANT, Millis
-from tocsin.domain.schedule.cron_syntax import CronFields, DayRule, read_cron
+from tocsin.domain.instant import EPOCH_ORDINAL, MAX_INSTANT, Millis
+from tocsin.domain.schedule.cron_syntax import CronFields, DayRule, parse_cron
 from tocsin.domain.schedule.zones import ZoneOffsets, zone_offsets
 
 _DAY = 86_400
 _TWO_DAYS = 2 * _DAY
-_EPOCH_ORDINAL = date(1970, 1, 1).toordinal()
-_LAST_DAY = date.max.toordinal() - _EPOCH_ORDINAL
+_LAST_DAY = date.max.toordinal() - EPOCH_ORDINAL
 _LAST_SECOND = MAX_INSTANT // 1_000
 # The rarest dates, such as a Monday that is the 29th of February, are at most 40 years apart.
 # cronsim gives up after 50 years, too.
@@ -83,31 +82,31 @@ class CronTimes:
         if found is None:
             return None
         # Prefetch the near future on sequential access only; other jobs may share it.
-        fresh = [second, found]
+        cached = [second, found]
         if window and second == window[-1]:
-            while len(fresh) <= _WINDOW and fresh[-1] < second + _AHEAD:
-                following = self._next_fire_second(fresh[-1])
+            while len(cached) <= _WINDOW and cached[-1] < second + _AHEAD:
+                following = self._next_fire_second(cached[-1])
                 if following is None:
                     break
-                fresh.append(following)
-            fresh.insert(0, window[-2])  # Monitors alternate queries for now and the due time.
-        self._window = fresh
+                cached.append(following)
+            cached.insert(0, window[-2])  # Monitors alternate queries for now and the due time.
+        self._window = cached
         return found * 1_000
 
     def count(self, since: Millis, until: Millis) -> int:
         """Count the fire times in ``[since, until)``; the cost is linear in the number of days."""
         return sum(
-            (made_up is not None) + self._count_local_matches(first, end)
-            for first, end, _, made_up in self._local_ranges(since, until)
+            (catch_up is not None) + self._count_local_matches(first, end)
+            for first, end, _, catch_up in self._local_ranges(since, until)
         )
 
     def between(self, since: Millis, until: Millis) -> list[Millis]:
         """List the fire times in ``[since, until)``, in order."""
         found: list[Millis] = []
         of_day = self._seconds_of_day()
-        for first, end, offset, made_up in self._local_ranges(since, until):
-            if made_up is not None:
-                found.append(made_up * 1_000)
+        for first, end, offset, catch_up in self._local_ranges(since, until):
+            if catch_up is not None:
+                found.append(catch_up * 1_000)
             for day in self._days_between(first // _DAY, -(-end // _DAY)):
                 midnight = day * _DAY
                 times = of_day
@@ -125,9 +124,9 @@ class CronTimes:
             hour = sum(minute << 60 * m for m in minutes)
             self._day_bitmap = sum(hour << 3_600 * h for h in hours)
         bitmap, origin = 0, since // 1_000
-        for first, end, offset, made_up in self._local_ranges(since, until):
-            if made_up is not None:
-                bitmap |= 1 << made_up - origin
+        for first, end, offset, catch_up in self._local_ranges(since, until):
+            if catch_up is not None:
+                bitmap |= 1 << catch_up - origin
             for day in self._days_between(first // _DAY, -(-end // _DAY)):
                 low = max(first, day * _DAY)
                 part = (self._day_bitmap >> low % _DAY) & ((1 << end - low) - 1)
@@ -144,19 +143,19 @@ class CronTimes:
         at, last = max(0, -(-since // 1_000)), min(-(-until // 1_000), _LAST_SECOND + 1)
         while at < last:
             start, end, offset, before = self._offsets.period_at(at)
-            wall, made_up = at + offset, None
+            wall, catch_up = at + offset, None
             if self._fixed:
-                fresh = start + before
-                if at == start and fresh < wall and self._fires_skipped:
+                unseen = start + before
+                if at == start and unseen < wall and self._fires_skipped:
                     # Whatever the change skips fires once, at the change.
-                    if self._count_local_matches(fresh, wall + 1):
-                        made_up = at
+                    if self._count_local_matches(unseen, wall + 1):
+                        catch_up = at
                     wall += 1
                 else:
-                    wall = max(wall, fresh)
+                    wall = max(wall, unseen)
             at = min(end, last)
-            if made_up is not None or wall < at + offset:
-                yield wall, at + offset, offset, made_up
+            if catch_up is not None or wall < at + offset:
+                yield wall, at + offset, offset, catch_up
 
     def _days_between(self, first: int, end: int) -> Sequence[int]:
         return range(first, end) if self._all_days else matching_days(self._days, first, end)
@@ -180,7 +179,6 @@ class CronTimes:
         return found
 
     def _count_times_before(self, second: int) -> int:
-        """Count the matching times of day before ``second``."""
         hours, minutes, seconds = self._times
         minute, s = divmod(second, 60)
         h, m = divmod(minute, 60)
@@ -203,8 +201,8 @@ class CronTimes:
             if self._fixed:
                 # Local times before `start + before` have occurred. Skipped ones fire at the
                 # change.
-                fresh = start + before
-                wall = fresh if at == start and self._fires_skipped else max(wall, fresh)
+                unseen = start + before
+                wall = unseen if at == start and self._fires_skipped else max(wall, unseen)
             match = self._next_local_match(wall)
             if match is None:
                 return None
@@ -218,7 +216,7 @@ class CronTimes:
         return None
 
     def _next_local_match(self, wall: int) -> int | None:
-        """Return the first matching local time at or after `wall`, in seconds."""
+        """Return the first local time from `wall` on that matches; both are seconds since 1970."""
         day, second = divmod(wall, _DAY)
         if self._matches_day(day):
             time = self._next_time_of_day(second)
@@ -257,7 +255,7 @@ class CronTimes:
         last = min(day + _HORIZON_DAYS, _LAST_DAY)
         day += 1
         while day <= last:
-            as_date = date.fromordinal(day + _EPOCH_ORDINAL)
+            as_date = date.fromordinal(day + EPOCH_ORDINAL)
             if as_date.month not in rule.months:
                 # To the first of the next month.
                 day += monthrange(as_date.year, as_date.month)[1] - as_date.day + 1
@@ -271,7 +269,7 @@ class CronTimes:
 def _rule_matches_day(rule: DayRule, day: int) -> bool:
     if day > _LAST_DAY:
         return False
-    as_date = date.fromordinal(day + _EPOCH_ORDINAL)
+    as_date = date.fromordinal(day + EPOCH_ORDINAL)
     return as_date.month in rule.months and (rule.every_day or rule.matches(as_date))
 
 
@@ -304,4 +302,4 @@ def _next_value_table(values: tuple[int, ...], size: int) -> tuple[int, ...]:
 @lru_cache(maxsize=8192)
 def cron_times(expression: str, timezone: str) -> CronTimes:
     """Return the cached fire times; raises ``ValueError`` for a bad expression or zone."""
-    return CronTimes(read_cron(expression), zone_offsets(timezone))
+    return CronTimes(parse_cron(expression), zone_offsets(timezone))

@@ -1,15 +1,14 @@
 """English descriptions of schedules and durations."""
 
-from datetime import date
 from functools import lru_cache
 from typing import assert_never
 
-from tocsin.domain.instant import DAY, MINUTE, Millis
+from tocsin.domain.instant import DAY, MINUTE, Millis, day_to_date
 from tocsin.domain.schedule.clock_changes import ClockChanges, clock_changes
 from tocsin.domain.schedule.cron_description import MONTH_NAMES, describe_cron
-from tocsin.domain.schedule.cron_syntax import read_cron
+from tocsin.domain.schedule.cron_syntax import parse_cron
 from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar, ScheduleKind
-from tocsin.domain.schedule.systemd import parse_line
+from tocsin.domain.schedule.systemd import parse_calendar_line
 from tocsin.domain.schedule.zones import to_local_datetime
 
 _UNITS = (
@@ -19,8 +18,6 @@ _UNITS = (
     ("second", 1_000),
     ("millisecond", 1),
 )
-
-_EPOCH_ORDINAL = date(1970, 1, 1).toordinal()
 
 
 def describe(
@@ -34,11 +31,13 @@ def describe(
     """Describe a schedule as a sentence without a final period, with times in its time zone."""
     match kind:
         case Cron(expression=expression):
-            words = describe_cron(read_cron(expression), clock_changes(timezone))
-            text = f"{_capitalize(words)}, {timezone}"
+            phrase = describe_cron(parse_cron(expression), clock_changes(timezone))
+            text = f"{_capitalize(phrase)}, {timezone}"
         case OnCalendar(expression=expression):
-            words = "; ".join(parse_line(line).description for line in expression.splitlines())
-            text = f"{_capitalize(words)}, {timezone}"
+            phrase = "; ".join(
+                parse_calendar_line(line).description for line in expression.splitlines()
+            )
+            text = f"{_capitalize(phrase)}, {timezone}"
         case Every(interval=interval):
             text = _capitalize(_describe_interval(interval, clock_changes(timezone)))
         case At(instant=instant):
@@ -65,12 +64,12 @@ def describe_once(instant: Millis, timezone: str) -> str:
 
 def describe_duration(duration: Millis) -> str:
     """Format a duration in words, such as ``1 hour 30 minutes``."""
-    words = []
+    phrase = []
     for unit, size in _UNITS:
         count, duration = divmod(duration, size)
         if count:
-            words.append(f"{count} {unit}{'' if count == 1 else 's'}")
-    return " ".join(words) or "0 seconds"
+            phrase.append(f"{count} {unit}{'' if count == 1 else 's'}")
+    return " ".join(phrase) or "0 seconds"
 
 
 def _describe_interval(interval: Millis, clocks: ClockChanges) -> str:
@@ -78,22 +77,23 @@ def _describe_interval(interval: Millis, clocks: ClockChanges) -> str:
         # By the clock, the days of a change are shorter or longer.
         days = interval // DAY
         return "every 24 hours" if days == 1 else f"every {days} days of 24 hours"
-    words = describe_duration(interval)
-    first, _, rest = words.partition(" ")
-    return f"every {rest}" if first == "1" and " " not in rest else f"every {words}"
+    phrase = describe_duration(interval)
+    first, _, rest = phrase.partition(" ")
+    return f"every {rest}" if first == "1" and " " not in rest else f"every {phrase}"
 
 
 # Jobs of a batch fire at thousands of instants, but on few days.
 @lru_cache(maxsize=512)
-def _format_date(day: int) -> str:
-    one = date.fromordinal(_EPOCH_ORDINAL + day)
+def format_full_date(day: int) -> str:
+    """Format a day with its year, such as ``28 March 2027``."""
+    one = day_to_date(day)
     return f"{one.day} {MONTH_NAMES[one.month - 1]} {one.year}"
 
 
 def _format_moment(instant: Millis, timezone: str) -> str:
     if timezone == "UTC" and instant % MINUTE == 0:
         day, minute = instant // DAY, instant % DAY // MINUTE
-        return f"{_format_date(day)} at {minute // 60:02}:{minute % 60:02}"
+        return f"{format_full_date(day)} at {minute // 60:02}:{minute % 60:02}"
     local = to_local_datetime(instant, timezone)
     on = f"{local.day} {MONTH_NAMES[local.month - 1]} {local.year}"
     text = f"{on} at {local.hour:02}:{local.minute:02}"

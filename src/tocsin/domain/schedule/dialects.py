@@ -8,12 +8,13 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
+from itertools import groupby
 from typing import NamedTuple
 from zlib import crc32
 
 from tocsin.domain.duration import format_duration, parse_duration
-from tocsin.domain.schedule.cron_field import CronSyntaxError, read_field
-from tocsin.domain.schedule.cron_syntax import NeverFiresError, read_cron
+from tocsin.domain.schedule.cron_field import CronSyntaxError, parse_field
+from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
 from tocsin.domain.schedule.zones import zone_offsets
 
 
@@ -33,7 +34,7 @@ class CronTranslation:
 class _DialectLayout(NamedTuple):
     dialect: str
     fields: str
-    """Field order: second, minute, hour, Day, Month, Weekday, Year."""
+    """The order of the fields, by initial: second, minute, hour, Day, Month, Weekday, Year."""
     sunday: int
     mark: str = ""
     """A pattern that identifies the dialect."""
@@ -76,7 +77,7 @@ _CRON = re.compile(r"CRON\((.*)\)", re.ASCII)
 
 
 class _DialectMismatch(ValueError):
-    """The expression is not in this dialect."""
+    """Raised when a cron expression is not valid in the scheduler's syntax that is being tried."""
 
 
 def translate_dialects(expression: str, *, timezone: str) -> tuple[CronTranslation, ...]:
@@ -86,13 +87,13 @@ def translate_dialects(expression: str, *, timezone: str) -> tuple[CronTranslati
     """
     text = " ".join(expression.upper().split())
     found: dict[str, CronTranslation] = {}
-    for reading in _all_translations(text, timezone):
-        key = f"{reading.schedule} {reading.reason}"
+    for translation in _all_translations(text, timezone):
+        key = f"{translation.schedule} {translation.reason}"
         same = found.get(key)
         if same is None:
-            found[key] = reading
-        elif reading.dialect not in same.dialect:
-            found[key] = replace(same, dialect=f"{same.dialect} or {reading.dialect}")
+            found[key] = translation
+        elif translation.dialect not in same.dialect:
+            found[key] = replace(same, dialect=f"{same.dialect} or {translation.dialect}")
     return tuple(found.values())
 
 
@@ -128,12 +129,12 @@ def _translate_expression(
     layout: _DialectLayout, parts: list[str], timezone: str
 ) -> CronTranslation:
     """Translate a cron expression from one dialect; raise `_DialectMismatch` if it does not fit."""
-    given = dict(zip(layout.fields, parts, strict=True))
+    texts = dict(zip(layout.fields, parts, strict=True))
     reasons: list[str] = []
-    schedule = _years_to_bounds(given.pop("Y", "*"), timezone, reasons)
+    schedule = _years_to_bounds(texts.pop("Y", "*"), timezone, reasons)
     fields = {
         letter: ",".join(_translate_field(layout, letter, text, reasons))
-        for letter, text in given.items()
+        for letter, text in texts.items()
     }
     if fields["D"] != "*" and fields["W"] != "*":
         raise _DialectMismatch  # Only Spring accepts both day fields, and requires both.
@@ -141,7 +142,7 @@ def _translate_expression(
         del fields["s"]  # With five fields, a time skipped by a clock change still fires.
     cron = " ".join(fields.values())
     try:
-        read_cron(cron)
+        parse_cron(cron)
     except NeverFiresError as error:
         return CronTranslation(dialect=layout.dialect, schedule=None, reason=str(error))
     except CronSyntaxError:
@@ -183,7 +184,7 @@ def _translate_field(
 
 def _is_valid(letter: str, item: str) -> bool:
     try:
-        read_field(_NUMBERS[letter], item)
+        parse_field(_NUMBERS[letter], item)
     except CronSyntaxError:
         return False
     return True
@@ -257,9 +258,7 @@ def _years_to_bounds(text: str, timezone: str, reasons: list[str]) -> dict[str, 
         chosen.update(range(start, stop + 1, max(1, int(step or 1))))
     (start, stop), *others = _contiguous_ranges(sorted(chosen))
     if others:
-        reasons.append(
-            "years with gaps take a job for each run of them, of which this is the first"
-        )
+        reasons.append("each range of years needs its own job, and this is the first")
     return {
         "starts_at": _with_utc_offset(f"{start}-01-01T00:00:00", timezone),
         "ends_at": _with_utc_offset(f"{stop}-12-31T23:59:59", timezone),
@@ -268,14 +267,9 @@ def _years_to_bounds(text: str, timezone: str, reasons: list[str]) -> dict[str, 
 
 def _contiguous_ranges(values: list[int]) -> Iterator[tuple[int, int]]:
     """Yield the first and last value of each run of consecutive integers."""
-    if not values:
-        return
-    start = previous = values[0]
-    for value in [*values[1:], values[-1] + 2]:
-        if value != previous + 1:
-            yield start, previous
-            start = value
-        previous = value
+    for _, group in groupby(enumerate(values), key=lambda pair: pair[1] - pair[0]):
+        run = [value for _, value in group]
+        yield run[0], run[-1]
 
 
 def _with_utc_offset(text: str, timezone: str) -> str:

@@ -4,14 +4,18 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import ClassVar, Protocol, Self, TypeAlias
+from typing import ClassVar, Protocol, Self, TypeAlias, get_args
 
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import MAX_INSTANT, Millis, format_instant
 from tocsin.domain.schedule.cron_gap import shortest_gap
-from tocsin.domain.schedule.cron_syntax import CronFields, read_cron
+from tocsin.domain.schedule.cron_syntax import CronFields, parse_cron
 from tocsin.domain.schedule.cron_times import cron_times
-from tocsin.domain.schedule.systemd import calendar_times, parse_line, shortest_calendar_gap
+from tocsin.domain.schedule.systemd import (
+    calendar_times,
+    parse_calendar_line,
+    shortest_calendar_gap,
+)
 
 
 class FireTimes(Protocol):
@@ -35,14 +39,14 @@ class Cron:
     uses_timezone: ClassVar[bool] = True
     expression: str
 
-    def times(self, timezone: str) -> FireTimes:
+    def fire_times(self, timezone: str) -> FireTimes:
         return cron_times(self.expression, timezone)
 
-    def patterns(self) -> Sequence[CronFields]:
-        return [read_cron(self.expression)]
+    def cron_fields(self) -> Sequence[CronFields]:
+        return [parse_cron(self.expression)]
 
     def shortest_gap(self) -> Millis | None:
-        return shortest_gap(read_cron(self.expression))
+        return shortest_gap(parse_cron(self.expression))
 
     def to_json(self) -> dict[str, str | None]:
         return {self.name: self.expression}
@@ -56,11 +60,11 @@ class OnCalendar:
     uses_timezone: ClassVar[bool] = True
     expression: str
 
-    def times(self, timezone: str) -> FireTimes:
+    def fire_times(self, timezone: str) -> FireTimes:
         return calendar_times(self.expression, timezone)
 
-    def patterns(self) -> Sequence[CronFields]:
-        return [parse_line(line).fields for line in self.expression.splitlines()]
+    def cron_fields(self) -> Sequence[CronFields]:
+        return [parse_calendar_line(line).fields for line in self.expression.splitlines()]
 
     def shortest_gap(self) -> Millis | None:
         return shortest_calendar_gap(self.expression)
@@ -69,21 +73,21 @@ class OnCalendar:
         return {self.name: self.expression}
 
 
-class _AbsoluteKind:
+class _ZoneIndependentKind:
     """Base class of schedule kinds that need no time zone and implement `FireTimes` directly."""
 
     __slots__ = ()
     uses_timezone: ClassVar[bool] = False
 
-    def times(self, _timezone: str) -> Self:
+    def fire_times(self, _timezone: str) -> Self:
         return self
 
-    def patterns(self) -> Sequence[CronFields]:
+    def cron_fields(self) -> Sequence[CronFields]:
         return ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Every(_AbsoluteKind):
+class Every(_ZoneIndependentKind):
     """Fires at `anchor` and then every `interval` milliseconds (at least 1), without drift."""
 
     name: ClassVar[str] = "every"
@@ -111,7 +115,7 @@ class Every(_AbsoluteKind):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class At(_AbsoluteKind):
+class At(_ZoneIndependentKind):
     """A schedule kind that fires once, at `instant`."""
 
     name: ClassVar[str] = "at"
@@ -135,5 +139,7 @@ class At(_AbsoluteKind):
 
 ScheduleKind: TypeAlias = Cron | OnCalendar | Every | At
 
-KIND_NAMES = (Cron.name, OnCalendar.name, Every.name, At.name)
+KIND_NAMES = tuple(kind.name for kind in get_args(ScheduleKind))
 """The JSON fields that select a kind."""
+
+ZONED_KIND_NAMES = tuple(kind.name for kind in get_args(ScheduleKind) if kind.uses_timezone)

@@ -29,7 +29,7 @@ class LocalFire:
     offset_changed: bool
 
 
-class Schedule(Value, frozen=True, kw_only=True):
+class Schedule(Value, frozen=True, kw_only=True, cache_hash=True):
     """A job's schedule: a cron, calendar, interval or one-off rule with optional start and end.
 
     `starts_at` and `ends_at` are inclusive. `jitter` (0 to 24 h) is the maximum delay of a fire.
@@ -78,9 +78,9 @@ class Schedule(Value, frozen=True, kw_only=True):
         """The cron or OnCalendar expression, if the schedule has one."""
         return self.kind.expression if isinstance(self.kind, Cron | OnCalendar) else None
 
-    def patterns(self) -> Sequence[CronFields]:
+    def cron_fields(self) -> Sequence[CronFields]:
         """Return the parsed cron or calendar expressions; empty for other schedule kinds."""
-        return self.kind.patterns()
+        return self.kind.cron_fields()
 
     def next_after(self, instant: Millis) -> Millis | None:
         """Return the first fire time after `instant`, or ``None`` if there is none.
@@ -90,7 +90,7 @@ class Schedule(Value, frozen=True, kw_only=True):
         """
         if self.starts_at is not None and instant < self.starts_at:
             instant = self.starts_at - 1
-        found = self.kind.times(self.timezone).next_after(instant)
+        found = self.kind.fire_times(self.timezone).next_after(instant)
         if found is None or (self.ends_at is not None and found > self.ends_at):
             return None
         return found
@@ -100,21 +100,21 @@ class Schedule(Value, frozen=True, kw_only=True):
 
         Raises ``ValueError`` if the time zone is unknown.
         """
-        return self.kind.times(self.timezone).count(*self._clamp_range(since, until))
+        return self.kind.fire_times(self.timezone).count(*self._clamp_range(since, until))
 
     def between(self, since: Millis, until: Millis) -> Sequence[Millis]:
         """List the fire times in ``[since, until)``, in order.
 
         Much faster than repeating `next_after`. Raises ``ValueError`` if the time zone is unknown.
         """
-        return self.kind.times(self.timezone).between(*self._clamp_range(since, until))
+        return self.kind.fire_times(self.timezone).between(*self._clamp_range(since, until))
 
     def interval_at(self, fire_time: Millis) -> Millis | None:
         """Return the time from a fire time to the next, or ``None`` if there is no next.
 
         Ignores `ends_at`, so that changing it does not affect the last fire's jitter or grace.
         """
-        following = self.kind.times(self.timezone).next_after(fire_time)
+        following = self.kind.fire_times(self.timezone).next_after(fire_time)
         return None if following is None else following - fire_time
 
     def shortest_gap(self) -> Millis | None:
@@ -184,7 +184,6 @@ class Schedule(Value, frozen=True, kw_only=True):
         }
 
     def _clamp_range(self, since: Millis, until: Millis) -> tuple[Millis, Millis]:
-        """Clip a time range to the schedule's bounds."""
         if self.starts_at is not None:
             since = max(since, self.starts_at)
         if self.ends_at is not None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from difflib import get_close_matches
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, TypeVar
 
 from tocsin.domain.duration import format_duration, parse_duration
@@ -10,7 +10,7 @@ from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, SECOND, Millis, format_instant, parse_instant
 from tocsin.domain.schedule.cron_field import CronSyntaxError
 from tocsin.domain.schedule.cron_hints import cron_hint
-from tocsin.domain.schedule.cron_syntax import NeverFiresError, read_cron
+from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
 from tocsin.domain.schedule.kinds import KIND_NAMES, At, Cron, Every, OnCalendar, ScheduleKind
 from tocsin.domain.schedule.model import Schedule
 from tocsin.domain.schedule.systemd import normalize_calendar
@@ -23,6 +23,8 @@ MAX_JITTER: Millis = DAY
 _FIELDS = (*KIND_NAMES, "timezone", "anchor", "starts_at", "ends_at", "jitter")
 # Responses include the description, so clients may send it back.
 _KNOWN = frozenset({*_FIELDS, "description"})
+_CRON_FIELDS = frozenset({"cron", "timezone", "starts_at", "ends_at", "jitter"})
+_ANY_TIME: Millis = 1_767_225_600_000  # 2026-01-01T00:00:00Z
 _MAX_UNKNOWN = 20
 _T = TypeVar("_T")
 
@@ -43,12 +45,12 @@ def parse_schedule(
     Raises `InvalidInput` with all problems; an empty field name refers to the whole schedule.
     """
     if not isinstance(data, Mapping):
-        raise InvalidInput.of("", 'is not an object such as {"every": "15m"}')
+        raise InvalidInput.of("", 'must be an object such as {"every": "15m"}')
     reader = _FieldReader(data)
     timezone = reader.read("timezone", _read_timezone, default="UTC")
     starts_at = reader.read("starts_at", _read_instant)
     ends_at = reader.read("ends_at", _read_instant)
-    jitter = reader.read("jitter", _read_jitter, default=0)
+    jitter = reader.read("jitter", partial(_read_duration, 0, MAX_JITTER), default=0)
     if starts_at is not None and ends_at is not None and ends_at < starts_at:
         reader.reject("ends_at", f"is before starts_at, {format_instant(starts_at)}")
     kind, own_zone = _read_kind(
@@ -68,6 +70,31 @@ def parse_schedule(
     return schedule
 
 
+def parse_schedule_cached(
+    data: Mapping[str, object], *, now: Millis, at_grace: Millis, previous: Schedule | None
+) -> Schedule:
+    """Like `parse_schedule`, with a cache for unbounded cron schedules, which many jobs share."""
+    cron, zone, jitter = data.get("cron"), data.get("timezone"), data.get("jitter")
+    if isinstance(cron, str) and data.keys() <= _CRON_FIELDS:
+        unbounded = data.get("starts_at") is None and data.get("ends_at") is None
+        if unbounded and isinstance(zone, str | None) and isinstance(jitter, str | None):
+            return _cron_schedule(cron, zone, jitter)
+    return parse_schedule(data, now=now, at_grace=at_grace, previous=previous)
+
+
+@lru_cache(maxsize=4_096)
+def _cron_schedule(cron: str, zone: str | None, jitter: str | None) -> Schedule:
+    return parse_schedule({"cron": cron, "timezone": zone, "jitter": jitter}, now=_ANY_TIME)
+
+
+def drop_replaced_kind(merged: dict[str, Any], patch: Mapping[str, Any]) -> None:
+    """If a merge patch sets a schedule kind, remove the other kinds' fields from ``merged``."""
+    present = {name for name, value in patch.items() if value is not None}
+    if present.intersection(KIND_NAMES):
+        for name in {*KIND_NAMES, *(() if Every.name in present else ["anchor"])} - present:
+            merged.pop(name, None)
+
+
 def schedule_from_json(data: Mapping[str, Any]) -> Schedule:
     """Decode a stored schedule from the output of `Schedule.to_json`, without validation."""
     if "cron" in data:
@@ -85,16 +112,16 @@ def schedule_from_json(data: Mapping[str, Any]) -> Schedule:
 
 @lru_cache(maxsize=4_096)  # A node reads each job that it has not created, and many are alike.
 def _build_schedule(*fields: Any) -> Schedule:
-    word, what, anchor, timezone, starts_at, ends_at, jitter = fields
+    name, text, anchor, timezone, starts_at, ends_at, jitter = fields
     kind: ScheduleKind
-    if word == "cron":
-        kind = Cron(expression=what)
-    elif word == "oncalendar":
-        kind = OnCalendar(expression=what)
-    elif word == "every":
-        kind = Every(interval=parse_duration(what), anchor=parse_instant(anchor))
+    if name == "cron":
+        kind = Cron(expression=text)
+    elif name == "oncalendar":
+        kind = OnCalendar(expression=text)
+    elif name == "every":
+        kind = Every(interval=parse_duration(text), anchor=parse_instant(anchor))
     else:
-        kind = At(instant=parse_instant(what))
+        kind = At(instant=parse_instant(text))
     return Schedule(
         kind=kind,
         timezone=timezone,
@@ -135,8 +162,8 @@ class _FieldReader:
         unknown = [str(name) for name in data if name not in _KNOWN]
         for name in unknown[:_MAX_UNKNOWN]:
             near = get_close_matches(name[:64].lower(), _FIELDS, n=1)
-            hint = f"did you mean {near[0]}?" if near else f"known are {', '.join(_FIELDS)}"
-            self.reject(name[:64], f"is not a field of a schedule; {hint}", "unknown_field")
+            hint = f"did you mean {near[0]}?" if near else f"valid fields are {', '.join(_FIELDS)}"
+            self.reject(name[:64], f"is an unknown field; {hint}", "unknown_field")
 
 
 class _FieldError(Exception):
@@ -150,27 +177,25 @@ def _read_kind(
 ) -> tuple[ScheduleKind | None, str | None]:
     """Parse the schedule kind; also return the time zone if a calendar expression names one."""
     before = None if previous is None else previous.kind
-    given = [name for name in KIND_NAMES if name in reader.data]
-    if len(given) != 1:
-        found = f"; found {' and '.join(given)}" if given else ""
+    present = [name for name in KIND_NAMES if name in reader.data]
+    if len(present) != 1:
+        found = f"; found {' and '.join(present)}" if present else ""
         reader.reject("", f"needs exactly one of cron, oncalendar, every and at{found}", "one_of")
-    if "anchor" in reader.data and given and "every" not in given:
-        reader.reject("anchor", "only goes with every", "conflict")
+    if "anchor" in reader.data and present and "every" not in present:
+        reader.reject("anchor", "applies only to every", "conflict")
 
     # Parse every kind given, to report all problems at once.
-    expression = reader.read(
-        "cron", lambda value: _read_expression(value, timezone=timezone, now=now)
-    )
+    expression = reader.read("cron", partial(_read_expression, timezone=timezone, now=now))
     calendar = reader.read("oncalendar", _read_calendar)
-    interval = reader.read("every", _read_interval)
-    kept = before.anchor if isinstance(before, Every) else now
-    anchor = reader.read("anchor", _read_instant, default=kept)
+    interval = reader.read("every", partial(_read_duration, MIN_INTERVAL, MAX_INTERVAL))
+    default_anchor = before.anchor if isinstance(before, Every) else now
+    anchor = reader.read("anchor", _read_instant, default=default_anchor)
     instant = reader.read("at", _read_instant)
     unchanged = isinstance(before, At) and before.instant == instant
     if instant is not None and instant < now - at_grace and not unchanged:
         reader.reject(
             "at",
-            f"{format_instant(instant)} has passed; it is {format_instant(now)}",
+            f"{format_instant(instant)} is in the past; the current time is {format_instant(now)}",
             "in_the_past",
         )
     if expression is not None:
@@ -188,26 +213,26 @@ def _require_fire_time(schedule: Schedule, *, now: Millis) -> None:
     field, starts_at, after = schedule.kind_name, schedule.starts_at, -1
     if schedule.uses_timezone:
         after = now if starts_at is None else starts_at - 1
-        if schedule.kind.times(schedule.timezone).next_after(after) is None:
+        if schedule.kind.fire_times(schedule.timezone).next_after(after) is None:
             raise InvalidInput.of(
-                field, "would never fire: no such date and time within 50 years", "never_fires"
+                field, "would never run: no such date and time within 50 years", "never_fires"
             )
         if starts_at is None:
             return  # A schedule that has already ended is valid.
     if schedule.next_after(after) is None:
-        raise InvalidInput.of(field, "does not fire between starts_at and ends_at", "never_fires")
+        raise InvalidInput.of(field, "has no runs between starts_at and ends_at", "never_fires")
 
 
 def _read_text(value: object, example: str) -> str:
     if not isinstance(value, str):
-        raise ValueError(f"is not text such as {example!r}")  # noqa: TRY004 - one error for callers
+        raise ValueError(f"must be a string such as {example!r}")  # noqa: TRY004 - one error for callers
     return value
 
 
 def _read_expression(value: object, *, timezone: str, now: Millis) -> str:
     expression = " ".join(_read_text(value, "0 2 * * *").split())
     try:
-        read_cron(expression)
+        parse_cron(expression)
     except NeverFiresError:
         raise
     except CronSyntaxError:
@@ -234,22 +259,14 @@ def _read_instant(value: object) -> Millis:
     return parse_instant(_read_text(value, "2026-12-24T18:00:00Z"))
 
 
-def _read_duration(value: object, low: Millis, high: Millis) -> Millis:
+def _read_duration(low: Millis, high: Millis, value: object) -> Millis:
     if not isinstance(value, str | int | float):
-        raise ValueError("is not a duration such as 15m, or a number of seconds")  # noqa: TRY004
+        raise ValueError("must be a duration such as 15m, or a number of seconds")  # noqa: TRY004
     duration = parse_duration(value)
     if not low <= duration <= high:
         raise _FieldError(
-            f"{format_duration(duration)} is not in {format_duration(low)} to "
+            f"{format_duration(duration)} is out of range; use {format_duration(low)} to "
             f"{format_duration(high)}",
             "out_of_range",
         )
     return duration
-
-
-def _read_interval(value: object) -> Millis:
-    return _read_duration(value, MIN_INTERVAL, MAX_INTERVAL)
-
-
-def _read_jitter(value: object) -> Millis:
-    return _read_duration(value, 0, MAX_JITTER)

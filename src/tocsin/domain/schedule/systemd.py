@@ -18,7 +18,7 @@ from oncalendar import MAX_YEAR, BaseIterator, OnCalendarError
 from tocsin.domain.instant import DAY, MAX_INSTANT, SECOND, Millis
 from tocsin.domain.schedule.clock_changes import clock_changes
 from tocsin.domain.schedule.cron_description import describe_cron
-from tocsin.domain.schedule.cron_field import CronField, quote_for_error, read_field
+from tocsin.domain.schedule.cron_field import CronField, parse_field, quote_for_error
 from tocsin.domain.schedule.cron_syntax import MAX_EXPRESSION, CronFields, DayRule
 from tocsin.domain.schedule.cron_times import CronTimes
 from tocsin.domain.schedule.zones import zone_names, zone_offsets
@@ -62,12 +62,12 @@ def normalize_calendar(text: str) -> tuple[str, str | None]:
         raise ValueError("mixes time zones: end all lines with the same zone, or set `timezone`")
     expressions = [" ".join(words) for words in lines]
     for expression in expressions:
-        parse_line(expression)
+        parse_calendar_line(expression)
     return "\n".join(expressions), zones.pop()
 
 
 @lru_cache(maxsize=1_024)
-def parse_line(expression: str) -> CalendarLine:
+def parse_calendar_line(expression: str) -> CalendarLine:
     """Parse one ``OnCalendar`` expression without a zone; raises ``ValueError`` if invalid."""
     if len(expression) > MAX_EXPRESSION:
         raise ValueError(f"has a line of more than {MAX_EXPRESSION} characters")
@@ -113,7 +113,7 @@ def _parse_expression(expression: str) -> BaseIterator:
     """Parse with the ``oncalendar`` library, correcting ``/step`` terms to match systemd."""
     BaseIterator(expression, _EPOCH)  # Rejects a step of 0 and a descending range.
 
-    def correct(term: re.Match[str]) -> str:
+    def correct_step(term: re.Match[str]) -> str:
         before, after = expression[: term.start()], expression[term.end() :]
         from_month_end = "~" in before.rpartition(" ")[2]
         first, step = int(term[1]), int(term[3])
@@ -132,7 +132,7 @@ def _parse_expression(expression: str) -> BaseIterator:
             return ",".join(map(str, range(first, int(term[2]) + 1, step)))
         return term[0]
 
-    return BaseIterator(_STEPPED.sub(correct, expression), _EPOCH)
+    return BaseIterator(_STEPPED.sub(correct_step, expression), _EPOCH)
 
 
 def _start_of_year(year: int) -> Millis:
@@ -150,7 +150,7 @@ def _build_cron_field(position: int, values: Collection[int]) -> CronField:
             text = f"*/{step}"
         elif len(ordered) > 2:
             text = f"{ordered[0]}-{ordered[-1]}/{step}"
-    return read_field(position, text.removesuffix("/1"))
+    return parse_field(position, text.removesuffix("/1"))
 
 
 class CalendarTimes:
@@ -159,7 +159,7 @@ class CalendarTimes:
     def __init__(self, expressions: str, timezone: str) -> None:
         self._lines = [
             (line.span, CronTimes(line.fields, zone_offsets(timezone)))
-            for line in map(parse_line, expressions.splitlines())
+            for line in map(parse_calendar_line, expressions.splitlines())
         ]
 
     def next_after(self, instant: Millis) -> Millis | None:
@@ -203,7 +203,7 @@ def shortest_calendar_gap(expressions: str) -> Millis | None:
     """
     times = calendar_times(expressions, "UTC")
     gaps = []
-    for since in {parse_line(line).span.start for line in expressions.splitlines()}:
+    for since in {parse_calendar_line(line).span.start for line in expressions.splitlines()}:
         days = list(islice(times.bitmaps(since, MAX_INSTANT), 366))
         for (start, bitmap), (following, _) in pairwise(days):
             gaps.append((following - start) // SECOND - bitmap.bit_length() + 1)

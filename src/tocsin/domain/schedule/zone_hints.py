@@ -33,24 +33,25 @@ def check_zone(name: str) -> None:
     if len(name) > _MAX_NAME:
         raise ValueError(f"is longer than any time zone's name ({_MAX_NAME} characters)")
     raise ValueError(
-        f"{name!r} is not a time zone: use an IANA name such as Europe/Berlin{_suggest_zone(name)}"
+        f"{name!r} is an unknown time zone; use an IANA name such as "
+        f"Europe/Berlin{_suggest_zone(name)}"
     )
 
 
 def _suggest_zone(name: str) -> str:
-    wanted = name.strip().lower()
-    if offset := _OFFSET.fullmatch(wanted):
+    name_lower = name.strip().lower()
+    if offset := _OFFSET.fullmatch(name_lower):
         return _offset_hint(offset)
-    if (zone := _WINDOWS.get(wanted)) in zone_names():
-        return f". It is Windows' name for {zone}"
-    near = _zones_for_label(wanted) or _similar_zones(wanted.replace(" ", "_"))
+    if (zone := _WINDOWS.get(name_lower)) in zone_names():
+        return f". It is the Windows name for {zone}"
+    near = _zones_for_label(name_lower) or _similar_zones(name_lower.replace(" ", "_"))
     return f"; did you mean {' or '.join(near)}?" if near else ""
 
 
-def _zones_for_label(wanted: str) -> list[str]:
+def _zones_for_label(name_lower: str) -> list[str]:
     """Return the IANA zones for a display label such as ``(UTC+01:00) Amsterdam, Berlin``."""
-    label = re.sub(r"^\((utc|gmt)[^)]*\)|\(us & canada\)$", "", wanted).strip()
-    if label == wanted:
+    label = re.sub(r"^\((utc|gmt)[^)]*\)|\(us & canada\)$", "", name_lower).strip()
+    if label == name_lower:
         return []
     if zone := _WINDOWS.get(label.replace(" time", " standard time")):
         return [zone]
@@ -69,28 +70,28 @@ def _offset_hint(match: re.Match[str]) -> str:
     )
     fixed = f"Etc/GMT{'-' if ahead else '+'}{hours}"
     if not minutes and fixed in zone_names():
-        return f". Always {length} is {fixed}, whose sign is the other way round"
-    places = [
+        return f". Always {length} is {fixed}, whose sign is reversed"
+    directories = [
         zone
         for zone in _representative_zones().values()
         if _seasonal_offsets(zone) == (offset, offset)
     ]
-    if places:
-        return f". Always {length} is {' or '.join(places[:3])}"
+    if directories:
+        return f". Always {length} is {' or '.join(directories[:3])}"
     return f". No zone is always {length}"
 
 
-def _similar_zones(wanted: str) -> list[str]:
+def _similar_zones(name_lower: str) -> list[str]:
     # People get the case wrong, know the city and not the continent, or the abbreviation.
     lowered = {known.lower(): known for known in sorted(zone_names())}
-    if wanted in lowered:
-        return [lowered[wanted]]
-    cities = [known for low, known in lowered.items() if low.rpartition("/")[2] == wanted]
+    if name_lower in lowered:
+        return [lowered[name_lower]]
+    cities = [known for low, known in lowered.items() if low.rpartition("/")[2] == name_lower]
     if cities:
         return cities[:3]
-    if found := _zones_for_abbreviation(wanted.upper()):
+    if found := _zones_for_abbreviation(name_lower.upper()):
         return found[:3]
-    return [lowered[low] for low in get_close_matches(wanted, lowered, n=3, cutoff=0.7)]
+    return [lowered[low] for low in get_close_matches(name_lower, lowered, n=3, cutoff=0.7)]
 
 
 def _zones_for_abbreviation(short: str) -> list[str]:

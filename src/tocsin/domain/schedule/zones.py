@@ -1,12 +1,13 @@
 """Time zone lookup and UTC offsets."""
 
+from bisect import bisect_left
 from datetime import UTC, datetime
 from functools import lru_cache
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from tocsin.domain.instant import MAX_INSTANT, Millis, format_instant
-from tocsin.domain.schedule.rules import ZoneRules, local_rules
+from tocsin.domain.schedule.zone_rules import ZoneRules, local_rules
 
 _DAY = 86_400
 _CHUNK = 32 * _DAY
@@ -35,9 +36,9 @@ class ZoneOffsets:
         self._chunks: dict[int, tuple[OffsetPeriod, ...]] = {}
 
     def period_at(self, second: int) -> OffsetPeriod:
-        """Return the period that contains an epoch second (from 0).
+        """Return the period of constant UTC offset that contains a non-negative Unix time.
 
-        Its `start` is exact if the clocks changed in the previous two days.
+        The period's `start` is exact only if the clocks changed in the previous two days.
         """
         number = second // _CHUNK
         chunk = self._chunks.get(number)
@@ -46,9 +47,9 @@ class ZoneOffsets:
             if len(self._chunks) >= _MAX_CHUNKS:
                 self._chunks.clear()
             self._chunks[number] = chunk
-        for stretch in chunk:
-            if second < stretch.end:
-                return stretch
+        for period in chunk:
+            if second < period.end:
+                return period
         raise AssertionError("the stretches of a chunk reach to its end")
 
     def offset_at(self, instant: Millis) -> Millis:
@@ -78,17 +79,13 @@ class ZoneOffsets:
         return tuple(found)
 
     def _find_offset_change(self, low: int, high: int, offset: int) -> int:
-        while high - low > 1:
-            middle = (low + high) // 2
-            if self._offset_seconds(middle) == offset:
-                low = middle
-            else:
-                high = middle
-        return high
+        """Return the first second in ``(low, high]`` whose UTC offset differs from ``offset``."""
+        seconds = range(low, high)
+        return low + bisect_left(seconds, True, key=lambda at: self._offset_seconds(at) != offset)
 
 
 _in_force: list[ZoneRules] = []
-"""The store's rules, if newer than this machine's."""
+"""The time zone rules from the database, if they are newer than this machine's."""
 
 
 def active_rules() -> ZoneRules:
@@ -116,10 +113,10 @@ def zone_offsets(name: str) -> ZoneOffsets:
     Raises ``ValueError`` for an unknown zone, such as one stored by a node with newer tzdata.
     """
     try:
-        return ZoneOffsets(active_rules().zone(name))
+        return ZoneOffsets(active_rules().load_zone(name))
     except (KeyError, OSError, ValueError):
         raise ValueError(
-            f"the time zone {name!r} is not known here: bring the tzdata package up to date"
+            f"the time zone {name!r} is unknown on this node; update the tzdata package"
         ) from None
 
 

@@ -11,14 +11,14 @@ from tocsin.domain.retry import RetryPolicy
 from tocsin.domain.targets.message import MessageTarget
 
 MAX_ROUTING_KEY = 255
-"""In bytes."""
+"""The maximum length of a routing key, in bytes."""
 
 NACK = "NACK"
 """The ``error_code`` of an attempt whose message the broker could not store."""
 
 
 class AmqpTarget(MessageTarget, frozen=True, kw_only=True):
-    """A persistent message to an exchange; the empty name is the default exchange."""
+    """A target that publishes a persistent message to a RabbitMQ exchange."""
 
     kind: ClassVar[str] = "amqp"
 
@@ -27,7 +27,7 @@ class AmqpTarget(MessageTarget, frozen=True, kw_only=True):
 
     @override
     def to_json(self) -> dict[str, Any]:
-        return self._encode(exchange=self.exchange, routing_key=self.routing_key)
+        return self._encode_request(exchange=self.exchange, routing_key=self.routing_key)
 
     @classmethod
     @override
@@ -40,12 +40,12 @@ class AmqpTarget(MessageTarget, frozen=True, kw_only=True):
 
     @property
     @override
-    def summary(self) -> str:
+    def search_text(self) -> str:
         return f"{self.request.url} {self.exchange} {self.routing_key}"
 
     @override
     def is_retryable(self, attempt: Attempt, policy: RetryPolicy) -> bool:
-        """Retry a negative acknowledgement if the policy retries status 503."""
+        """Whether to retry; a message that the broker refused (nack) counts as HTTP status 503."""
         nacked = (attempt.details or {}).get("error_code") == NACK
         if nacked and policy.retries(ErrorKind.HTTP_STATUS, 503):
             return True
@@ -53,7 +53,7 @@ class AmqpTarget(MessageTarget, frozen=True, kw_only=True):
 
 
 def as_http_origin(url: str) -> str:
-    """Spell a broker's host and port as an HTTP origin, for parsing and the egress rules.
+    """Format a broker's host and port as an HTTP origin, for parsing and the egress rules.
 
     Raises ``ValueError`` for an invalid port or IPv6 address.
     """

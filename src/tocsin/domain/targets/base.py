@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from tocsin.domain.execution import Attempt
 
 LANES = 1024
-"""The number of lanes. A hanging target blocks only its own lane."""
+"""The number of concurrency groups (lanes). A hanging target blocks only its own group."""
 
 
 class Target(Value, frozen=True):
@@ -39,19 +39,19 @@ class Target(Value, frozen=True):
         raise NotImplementedError
 
     @property
-    def summary(self) -> str:
+    def search_text(self) -> str:
         """The text that a job search matches."""
         return str(next(iter(self.to_json().values())))
 
     @property
-    def capability(self) -> str | None:
-        """The capability that a node needs to run this target; ``None`` if every node can."""
+    def required_capability(self) -> str | None:
+        """The feature that a node must support to run this target; ``None`` if every node can."""
         return self.kind
 
     @property
     def concurrency_key(self) -> str | None:
-        """The key by which targets share a concurrency limit; ``None`` if no call can hang."""
-        return self.capability
+        """The key of the concurrency limit that the target shares; ``None`` if it needs none."""
+        return self.required_capability
 
     @property
     def host(self) -> str | None:
@@ -64,7 +64,7 @@ class Target(Value, frozen=True):
             yield from find_secret_refs(f"target.{name}", value)
 
     def credential_use(self) -> CredentialUse | None:
-        """Return the named credential that it uses. Such a target must have a ``capability``."""
+        """Return the stored credential that the target uses, if any; not all nodes support this."""
         return None
 
     @classmethod
@@ -74,7 +74,7 @@ class Target(Value, frozen=True):
 
     @property
     def redacts_by_name_only(self) -> bool:
-        """Whether ``redact`` can be skipped if the JSON contains no sensitive name."""
+        """Whether only fields with sensitive names need masking, so ``redact`` may be skipped."""
         return False
 
     def is_retryable(self, attempt: "Attempt", policy: RetryPolicy) -> bool:
@@ -88,7 +88,7 @@ class Target(Value, frozen=True):
 
     @property
     def deferral(self) -> Deferral | None:
-        """The time limits of its attempts if they finish later. It then needs a ``capability``."""
+        """The time limits of an external worker that reports the result later, if there is one."""
         return None
 
     @property
@@ -102,6 +102,6 @@ class Target(Value, frozen=True):
 
 @lru_cache(maxsize=8_192)  # Called for each fire.
 def lane_for_key(concurrency_key: str) -> int:
-    """Hash a key to a lane (concurrency group). Lane 0 is reserved for targets that cannot hang."""
+    """Hash a concurrency key to a group number (lane); 0 is reserved for targets without a key."""
     digest = blake2b(concurrency_key.encode("utf-8", "surrogatepass"), digest_size=4).digest()
     return 1 + int.from_bytes(digest, "big") % (LANES - 1)

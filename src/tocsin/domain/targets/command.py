@@ -22,7 +22,7 @@ START_TIMEOUT: Millis = 5 * MINUTE
 HEARTBEAT_TIMEOUT: Millis = MINUTE
 
 RESULT_GRACE: Millis = 5 * MINUTE
-"""How long after its runner must have killed a command the server expects the result."""
+"""How long the server waits for a result after the runner must have killed the command."""
 
 
 class OnSilence(StrEnum):
@@ -33,7 +33,7 @@ class OnSilence(StrEnum):
 
 
 class CommandTarget(Target, frozen=True, kw_only=True):
-    """A named command of the runner's local file, or shell text if ``shell`` is set.
+    """A command from the runner's configuration file, or a shell script if ``shell`` is set.
 
     Only ``args`` and ``env`` have placeholders, so no value can become shell text.
     """
@@ -53,7 +53,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     timeout: Millis | None = None
     kill_after: Millis | None = None
     exit_codes: tuple[int, ...] | None = None
-    """``None``: those of the runner's local file, or else 0."""
+    """The exit codes that count as success; ``None`` uses the runner's configuration, or else 0."""
     start_timeout: Millis = START_TIMEOUT
     heartbeat_timeout: Millis = HEARTBEAT_TIMEOUT
     on_silence: OnSilence = OnSilence.WAIT
@@ -112,22 +112,22 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     @classmethod
     @override
     def redact(cls, data: Mapping[str, Any]) -> dict[str, Any]:
-        """Keep the command and its arguments, which an audit is about, but no credentials."""
+        """Mask credentials for the audit log, keeping the command and its arguments readable."""
         redacted = dict(data) | ({"stdin": MASK} if "stdin" in data else {})
         redacted["command"] = mask_credentials(data["command"])
         if arguments := data.get("args"):
             pairs = zip(["", *arguments], arguments, strict=False)
-            redacted["args"] = [_mask_after(f"{before} ", one) for before, one in pairs]
+            redacted["args"] = [_mask_argument(f"{before} ", one) for before, one in pairs]
         if "env" in data:
             redacted["env"] = {
-                name: _mask_after(f"{name}=", mask_sensitive(value, name))
+                name: _mask_argument(f"{name}=", mask_sensitive(value, name))
                 for name, value in data["env"].items()
             }
         return redacted
 
     @override
     def is_retryable(self, attempt: Attempt, policy: RetryPolicy) -> bool:
-        """Repeat a command only if the job asks for that, since few commands are idempotent."""
+        """Whether to retry; after an unknown outcome, only if the job is configured to do so."""
         if attempt.error_kind in (ErrorKind.TIMEOUT, ErrorKind.RUNNER_LOST):
             return self.on_silence is OnSilence.RETRY  # The outcome is unknown.
         return super().is_retryable(attempt, policy)
@@ -160,8 +160,8 @@ class CommandTarget(Target, frozen=True, kw_only=True):
         )
 
 
-def _mask_after(prefix: str, value: str) -> str:
-    """Mask the credentials in a value; a prefix such as ``--password`` can mark it as one."""
+def _mask_argument(prefix: str, value: str) -> str:
+    """Mask credentials in a command argument, or all of it after a flag like ``--password``."""
     masked = mask_credentials(value)
     is_marked = mask_credentials(prefix + masked) != mask_credentials(prefix) + masked
     return MASK if is_marked else masked

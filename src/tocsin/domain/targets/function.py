@@ -1,4 +1,4 @@
-"""The ``function`` target: a function or route of a program that embeds a node."""
+"""The ``function`` target: a Python function or web route in an application that embeds Tocsin."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, ClassVar, Self
@@ -11,7 +11,7 @@ from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.http import HttpTarget
 
 ORIGIN = "http://127.0.0.1"
-"""The origin that a route sees in its request. Nothing connects to it."""
+"""The dummy origin of requests to an embedded program's routes. Nothing connects to it."""
 
 
 def function_capability(function: str) -> str:
@@ -20,18 +20,18 @@ def function_capability(function: str) -> str:
 
 
 class FunctionTarget(Target, frozen=True, kw_only=True):
-    """A function that runs inside a process that has declared it."""
+    """A target that calls a Python function in a program that embeds a Tocsin node."""
 
     kind: ClassVar[str] = "function"
 
     function: str
-    """``PROGRAM/NAME``."""
+    """The function's full name, ``PROGRAM/NAME``."""
     request: HttpTarget
-    """What a route receives. A plain function has no path, and receives only the body."""
+    """The request that a route receives. A plain function receives only its body."""
 
     @property
     def path(self) -> str:
-        """The path and query of a route; empty for a plain function."""
+        """The URL path and query if the target is a web route; empty for a plain function."""
         return self.request.url.removeprefix(ORIGIN)
 
     @override
@@ -48,7 +48,7 @@ class FunctionTarget(Target, frozen=True, kw_only=True):
 
     @property
     @override
-    def capability(self) -> str:
+    def required_capability(self) -> str:
         return function_capability(self.function)
 
     @override
@@ -65,7 +65,7 @@ class FunctionTarget(Target, frozen=True, kw_only=True):
 
     @override
     def is_retryable(self, attempt: Attempt, policy: RetryPolicy) -> bool:
-        """Retry an exception if the policy retries status 500."""
+        """Whether to retry; an exception raised by the function counts as HTTP status 500."""
         if attempt.error_kind is ErrorKind.EXCEPTION:
             return policy.retries(ErrorKind.HTTP_STATUS, 500)
         return super().is_retryable(attempt, policy)

@@ -65,15 +65,15 @@ class HttpTarget(Target, frozen=True, kw_only=True):
     body: Json = None
     """The JSON value, the text, or the base64 text, as ``body_kind`` says."""
     timeout: Millis = 30_000
-    """For one attempt as a whole."""
+    """The timeout for one whole attempt."""
     redirects: int = 0
-    """How many redirects are followed at most."""
+    """The maximum number of redirects to follow."""
     auth: TargetAuth | None = None
     """Credentials for the ``Authorization`` header."""
     signing: str | None = None
     """The secret that calls are signed with; ``None``: the signing key of the namespace."""
     credential: str | None = None
-    """The name of a credential."""
+    """The name of the stored credential that authenticates the request."""
     deferred: Deferral | None = None
     """If set, a 202 response means that the work is running, and its result is reported later."""
 
@@ -121,12 +121,12 @@ class HttpTarget(Target, frozen=True, kw_only=True):
 
     @property
     @override
-    def summary(self) -> str:
+    def search_text(self) -> str:
         return self.url
 
     @property
     @override
-    def capability(self) -> str | None:
+    def required_capability(self) -> str | None:
         if self.deferred is not None:
             return DEFERRED_CAPABILITY
         return None if self.credential is None else CAPABILITY

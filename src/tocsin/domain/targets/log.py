@@ -12,7 +12,7 @@ class LogTarget(Target, frozen=True, kw_only=True):
     """A target that writes a line to the log, for reminders and tests."""
 
     kind: ClassVar[str] = "log"
-    capability: ClassVar[None] = None
+    required_capability: ClassVar[None] = None
     redacts_by_name_only: ClassVar[bool] = True
 
     text: str

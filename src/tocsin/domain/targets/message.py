@@ -10,12 +10,12 @@ from tocsin.domain.targets.http import HttpTarget
 
 
 class MessageTarget(Target, frozen=True, kw_only=True):
-    """A message, whose headers and body are written like those of an HTTP request."""
+    """Base class of targets that send a queue message, with headers and a body as in HTTP."""
 
     request: HttpTarget
     """The fields shared with ``url`` targets. Its URL is that of the queue or broker."""
 
-    def _encode(self, **own: str) -> dict[str, Any]:
+    def _encode_request(self, **own: str) -> dict[str, Any]:
         shared = self.request.to_json()
         del shared["method"], shared["redirects"]
         given = {name: value for name, value in own.items() if value}

@@ -29,7 +29,7 @@ class SqsTarget(MessageTarget, frozen=True, kw_only=True):
 
     @override
     def to_json(self) -> dict[str, Any]:
-        return self._encode(message_group=self.message_group)
+        return self._encode_request(message_group=self.message_group)
 
     @classmethod
     @override
@@ -42,7 +42,7 @@ class SqsTarget(MessageTarget, frozen=True, kw_only=True):
 
     @override
     def is_retryable(self, attempt: Attempt, policy: RetryPolicy) -> bool:
-        """Treat throttling, which SQS reports with status 400 or 403, as status 429."""
+        """Whether to retry; SQS throttling errors (status 400 or 403) count as status 429."""
         if (attempt.details or {}).get("error_code") in _THROTTLED:
             return policy.retries(ErrorKind.HTTP_STATUS, 429)
         return super().is_retryable(attempt, policy)

@@ -15,7 +15,7 @@ SWEEP_INTERVAL: Millis = 30 * SECOND
 FULL_SWEEP_INTERVAL: Millis = HOUR
 """The first sweep after a start or a change of the configuration is a full one too."""
 
-Pauser: TypeAlias = Callable[[JobPauseRequest], Awaitable[None]]
+PauseCallback: TypeAlias = Callable[[JobPauseRequest], Awaitable[None]]
 """Pauses a job for a rule."""
 
 
@@ -24,9 +24,9 @@ async def ignore_pause_request(_: JobPauseRequest) -> None:
 
 
 class AlertTimers:
-    """Re-evaluates due incidents, scans for unreported failures, and retries deferred alerts."""
+    """Runs periodic alert work: checks open incidents, and scans for failures without an alert."""
 
-    def __init__(self, *, store: Store, clock: Clock, pause: Pauser) -> None:
+    def __init__(self, *, store: Store, clock: Clock, pause: PauseCallback) -> None:
         self._store = store
         self._clock = clock
         self._pause = pause
@@ -35,30 +35,35 @@ class AlertTimers:
         """The documents' version when the policies were last loaded."""
         self._swept_at: Millis = 0
         self._fully_swept_at: Millis = 0
+        self._sweep_requested = False
         self.policies: Mapping[str, AlertPolicy] = {}
         """Cached alert policies, by namespace."""
 
     def has_work(self, pending_work: PendingWork, now: Millis) -> bool:
         """Return whether alert processing or a scan is due, or the configuration has changed."""
         self._documents = pending_work.documents
-        due = pending_work.alarm_at is not None and pending_work.alarm_at <= now
+        due = pending_work.alerts_at is not None and pending_work.alerts_at <= now
+        self._sweep_requested = pending_work.sweep_at is not None and pending_work.sweep_at <= now
         return (
             due
+            or self._sweep_requested
             or abs(now - self._swept_at) >= SWEEP_INTERVAL
             or self._loaded_version != self._documents
         )
 
     async def step(self, now: Millis) -> int:
-        """Process due alert work; return the number of transactions."""
+        """Do the alert work that is due; return the number of database transactions used."""
         if not self._clock.ready:
             return 0
         if (mark := self._documents) != self._loaded_version:
             self.policies = await self._store.refresh_policies()
             self._loaded_version, self._fully_swept_at = mark, 0
+        if self._sweep_requested:
+            self._sweep_requested, self._swept_at, self._fully_swept_at = False, 0, 0
         if abs(now - self._swept_at) >= SWEEP_INTERVAL:
             self._swept_at = now  # First, so that a failing sweep cannot block the reviews.
             full = abs(now - self._fully_swept_at) >= FULL_SWEEP_INTERVAL
-            await self._store.sweep(now, full=full)
+            await self._store.reconcile_alerts(now, full=full)
             if full:
                 self._fully_swept_at = now
         due = await self._store.next_alert_due(now)

@@ -1,4 +1,4 @@
-"""The timeouts of deferred attempts."""
+"""Enforce the timeouts of deferred attempts, whose work continues outside Tocsin."""
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.instant import Millis
@@ -19,13 +19,13 @@ class DeferredTimeouts:
         self._bus = bus
 
     def has_work(self, pending: PendingWork, now: Millis) -> bool:
-        """Return whether an attempt is due for a check."""
+        """Return whether a deferred attempt may have reached one of its timeouts."""
         return pending.deferred_at is not None and pending.deferred_at <= now
 
     async def step(self, now: Millis) -> None:
-        """Check all attempts that are due."""
+        """Apply the timeouts of all deferred attempts that are due for a check."""
         while self._clock.ready:
-            updates = await self._store.check_runs(now=now, limit=BATCH)
+            updates = await self._store.check_run_timeouts(now=now, limit=BATCH)
             if changed := [execution for one in updates for execution in one.changed]:
                 self._bus.publish(ExecutionsChanged(executions=changed, deferred=True))
             if len(updates) < BATCH:

@@ -1,7 +1,7 @@
 """Queues the message of each reliability digest when its week or month has ended."""
 
 from tocsin.domain.instant import DAY, MINUTE, Millis
-from tocsin.domain.reliability.digest import SEND_AFTER, Frequency, send_time, summarize
+from tocsin.domain.reliability.digest import SEND_AFTER, Frequency, build_digest, send_time
 from tocsin.domain.reliability.report import ReliabilityQuery
 from tocsin.engine.clock import Clock
 from tocsin.store.port import Store
@@ -10,7 +10,10 @@ from tocsin.store.port.maintenance import PendingWork
 
 
 class DigestScheduler:
-    """Checks the digests once a day, and after each change of the configuration."""
+    """Queues the weekly and monthly reliability reports (digests) for sending.
+
+    It checks once a day, and after each change of the configuration.
+    """
 
     def __init__(self, *, store: Store, clock: Clock) -> None:
         self._store = store
@@ -34,12 +37,12 @@ class DigestScheduler:
         # Set first, so that a failure is retried after a minute rather than at each poll.
         self._idle = range(now, now + MINUTE)
         digests = await self._store.list_documents(None, DocumentKind.DIGEST)
-        if all([await self._queue(one, now) for one in digests if one.enabled]):
+        if all([await self._queue_if_due(one, now) for one in digests if one.enabled]):
             self._idle = range(start, start + DAY)
 
-    async def _queue(self, digest: Document, now: Millis) -> bool:
+    async def _queue_if_due(self, digest: Document, now: Millis) -> bool:
         """Queue a digest if it is due; return false if its report is still incomplete."""
-        period = Frequency(str(digest.data["every"])).running_period(now).previous
+        period = Frequency(str(digest.data["every"])).next_period(now).previous
         if send_time(period) <= digest.created_at:
             return True
         if await self._store.last_digest_period(digest) >= period.end:
@@ -49,6 +52,6 @@ class DigestScheduler:
         query = ReliabilityQuery(period=period, namespace=digest.namespace, tags=frozenset(tags))
         report = await self._store.reliability_report(query, now=now)
         if report.complete:
-            summary = summarize(report, digest.name, str(digest.data["title"]), tags)
+            summary = build_digest(report, digest.name, str(digest.data["title"]), tags)
             await self._store.queue_digest(digest, summary, period_end=period.end, now=now)
         return report.complete

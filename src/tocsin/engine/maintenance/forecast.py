@@ -1,4 +1,4 @@
-"""Reading the fires of the next seconds before they are claimed, so that calls can be prepared."""
+"""Read the fires of the next few seconds, so that connections can be opened before they are due."""
 
 from collections.abc import Callable, Sequence
 from typing import TypeAlias
@@ -15,11 +15,11 @@ FIRES_PER_SECOND = 2_000
 """A large forecast is renewed later, so that it reads no more than this on average."""
 
 
-class Forecast:
-    """Passes the fires of the next ``connect_ahead`` to a listener; it claims and writes nothing.
+class FireForecaster:
+    """Looks up jobs that fire soon, so that a listener can open their connections in advance.
 
-    Claims come too late for this: a burst needs seconds of handshakes, and exact fires are claimed
-    only when they are due. While nothing is due so soon, the store is not asked.
+    Waiting until they are claimed would be too late: many TLS handshakes take seconds, and some
+    fires are claimed only when they are due. While nothing is due soon, the store is not queried.
     """
 
     def __init__(
@@ -43,14 +43,14 @@ class Forecast:
         """Lanes that the listener had no use for, and when."""
 
     def has_work(self, _: PendingWork, now: Millis) -> bool:
-        """Whether a fire is due within the lead time, or the last forecast must be withdrawn."""
+        """Whether a job fires soon, or connections are being prepared for upcoming fires."""
         if now in self._paused:
             return False
         due = self._next_due()
         return self._in_use or (due is not None and due <= now + self._lead)
 
     async def step(self, now: Millis) -> None:
-        """Read the upcoming fires and pass them on."""
+        """Read the upcoming fires from the store, and pass them to the listener."""
         self._ignored = {
             lane: at for lane, at in self._ignored.items() if 0 <= now - at < self._lead
         }

@@ -2,12 +2,12 @@
 
 from collections.abc import Callable
 
-from tocsin.domain.errors import Revoked, StoreUnavailable
+from tocsin.domain.errors import LeaseRevoked, StoreUnavailable
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock
 from tocsin.engine.dispatch import Dispatcher
 from tocsin.engine.lease import Lease
-from tocsin.engine.maintenance.timekeeper import Timekeeper
+from tocsin.engine.maintenance.clock_sync import ClockSync
 from tocsin.store.port import Node, Store
 
 MAX_CHECKED_CALLS = 1_000
@@ -24,7 +24,7 @@ class Heartbeat:
         lease: Lease,
         dispatcher: Dispatcher,
         clock: Clock,
-        timekeeper: Timekeeper,
+        clock_sync: ClockSync,
         ttl: Millis,
         interval: Millis,
         introduce: Callable[[Millis], Node],
@@ -33,7 +33,7 @@ class Heartbeat:
         self._lease = lease
         self._dispatcher = dispatcher
         self._clock = clock
-        self._timekeeper = timekeeper
+        self._clock_sync = clock_sync
         self._ttl = ttl
         self._interval = interval
         self._describe_node = introduce
@@ -42,12 +42,12 @@ class Heartbeat:
     async def step(self, now: Millis) -> None:
         """Renew the lease or register the node; abort calls that this node no longer owns.
 
-        Registration waits for a synchronized clock. Raises ``Revoked`` if another node ended the
+        Registration waits for clock sync. Raises ``LeaseRevoked`` if another node ended the
         lease.
         """
         if not self._lease.held:
             # After a start or a stall, the clock may be wrong.
-            now = await self._timekeeper.step(now)
+            now = await self._clock_sync.step(now)
             if not self._lease.incarnation and not self._clock.ready:
                 return
         requested_at = self._clock.monotonic()
@@ -55,7 +55,7 @@ class Heartbeat:
         node = self._describe_node(now)
         if not incarnation:
             await self._store.register(node)
-            self._lease.begin(node.incarnation, requested_at)
+            self._lease.mark_acquired(node.incarnation, requested_at)
             return
         try:
             until = await self._store.renew(incarnation, now=now, ttl=self._ttl, load=node.load)
@@ -64,21 +64,21 @@ class Heartbeat:
             self._lease.postpone_revocations()
             raise
         if until is None:
-            raise Revoked(incarnation)
+            raise LeaseRevoked(incarnation)
         if incarnation != self._lease.incarnation:
             return  # Revoked while waiting, and already handled.
         was_held = self._lease.held
-        self._lease.renewed(requested_at)
+        self._lease.mark_renewed(requested_at)
         if not was_held:
             self._dispatcher.dispatch()
         await self._check_long_calls(incarnation, requested_at)
 
     async def _check_long_calls(self, incarnation: str, requested_at: float) -> None:
         """Abort long calls that this node no longer owns, in case a cancel event was lost."""
-        long_ones = self._dispatcher.calling_since(requested_at - self._interval / 1_000)
-        ids = [held.claim.execution.id for held in long_ones[:MAX_CHECKED_CALLS]]
+        long_calls = self._dispatcher.calls_started_before(requested_at - self._interval / 1_000)
+        ids = [call.claim.execution.id for call in long_calls[:MAX_CHECKED_CALLS]]
         if ids:
             owned = await self._store.still_owned(incarnation, ids)
             self._dispatcher.abort_calls(
-                held for one, held in zip(ids, long_ones, strict=False) if one not in owned
+                call for one, call in zip(ids, long_calls, strict=False) if one not in owned
             )

@@ -38,7 +38,9 @@ class MonitorDeadlines:
             self._heartbeat_at is not None
             and -MIN_CLOCK_STEP < now - self._heartbeat_at < HEARTBEAT_INTERVAL
         )
-        return not recent or (pending_work.look_at is not None and pending_work.look_at <= now)
+        return not recent or (
+            pending_work.monitors_at is not None and pending_work.monitors_at <= now
+        )
 
     async def step(self, now: Millis) -> int:
         """Check the deadlines that have passed; returns how many monitors were changed."""
@@ -46,7 +48,7 @@ class MonitorDeadlines:
             return 0
         if self._heartbeat_at is None:
             # While no node ran the clock may have been set back.
-            stored = await self._store.get_fact(LAST_AVAILABLE_AT)
+            stored = await self._store.get_metadata(LAST_AVAILABLE_AT)
             self._heartbeat_at = None if stored is None else int(stored)
         last = self._heartbeat_at
         if last is not None and last - now >= MIN_CLOCK_STEP:
@@ -77,7 +79,7 @@ class MonitorDeadlines:
     async def _record_availability(self, now: Millis) -> None:
         outage = await self._store.record_availability(now, gap=SHORTEST_OUTAGE)
         self._heartbeat_at = now
-        if outage is not None and outage.counts():
+        if outage is not None and outage.exceeds_threshold():
             log.warning(
                 "reports.not_heard",
                 since=outage.start,

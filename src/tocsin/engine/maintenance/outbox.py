@@ -72,7 +72,7 @@ class Outbox:
     def has_work(self, pending_work: PendingWork, now: Millis) -> bool:
         """Return whether any alert message is due or is being sent."""
         return bool(self._tasks) or (
-            pending_work.notice_at is not None and pending_work.notice_at <= now
+            pending_work.outbox_at is not None and pending_work.outbox_at <= now
         )
 
     async def step(self, now: Millis) -> int:
@@ -85,7 +85,7 @@ class Outbox:
                 await self._store.renew_message(sending.message, until=until)
                 sending.until = until
         free = MAX_CHANNELS - len(self._tasks)
-        due = await self._store.next_due()
+        due = await self._store.next_message_due()
         if free <= 0 or due is None or due > now:
             return 0
         claimed = await self._store.claim_messages(self._new_id(), now=now, until=until, limit=free)
@@ -107,9 +107,9 @@ class Outbox:
         if single:
             notification = self._build_incident_notification(message.parts[0])
         elif message.summary is not None:
-            notification = self._summary(message.namespace, message.summary)
+            notification = self._build_reliability_digest(message.namespace, message.summary)
         else:
-            notification = self._digest(message)
+            notification = self._build_incident_digest(message)
         started = self._clock.monotonic()
         result = await self._notify_channel(message, notification)
         delivery = Delivery(
@@ -172,7 +172,7 @@ class Outbox:
         suffix = "" if quiet else f"-{receipt.notification_type}"
         return Notification(
             notification_type=receipt.notification_type,
-            incident=_build_channel_incident(part),
+            incident=_incident_for_recipient(part),
             key=f"{state.id}.{entry.channel}.{receipt.sequence}{suffix}",
             at=self._clock.now(),
             url=page_url(self._public_url, state.namespace, f"/incidents/{state.number}"),
@@ -184,9 +184,9 @@ class Outbox:
             and has_severity_risen(state, entry),
         )
 
-    def _digest(self, message: Message) -> Notification:
+    def _build_incident_digest(self, message: Message) -> Notification:
         now, parts = self._clock.now(), message.parts
-        incidents = sort_rarest_first([_build_channel_incident(part) for part in parts])
+        incidents = sort_rarest_first([_incident_for_recipient(part) for part in parts])
         # The key changes with the content, or a receiver would drop a retry that says more.
         content = sorted(
             (one.view.state.id, one.entry.sequence, one.receipt.revision) for one in parts
@@ -208,7 +208,7 @@ class Outbox:
             ends_digest=not parts,
         )
 
-    def _summary(self, namespace: str, queued: QueuedSummary) -> Notification:
+    def _build_reliability_digest(self, namespace: str, queued: QueuedSummary) -> Notification:
         key = f"digest.{namespace}.{queued.name}.{queued.period_end}"
         return replace(
             make_test_notification(namespace, self._clock.now(), key, timezone="UTC"),
@@ -219,7 +219,7 @@ class Outbox:
         )
 
 
-def _build_channel_incident(part: MessagePart) -> Incident:
+def _incident_for_recipient(part: MessagePart) -> Incident:
     """Build the incident to send, omitting the recipient from its list of unreachable channels."""
     state = part.view.state
     others = tuple(one for one in state.unreached if one[0] != part.entry.channel)

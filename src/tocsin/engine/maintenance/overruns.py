@@ -28,7 +28,7 @@ class OverrunDetector:
     async def step(self, now: Millis) -> int:
         """Check the running calls; return the number of new overruns."""
         policies = self._policies()
-        limits = RunLimits.of(rule for policy in policies.values() for rule in policy.rules)
+        limits = RunLimits.from_rules(rule for policy in policies.values() for rule in policy.rules)
         least = min(MIN_GRACE, limits.longest or MIN_GRACE)
         long = [(claim, lasted) for claim, lasted in self._calls() if lasted > least]
         self._reported &= {claim.execution.id for claim, _ in long}

@@ -10,7 +10,7 @@ from tocsin.domain.rewind import rewind_execution
 from tocsin.domain.settle import rescue_execution
 from tocsin.engine.clock import Clock, JumpDetector
 from tocsin.engine.lease import Lease
-from tocsin.engine.meter import Meter
+from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.outcomes import log, log_outcomes
 from tocsin.store.port import Store
 from tocsin.store.port.maintenance import PendingWork
@@ -39,7 +39,7 @@ class OrphanRescuer:
         lease: Lease,
         clock: Clock,
         bus: Bus,
-        meter: Meter,
+        meter: EngineMetrics,
         interval: Millis,
         horizon: Millis = SECOND,
         pending_work: Callable[[], PendingWork | None] = lambda: None,
@@ -56,9 +56,10 @@ class OrphanRescuer:
         self._next_lapse: Millis | None = None
         """When the first of the other leases ends, unless it is renewed."""
         self._names: dict[str, str] = {}
+        """Node names by incarnation, noted before another node's revocation deletes the row."""
 
     @property
-    def pause(self) -> float:
+    def next_check_delay(self) -> float:
         """Seconds until the next check; shortened if another node's lease expires sooner."""
         if not self._lease.is_stable:
             return self._interval / UNSTABLE_POLL_FACTOR
@@ -71,16 +72,17 @@ class OrphanRescuer:
         """Revoke expired leases and recover orphaned executions; return the number recovered."""
         if not (self._lease.held and self._clock.ready):
             return 0
-        if self._jumps.since_last(now) >= MIN_FORWARD_JUMP:
+        if self._jumps.measure_jump(now) >= MIN_FORWARD_JUMP:
             # The others renew by the new time within a heartbeat.
             self._lease.postpone_revocations()
         seen = self._pending_work()
-        if seen and not seen.orphans and (seen.lapse_at or 0) > now + 1_000 * self._interval:
+        if seen and not seen.orphans and (seen.lease_end_at or 0) > now + 1_000 * self._interval:
             self._next_lapse = None  # No lease ends before the next step.
             return 0
-        may_revoke = self._lease.is_stable
-        if may_revoke:
-            for node in await self._store.revoke_lapsed(now=now, by=self._lease.incarnation):
+        if self._lease.is_stable:
+            for node in await self._store.revoke_expired_leases(
+                now=now, by=self._lease.incarnation
+            ):
                 self._names[node.incarnation] = node.name
                 log.warning("node.revoked", node=node.name, incarnation=node.incarnation)
 
@@ -105,15 +107,12 @@ class OrphanRescuer:
             if rescued:
                 log.warning("executions.rescued", count=len(rescued))
                 ended = [execution for execution in rescued if execution.state.final]
-                self._meter.closed(ended)
+                self._meter.count_ended_without_call(ended)
                 log_outcomes(ended)
                 self._bus.publish(ExecutionsChanged(executions=rescued))
             if len(rescued) < BATCH:
                 break
-        if may_revoke:
-            nodes = await self._store.nodes()
-            self._next_lapse = min(
-                (one.lease_until for one in nodes if one.incarnation != self._lease.incarnation),
-                default=None,
-            )
+        others = [n for n in await self._store.nodes() if n.incarnation != self._lease.incarnation]
+        self._next_lapse = min((node.lease_until for node in others), default=None)
+        self._names |= {node.incarnation: node.name for node in others}
         return count

@@ -1,7 +1,8 @@
 """Batched deletion of expired history and audit entries."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from functools import partial
 
 from tocsin.domain.access import ALL_NAMESPACES
 from tocsin.domain.alerts.codec import silence_from_json
@@ -33,13 +34,10 @@ class ExecutionRetention:
         """Delete expired executions; return their number."""
         if not self._trusts(now):
             return 0
-        before, count = now - self._keep, 0
-        while (deleted := await self._store.delete_history(before=before, limit=BATCH)) >= BATCH:
-            count += deleted
-            await asyncio.sleep(PAUSE)
-        while await self._store.delete_run_history(before=before, limit=RUN_BATCH) == RUN_BATCH:  # noqa: ASYNC110
-            await asyncio.sleep(PAUSE)
-        return count + deleted
+        before = now - self._keep
+        count = await _delete_in_batches(partial(self._store.delete_history, before=before), BATCH)
+        await _delete_in_batches(partial(self._store.delete_run_history, before=before), RUN_BATCH)
+        return count
 
 
 class MonitorRetention:
@@ -61,13 +59,7 @@ class MonitorRetention:
             after=self._after, now=now, keep=self._keep, limit=BATCH
         )
         await self._delete_silences(before)
-        count = 0
-        while True:
-            deleted = await self._store.purge_incidents(before=before, limit=BATCH)
-            count += deleted
-            if deleted < BATCH:
-                return count
-            await asyncio.sleep(PAUSE)
+        return await _delete_in_batches(partial(self._store.purge_incidents, before=before), BATCH)
 
     async def _delete_silences(self, before: Millis) -> None:
         for document in await self._store.list_documents(None, DocumentKind.SILENCE):
@@ -102,8 +94,8 @@ class AuditRetention:
         if not self._trusts(now):
             return 0
         before = (now - self._keep) // DAY * DAY
-        count = 0
-        while True:
+
+        async def delete(*, limit: int) -> int:
             entry = AuditEntry(
                 id=self._new_id(),
                 at=now,
@@ -113,8 +105,14 @@ class AuditRetention:
                 namespace=ALL_NAMESPACES,
                 before={"until": format_instant(before)},
             )
-            deleted = await self._store.delete_audit(before=before, limit=BATCH, entry=entry)
-            count += deleted
-            if deleted < BATCH:
-                return count
-            await asyncio.sleep(PAUSE)
+            return await self._store.delete_audit(before=before, limit=limit, entry=entry)
+
+        return await _delete_in_batches(delete, BATCH)
+
+
+async def _delete_in_batches(delete: Callable[..., Awaitable[int]], limit: int) -> int:
+    count = 0
+    while (deleted := await delete(limit=limit)) >= limit:
+        count += deleted
+        await asyncio.sleep(PAUSE)
+    return count + deleted

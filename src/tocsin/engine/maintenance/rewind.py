@@ -5,17 +5,13 @@ future, even after a restart, one node replans the jobs and resets the watermark
 """
 
 import asyncio
-from collections.abc import Sequence
 from functools import partial
 
 import structlog
 
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import Execution
 from tocsin.domain.instant import DAY, SECOND, Millis
-from tocsin.domain.job import Job
-from tocsin.domain.planning import Timer
-from tocsin.domain.rewind import RewindPlan, plan_rewind
+from tocsin.domain.rewind import plan_rewind
 from tocsin.engine.buffer import BufferedClaim
 from tocsin.engine.claiming import Claimer
 from tocsin.engine.clock import JumpDetector
@@ -48,10 +44,10 @@ LOCK_KEY = "clock_rewind"
 class ClockRewind:
     """Recomputes jobs' next fire times after the clock jumps backward."""
 
-    def __init__(self, *, store: Store, claiming: Claimer) -> None:
+    def __init__(self, *, store: Store, claimer: Claimer) -> None:
         self._store = store
-        self._claimer = claiming
-        self._clock = claiming.clock
+        self._claimer = claimer
+        self._clock = claimer.clock
         self._jumps = JumpDetector(self._clock)
         self._last: Millis = 0
         """The instant of the last step."""
@@ -71,19 +67,24 @@ class ClockRewind:
         self._set_back_by: Millis = 0
 
     async def step(self, now: Millis) -> int:
-        """Check the clock and replan if needed; return the number of moved timers."""
+        """Replan jobs if the clock was set back; return how many got a new fire time."""
         if not (self._claimer.lease.held and self._clock.ready):
             return 0
-        if abs(self._jumps.since_last(now)) >= MIN_TIMER_JUMP:
-            self._claimer.dispatcher.clock_moved()
+        if abs(self._jumps.measure_jump(now)) >= MIN_TIMER_JUMP:
+            self._claimer.dispatcher.on_clock_change()
         reached = max(self._last, self._claimer.latest)
         self._last = self._claimer.latest = now
         if reached - now >= MIN_BACKWARD_JUMP:
             self._report_clock_jump(reached - now)
             self._unsaved_mark = max(self._unsaved_mark, reached)
             self._has_stranded = True
-            self._unstored, self._reached = self._claimer.dispatcher.recording(), reached
-        elif self._unstored and self._unstored.isdisjoint(self._claimer.dispatcher.recording()):
+            self._unstored, self._reached = (
+                self._claimer.dispatcher.claims_being_recorded(),
+                reached,
+            )
+        elif self._unstored and self._unstored.isdisjoint(
+            self._claimer.dispatcher.claims_being_recorded()
+        ):
             self._unstored.clear()
             self._unsaved_mark = max(self._unsaved_mark, self._reached)  # Replan again.
         elif (
@@ -101,7 +102,7 @@ class ClockRewind:
             self._unsaved_mark = max(
                 self._unsaved_mark, ahead if ahead - now >= MIN_BACKWARD_JUMP else 0
             )
-        return await self._check_watermark(now)
+        return await self._replan_if_clock_set_back(now)
 
     def clear_cache(self) -> None:
         """Forget the cached latest clock reading, which a previous leader may have overwritten."""
@@ -115,18 +116,20 @@ class ClockRewind:
     async def _release_far_future_claims(self, now: Millis) -> None:
         """Release claims whose due time is far in the future now that the clock went back."""
         dispatcher = self._claimer.dispatcher
-        stranded = dispatcher.take_unstarted(after=now + self._claimer.horizon + MIN_BACKWARD_JUMP)
+        stranded = dispatcher.drop_unstarted_claims(
+            after=now + self._claimer.horizon + MIN_BACKWARD_JUMP
+        )
         if stranded:
             await self._claimer.release(stranded)
         # Unconfirmed claims may be stranded too.
         self._has_stranded = dispatcher.capacity.unconfirmed > 0
 
-    async def _check_watermark(self, now: Millis) -> int:
-        """Replan jobs if the latest stored clock reading is in the future; else advance it.
+    async def _replan_if_clock_set_back(self, now: Millis) -> int:
+        """Replan jobs if the latest time recorded in the store is in the future; else record now.
 
-        Returns the number of timers moved.
+        Returns the number of jobs whose next fire time changed.
         """
-        stored = await self._store.get_fact(WATERMARK_KEY)
+        stored = await self._store.get_metadata(WATERMARK_KEY)
         # No watermark: check the timers left by an older version.
         mark = now + MIN_BACKWARD_JUMP if stored is None else int(stored)
         if now - mark >= DAY:
@@ -134,47 +137,47 @@ class ClockRewind:
         if self._unsaved_mark or stored is None:
             # Always change the value, so that a replan in progress restarts.
             raised = max(mark + 1, self._unsaved_mark)
-            if not await self._store.set_fact(WATERMARK_KEY, str(raised), if_value=stored):
+            if not await self._store.set_metadata(WATERMARK_KEY, str(raised), if_value=stored):
                 return 0
             self._unsaved_mark, mark = 0, raised
         if mark - now < MIN_BACKWARD_JUMP:
             self._replan_pending = False
             if now - mark >= MAX_MARK_LAG // 2:
-                await self._store.set_fact(WATERMARK_KEY, str(now), if_value=stored)
+                await self._store.set_metadata(WATERMARK_KEY, str(now), if_value=stored)
             self._mark = now
             return 0
         self._mark = mark
         if not self._replan_pending:
             self._replan_pending = True
             # Do not report the initial watermark, which starts slightly ahead.
-            if mark - now >= 2 * MIN_BACKWARD_JUMP and not self.set_back:
+            if mark - now >= 2 * MIN_BACKWARD_JUMP and not self.last_backward_jump:
                 self._report_clock_jump(mark - now)
         return await self._replan_jobs(mark)
 
     async def _replan_jobs(self, mark: Millis) -> int:
         store, own = self._store, self._claimer.lease.incarnation
-        lock_owner = await store.get_fact(LOCK_KEY)
+        lock_owner = await store.get_metadata(LOCK_KEY)
         if (
             lock_owner
             and lock_owner != own
             and lock_owner in {one.incarnation for one in await store.nodes()}
         ):
             return 0
-        if lock_owner != own and not await store.set_fact(LOCK_KEY, own, if_value=lock_owner):
+        if lock_owner != own and not await store.set_metadata(LOCK_KEY, own, if_value=lock_owner):
             return 0
         moved: set[str] = set()
         after: Cursor | None = None
         while True:
             now = self._clock.now()
-            part = await store.rewind(now=now, decide=partial(_plan_job_rewind, now), after=after)
+            part = await store.rewind(now=now, decide=partial(plan_rewind, now=now), after=after)
             moved.update(part.jobs)
             after = part.next
             if after is None:
                 break
             await asyncio.sleep(PAUSE)
-        if await store.set_fact(WATERMARK_KEY, str(self._clock.now()), if_value=str(mark)):
+        if await store.set_metadata(WATERMARK_KEY, str(self._clock.now()), if_value=str(mark)):
             self._replan_pending = False
-        await store.set_fact(LOCK_KEY, "", if_value=own)
+        await store.set_metadata(LOCK_KEY, "", if_value=own)
         if moved:
             log.info("clock.taken_back", jobs=len(moved), meaning="they are replanned from now")
         return len(moved)
@@ -191,21 +194,15 @@ class ClockRewind:
         )
 
     @property
-    def set_back(self) -> Millis:
+    def last_backward_jump(self) -> Millis:
         """The size in milliseconds of the last backward clock jump; 0 if over an hour ago."""
         recent = self._clock.monotonic() - self._set_back_at < REPORT_PERIOD
         return self._set_back_by if recent else 0
 
-    def trusts(self, now: Millis) -> bool:
-        """Return whether ``now`` is plausible enough to delete expired history by.
+    def is_plausible_time(self, now: Millis) -> bool:
+        """Return whether the clock can be trusted to decide which history has expired.
 
         A clock that wrongly jumped forward would make all history appear expired.
         """
         known = self._mark is not None and now - self._mark < DAY
         return known and self._clock.monotonic() >= self._doubted_until
-
-
-def _plan_job_rewind(
-    now: Millis, job: Job, timer: Timer | None, executions: Sequence[Execution]
-) -> RewindPlan:
-    return plan_rewind(job, timer, executions, now=now)

@@ -6,6 +6,7 @@ the timers were planned with.
 
 from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import replace
+from itertools import product
 
 import structlog
 
@@ -14,7 +15,8 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import JobStatus
 from tocsin.domain.planning import Timer
 from tocsin.domain.replan import TimerReplanner, activate_zone_rules
-from tocsin.domain.schedule.rules import ZoneRules, system_rules
+from tocsin.domain.schedule.kinds import ZONED_KIND_NAMES
+from tocsin.domain.schedule.zone_rules import ZoneRules, system_rules
 from tocsin.domain.schedule.zones import active_rules
 from tocsin.store.port import JobQuery, JobView, Node, Store
 from tocsin.store.port.maintenance import PendingWork
@@ -31,7 +33,7 @@ PAGE = 500
 
 
 class ZoneRulesSync:
-    """Adopts the newest time zone rules and replans stored timers."""
+    """Switches all nodes to the newest time zone rules, and recomputes next fire times."""
 
     def __init__(self, *, store: Store, incarnation: Callable[[], str], since: Millis) -> None:
         self._store = store
@@ -42,16 +44,16 @@ class ZoneRulesSync:
 
     def has_work(self, pending_work: PendingWork, _now: Millis) -> bool:
         """Return whether this node or the stored timers may use outdated time zone rules."""
-        version = (pending_work.fact or "").partition(" ")[0]
+        version = (pending_work.metadata or "").partition(" ")[0]
         return not version == self._settled == active_rules().version
 
     async def step(self, now: Millis) -> int:
         """Sync time zone rules between this node and the store; return how many timers moved."""
-        stored = await self._store.get_fact(RULES)
+        stored = await self._store.get_metadata(RULES)
         version, _, before = (stored or "").partition(" ")
         own = active_rules()
         if version > own.version:
-            await self._adopt_stored_rules(version)
+            await self._activate_stored_rules(version)
             return 0
         if version < own.version:
             return await self._publish_own_rules(own, stored, version, now)
@@ -59,13 +61,13 @@ class ZoneRulesSync:
             return 0
         return await self._finish_rules_rollout(version, before, now)
 
-    async def adopt(self) -> None:
+    async def load_newer_rules(self) -> None:
         """Switch to the store's time zone rules if they are newer than this node's."""
-        version = (await self._store.get_fact(RULES) or "").partition(" ")[0]
+        version = (await self._store.get_metadata(RULES) or "").partition(" ")[0]
         if version > active_rules().version:
-            await self._adopt_stored_rules(version)
+            await self._activate_stored_rules(version)
 
-    async def _adopt_stored_rules(self, version: str) -> None:
+    async def _activate_stored_rules(self, version: str) -> None:
         rules = await self._load_rules(version)
         if rules is None:
             return  # Another node is about to store them.
@@ -84,7 +86,7 @@ class ZoneRulesSync:
         before = await self._load_rules(version) or system_rules()
         moves = await self._replan_timers(before, now, late=False)
         value = f"{own.version} {before.version}"
-        if not await self._store.plan_anew(moves, fact=RULES, value=value, if_value=stored):
+        if not await self._store.replan_timers(moves, key=RULES, value=value, if_value=stored):
             return 0
         await self._save_rules(own)
         log.info("zones.in_force", version=own.version, before=before.version, moved=len(moves))
@@ -93,7 +95,7 @@ class ZoneRulesSync:
     async def _finish_rules_rollout(self, version: str, before: str, now: Millis) -> int:
         """Replan outdated timers once all nodes use the current time zone rules."""
         await self._save_rules(active_rules())
-        settled = await self._store.get_fact(SETTLED)
+        settled = await self._store.get_metadata(SETTLED)
         if settled == version:
             self._settled = version
             return 0
@@ -108,23 +110,22 @@ class ZoneRulesSync:
         moves = await self._replan_timers(
             await self._load_rules(before) or system_rules(), now, late=True
         )
-        if not await self._store.plan_anew(moves, fact=SETTLED, value=version, if_value=settled):
+        if not await self._store.replan_timers(moves, key=SETTLED, value=version, if_value=settled):
             return 0
         return len(moves)
 
     async def _replan_timers(
         self, before: ZoneRules, now: Millis, *, late: bool
     ) -> Sequence[tuple[Timer, Millis]]:
-        """Return the replanned timers, each with its previous fire time."""
         replan = TimerReplanner(before)
         moves = []
-        async for view in self._active_cron_jobs():
+        async for view in self._active_zoned_jobs():
             job, fire_at = view.job, view.next_fire_at
             if fire_at is None:
                 continue
             try:
                 known = late or job.updated_at >= self._since
-                timer = replan.timer_of(job, fire_at, now=now, late=known)
+                timer = replan.replan_timer(job, fire_at, now=now, late=known)
             except ValueError as error:  # its zone is not known here
                 log.error("job.not_planned", job_id=job.id, job=job.name, error=str(error))  # noqa: TRY400
                 continue
@@ -132,11 +133,11 @@ class ZoneRulesSync:
                 moves.append((timer, fire_at))
         return moves
 
-    async def _active_cron_jobs(self) -> AsyncIterator[JobView]:
-        """Yield all active cron jobs."""
-        for namespace in sorted({DEFAULT_NAMESPACE, *await self._store.namespaces()}):
+    async def _active_zoned_jobs(self) -> AsyncIterator[JobView]:
+        namespaces = sorted({DEFAULT_NAMESPACE, *await self._store.namespaces()})
+        for namespace, kind in product(namespaces, ZONED_KIND_NAMES):
             query = JobQuery(
-                namespace=namespace, statuses=(JobStatus.ACTIVE,), kind="cron", limit=PAGE
+                namespace=namespace, statuses=(JobStatus.ACTIVE,), kind=kind, limit=PAGE
             )
             while True:
                 page = await self._store.list_jobs(query)
@@ -149,11 +150,11 @@ class ZoneRulesSync:
     async def _save_rules(self, rules: ZoneRules) -> None:
         """Store the time zone rules, so that nodes with older rules can load them."""
         name = f"{RULES}.{rules.version}"
-        if await self._store.get_fact(name) is None:
-            await self._store.set_fact(name, rules.packed, if_value=None)
+        if await self._store.get_metadata(name) is None:
+            await self._store.set_metadata(name, rules.packed, if_value=None)
 
     async def _load_rules(self, version: str) -> ZoneRules | None:
-        packed = await self._store.get_fact(f"{RULES}.{version}")
+        packed = await self._store.get_metadata(f"{RULES}.{version}")
         return None if packed is None else ZoneRules.unpack(version, packed)
 
 

@@ -1,1 +1,1 @@
-"""Import local programs as command jobs, with the named commands that the runner needs."""
+"""Import crontab lines and systemd timers as jobs that a runner executes."""

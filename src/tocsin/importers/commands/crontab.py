@@ -2,16 +2,16 @@
 
 import re
 
+from tocsin.importers.discovery.conditions import adapt_shell_conditions
 from tocsin.importers.discovery.crontab import Crontab, scan_crontab
-from tocsin.importers.discovery.guards import review_guards
 from tocsin.importers.discovery.results import Machine, ScheduledCommand
-from tocsin.importers.discovery.rewrite import existing_monitor, split_cron_stdin
+from tocsin.importers.discovery.rewrite import find_monitor_name, split_cron_stdin
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.names import NameAllocator, name_from_command
 from tocsin.importers.results import ImportCollector
 
 _NOT_VARIABLES = frozenset({"SHELL", "LOGNAME", "CRON_TZ", "RANDOM_DELAY"})
-"""Settings that have a field of their own, or that cron does not let a crontab change."""
+"""Crontab settings that are not exported: they become job fields, or cron ignores them."""
 
 
 def read_crontab_commands(table: Crontab, collector: ImportCollector) -> None:
@@ -22,7 +22,7 @@ def read_crontab_commands(table: Crontab, collector: ImportCollector) -> None:
     source = scan_crontab(table, NameAllocator(""), machine, rewrite=False)
     collector.warnings += source.warnings
     for line in source.found:
-        with collector.entry(line.location):
+        with collector.skip_on_error(line.location):
             _add_job(line, collector)
     for skipped in source.skipped:
         collector.skip(skipped.location, skipped.reason)
@@ -31,7 +31,7 @@ def read_crontab_commands(table: Crontab, collector: ImportCollector) -> None:
 def _add_job(line: ScheduledCommand, collector: ImportCollector) -> None:
     if line.schedule is None:
         raise Untranslatable("it runs when the machine starts; leave it in cron")
-    command, warnings = review_guards(line.command)
+    command, warnings = adapt_shell_conditions(line.command)
     script, standard_input = split_cron_stdin(command)
     comments = [line.comment, *warnings]
     if "\\\\" in script:
@@ -43,9 +43,9 @@ def _add_job(line: ScheduledCommand, collector: ImportCollector) -> None:
     user = line.user or collector.options.user or collector.options.current_user
     if not line.user and not collector.options.user:
         comments.append(f"it runs as {user}; pass --user if this is another user's crontab")
-    collector.command_job(
+    collector.add_command_job(
         line.location,
-        existing_monitor(script) or name_from_command(line.command),
+        find_monitor_name(script) or name_from_command(line.command),
         {
             "script": script.replace("\\%", "%"),
             "shell": line.settings.get("SHELL"),
@@ -61,6 +61,6 @@ def _add_job(line: ScheduledCommand, collector: ImportCollector) -> None:
 
 
 def _decode_standard_input(text: str) -> str:
-    """Turn each unescaped ``%`` into a line break, and end the last line."""
+    """Decode a cron command's standard input, in which an unescaped ``%`` is a line break."""
     text = re.sub(r"\\%|%", lambda found: "\n" if found[0] == "%" else "%", text)
     return f"{text}\n" if text and not text.endswith("\n") else text

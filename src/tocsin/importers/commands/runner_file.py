@@ -1,4 +1,4 @@
-"""Write named commands in the TOML format of a runner's file."""
+"""Write imported commands to a runner's TOML configuration file."""
 
 import json
 import re
@@ -24,11 +24,11 @@ def validate_command(command: Command) -> Command:
 
 
 def append_commands(text: str, commands: Mapping[str, Command]) -> str:
-    """Return a runner's file with the commands that it does not have yet appended.
+    """Return the text of a runner's configuration file with the new commands appended.
 
-    Raises ``InvalidFile`` if the file is invalid, or defines one of the names differently.
+    Raises ``InvalidFile`` if the file is invalid or has a different command of the same name.
     """
-    _check_file(text)
+    _validate_config(text)
     existing = tomllib.loads(text).get("commands", {})
     if changed := [name for name, one in commands.items() if existing.get(name, one) != one]:
         raise InvalidFile(
@@ -38,10 +38,10 @@ def append_commands(text: str, commands: Mapping[str, Command]) -> str:
     added = [_render_command(name, one) for name, one in commands.items() if name not in existing]
     if not added:
         return text
-    return _check_file("\n\n".join(filter(None, [text.rstrip(), *added])) + "\n")
+    return _validate_config("\n\n".join(filter(None, [text.rstrip(), *added])) + "\n")
 
 
-def _check_file(text: str) -> str:
+def _validate_config(text: str) -> str:
     try:
         parse_config(text)
     except ConfigError as error:

@@ -7,19 +7,19 @@ from pathlib import PurePosixPath
 from typing import Any
 
 from tocsin.domain.duration import format_duration
-from tocsin.importers.commands.unit_commands import (
-    convert_commands,
-    expand_specifiers,
-    split_words,
-)
+from tocsin.importers.commands.unit_commands import convert_commands, expand_specifiers, split_words
 from tocsin.importers.discovery.calendar import parse_timespan
-from tocsin.importers.discovery.timers import require_foreground, service_name, timer_schedule
+from tocsin.importers.discovery.timers import (
+    require_foreground_service,
+    service_name,
+    timer_schedule,
+)
 from tocsin.importers.discovery.units import (
     Unit,
     get_last_value,
-    is_enabled,
+    is_setting_enabled,
+    parse_success_statuses,
     parse_unit,
-    success_statuses,
 )
 from tocsin.importers.errors import InvalidFile, Untranslatable
 from tocsin.importers.results import ImportCollector
@@ -34,17 +34,17 @@ _IMPORTED = re.compile(
     r"|OnCalendar|OnUnit(In)?activeSec|Persistent|RandomizedDelaySec|AccuracySec"
     r"|WantedBy|RequiredBy|Also|X-.*"
 )
-"""Settings that are converted, or that mean nothing outside systemd."""
+"""Matches the unit settings that are converted, or that have no meaning outside systemd."""
 _ADVISORY = re.compile(
     r"After|Before|Wants|Requires|PartOf|DefaultDependencies|Nice|(IO|CPU)(Scheduling\w+|Weight)"
     r"|Standard(Output|Error)|On(Boot|Startup|Active)Sec|OnFailure|FixedRandomDelay|Restart(Sec)?"
     r"|StartLimit\w+|TimeoutStopSec|OOMScoreAdjust|Slice|WakeSystem|Log\w+"
 )
-"""Settings without which the command still does the same. Any other setting pauses the job."""
+"""Matches unit settings that are safe to ignore. With any other, the job is imported paused."""
 
 
 def read_timers(text: str, collector: ImportCollector) -> None:
-    """Import each timer of a text that also has the timer's service."""
+    """Import each systemd timer in ``systemctl cat`` output, which must include its service."""
     collector.field_names = {"schedule": "its schedule", "target.timeout": "its time limit"}
     units: dict[str, str] = defaultdict(str)
     user_units: set[str] = set()
@@ -63,7 +63,7 @@ def read_timers(text: str, collector: ImportCollector) -> None:
             hint="Pass the .timer file, or the output of: systemctl cat NAME.timer NAME.service",
         )
     for name in timers:
-        with collector.entry(name):
+        with collector.skip_on_error(name):
             _add_job(name, units, collector, is_user_unit=name in user_units)
 
 
@@ -79,13 +79,13 @@ def _add_job(
     if "@." in unit:
         raise Untranslatable("it is a template; pass a copy that is named after an instance")
     timer, service = parse_unit(units[name]), parse_unit(text)
-    require_foreground(service)
+    require_foreground_service(service)
     schedule = timer_schedule(timer, options.zone)
     if schedule is None:
         raise Untranslatable("it does not repeat; leave it in systemd")
     if jitter := parse_timespan(get_last_value(timer, "RandomizedDelaySec") or "0"):
         schedule["jitter"] = format_duration(jitter)
-    command = _convert_service(service, _specifiers(unit), is_user_unit=is_user_unit)
+    command = _convert_service(service, _unit_specifiers(unit), is_user_unit=is_user_unit)
     owner = (options.user or options.current_user) if is_user_unit else "root"
     settings = [key for key in {**timer, **service} if not _IMPORTED.fullmatch(key)]
     ignored = [key for key in settings if _ADVISORY.fullmatch(key)]
@@ -93,9 +93,9 @@ def _add_job(
         key
         for key in settings
         if key not in ignored
-        and (key.startswith(("Condition", "Assert")) or is_enabled(timer | service, key))
+        and (key.startswith(("Condition", "Assert")) or is_setting_enabled(timer | service, key))
     ]
-    collector.command_job(
+    collector.add_command_job(
         name,
         stem,
         command | {"user": command["user"] or owner},
@@ -104,14 +104,14 @@ def _add_job(
         pause_reason=f"a runner does not apply {', '.join(missing)}" if missing else "",
         description=get_last_value(service, "Description"),
         schedule=schedule,
-        target={"timeout": _time_limit(service)},
+        target={"timeout": _service_timeout(service)},
         retry={"max_attempts": 1},
         overlap="skip",
-        misfire=None if is_enabled(timer, "Persistent") else {"policy": "skip"},
+        misfire=None if is_setting_enabled(timer, "Persistent") else {"policy": "skip"},
     )
 
 
-def _specifiers(unit: str) -> dict[str, str]:
+def _unit_specifiers(unit: str) -> dict[str, str]:
     stem = PurePosixPath(unit).stem
     prefix, _, instance = stem.partition("@")
     return {"%": "%", "n": unit, "N": stem, "p": prefix, "i": instance}
@@ -120,7 +120,7 @@ def _specifiers(unit: str) -> dict[str, str]:
 def _convert_service(
     service: Unit, specifiers: Mapping[str, str], *, is_user_unit: bool
 ) -> dict[str, Any]:
-    def get(name: str) -> str:
+    def get_setting(name: str) -> str:
         return expand_specifiers(get_last_value(service, name), specifiers)
 
     if "ExecStart" not in service:
@@ -131,17 +131,18 @@ def _convert_service(
         environment.update(word.partition("=")[::2] for word in words if "=" in word)
     files = [expand_specifiers(file, specifiers) for file in service.get("EnvironmentFile", ())]
     lines = [line for name in _COMMANDS for line in service.get(name, ())]
-    codes = success_statuses(service)[0]
+    codes = parse_success_statuses(service)[0]
     return convert_commands(lines, files, specifiers, codes) | {
-        "user": get("User"),
-        "group": get("Group"),
-        "directory": get("WorkingDirectory").removeprefix("-") or ("~" if is_user_unit else "/"),
+        "user": get_setting("User"),
+        "group": get_setting("Group"),
+        "directory": get_setting("WorkingDirectory").removeprefix("-")
+        or ("~" if is_user_unit else "/"),
         "env": environment,
         "success_codes": codes and [0, *codes],
     }
 
 
-def _time_limit(service: Unit) -> str | None:
+def _service_timeout(service: Unit) -> str | None:
     if get_last_value(service, "Type") == "oneshot":
         limit = get_last_value(service, "TimeoutStartSec") or get_last_value(service, "TimeoutSec")
     else:
@@ -161,5 +162,5 @@ def _describe_differences(timer: Unit, service: Unit) -> Iterator[str]:
             "EnvironmentFile is read by /bin/sh as the command's user: make it readable, and "
             "quote values that have spaces or $"
         )
-    if others := success_statuses(service)[1]:
+    if others := parse_success_statuses(service)[1]:
         yield f"SuccessExitStatus={' '.join(others)} is not imported, so it counts as a failure"

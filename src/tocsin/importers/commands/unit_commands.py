@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from tocsin.importers.errors import Untranslatable
-from tocsin.importers.shell.parser import check_length
+from tocsin.importers.shell.parser import check_script_length
 
 _PIECE = re.compile(r"""(\s+)|"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|((?:[^\s"'\\]|\\.)+)|(.)""")
 _ESCAPE = re.compile(r"\\(x[0-7][0-9a-fA-F]|[01][0-7]{2}|.)")
@@ -27,26 +27,26 @@ class _CommandLine:
 def expand_specifiers(text: str, specifiers: Mapping[str, str]) -> str:
     """Replace specifiers such as ``%i``; raise ``Untranslatable`` for one that is unknown."""
 
-    def replace(found: re.Match[str]) -> str:
+    def substitute(found: re.Match[str]) -> str:
         if found[1] not in specifiers:
             raise Untranslatable(f"it uses the specifier {found[0]}; write its value instead")
         return specifiers[found[1]]
 
-    return re.sub(r"%([A-Za-z0-9%])", replace, text)
+    return re.sub(r"%([A-Za-z0-9%])", substitute, text)
 
 
 def split_words(text: str) -> list[str]:
-    """Split a setting into words, with systemd's quotes and escapes."""
-    check_length(len(text))
+    """Split the value of a unit setting into words, following systemd's quoting rules."""
+    check_script_length(len(text))
     words: list[str] = []
     in_word = False
-    for piece in _PIECE.finditer(text):
-        if piece[5]:
+    for part in _PIECE.finditer(text):
+        if part[5]:
             raise Untranslatable(f"it has an unclosed quote or a stray backslash: {text}")
-        if not piece[1]:
+        if not part[1]:
             start = words.pop() if in_word else ""
-            words.append(start + _ESCAPE.sub(_unescape, piece[piece.lastindex or 0]))
-        in_word = not piece[1]
+            words.append(start + _ESCAPE.sub(_unescape, part[part.lastindex or 0]))
+        in_word = not part[1]
     return words
 
 
@@ -65,16 +65,20 @@ def convert_commands(
     specifiers: Mapping[str, str],
     success_codes: Sequence[int],
 ) -> dict[str, Any]:
-    """Return the runner's ``argv`` or ``script`` that runs ``ExecStart`` lines in order."""
+    """Convert a service's ``ExecStart`` lines to an argument list or shell script for a runner."""
     commands = [_parse_command(line, specifiers) for line in lines]
     (first, *others) = commands
     has_variables = first.expands_variables and any("$" in word for word in first.words)
     if not (others or environment_files or has_variables or first.ignores_failure):
         return {"argv": list(first.words)}
-    script = ["set -f", *_load_files(environment_files)]
+    script = ["set -f", *_source_environment_files(environment_files)]
     accepted = "|".join(map(str, success_codes))
     for index, command in enumerate(commands, 1):
-        words = " ".join(map(_quote if command.expands_variables else shlex.quote, command.words))
+        words = " ".join(
+            map(
+                _quote_except_variables if command.expands_variables else shlex.quote, command.words
+            )
+        )
         if command.ignores_failure:
             script.append(f"{words} || true")
         elif index == len(commands):
@@ -99,14 +103,14 @@ def _parse_command(line: str, specifiers: Mapping[str, str]) -> _CommandLine:
     return _CommandLine(words, ignores_failure="-" in prefix, expands_variables=":" not in prefix)
 
 
-def _load_files(files: Sequence[str]) -> Iterator[str]:
+def _source_environment_files(files: Sequence[str]) -> Iterator[str]:
     for file in files:
         path = shlex.quote(file.removeprefix("-"))
         load = f"set -a; . {path}; set +a"
         yield f"if [ -e {path} ]; then {load}; fi" if file.startswith("-") else load
 
 
-def _quote(word: str) -> str:
+def _quote_except_variables(word: str) -> str:
     """Quote a word for the shell so that its variables expand as in systemd."""
     if _WHOLE_VARIABLE.fullmatch(word):
         return word  # Split at whitespace.

@@ -7,17 +7,16 @@ from pathlib import Path
 from shutil import which
 
 from tocsin.domain.control_characters import CONTROL_CHARACTERS
-from tocsin.importers.discovery.guards import review_guards
+from tocsin.importers.discovery.conditions import adapt_shell_conditions
 from tocsin.importers.discovery.results import (
     UNLIMITED_RUN,
     Machine,
     ScanResult,
     ScheduledCommand,
-    SkippedEntry,
     validate_schedule,
 )
-from tocsin.importers.discovery.rewrite import existing_monitor, wrap_command
-from tocsin.importers.errors import InvalidFile, Untranslatable
+from tocsin.importers.discovery.rewrite import find_monitor_name, wrap_command
+from tocsin.importers.errors import InvalidFile, SkippedEntry, Untranslatable
 from tocsin.importers.names import NameAllocator, is_common_program
 
 DEFAULT_PATH = "/usr/bin:/bin"
@@ -46,9 +45,9 @@ class Crontab:
     title: str
     edit: str
     text: str
-    users: bool
+    has_user_column: bool
     """Whether its lines have a user column, as in ``/etc/crontab``."""
-    users_guessed: bool = False
+    user_column_guessed: bool = False
 
 
 @dataclass(kw_only=True, slots=True)
@@ -62,14 +61,14 @@ class _Environment:
         return self.settings.get(name, "")
 
     @property
-    def program(self) -> str:
+    def tocsin_command(self) -> str:
         """The name of the tocsin executable if it is on the crontab's PATH, otherwise its path."""
         folder, _, name = self.machine.program.rpartition("/")
         folders = self.settings.get("PATH", DEFAULT_PATH).split(":")
         return name if folder in folders else self.machine.program
 
-    def schedule(self, when: str) -> tuple[dict[str, str] | None, str]:
-        """Convert cron time fields to a schedule (``None``: ``@reboot``) and a note for users."""
+    def convert_schedule(self, when: str) -> tuple[dict[str, str] | None, str]:
+        """Return a crontab line's schedule (``None`` for ``@reboot``) and a note for the user."""
         when = " ".join(when.split()).removeprefix("-")
         if when == "@reboot":
             return None, "it runs when the machine starts, so only its failures count"
@@ -87,9 +86,9 @@ class _Environment:
 def scan_crontab(
     table: Crontab, names: NameAllocator, machine: Machine, *, rewrite: bool = True
 ) -> ScanResult:
-    """Find a crontab's scheduled commands, and ``rewrite`` each to report to a monitor.
+    """Find the commands in a crontab, and propose a monitor for each.
 
-    Raises ``InvalidFile`` if the crontab has too many lines or variables.
+    ``rewrite`` also wraps them in ``tocsin exec``. Raises ``InvalidFile`` for an oversized crontab.
     """
     environment = _Environment(machine=machine)
     found: list[ScheduledCommand] = []
@@ -112,7 +111,7 @@ def scan_crontab(
             continue
         location = f"line {index + 1}"
         try:
-            one = _read_line(line, location, table, environment, names if rewrite else None)
+            one = _parse_entry(line, location, table, environment, names if rewrite else None)
         except Untranslatable as error:
             skipped.append(SkippedEntry(location=location, reason=str(error)))
             continue
@@ -131,13 +130,13 @@ def scan_crontab(
         edit=table.edit,
         found=tuple(found),
         skipped=tuple(skipped),
-        warnings=(_user_column_warning(table),) if table.users_guessed else (),
+        warnings=(_user_column_warning(table),) if table.user_column_guessed else (),
         settings=settings,
         text=settings + "\n".join(lines),
     )
 
 
-def _read_line(
+def _parse_entry(
     line: str, location: str, table: Crontab, environment: _Environment, names: NameAllocator | None
 ) -> ScheduledCommand:
     if len(line) > MAX_LINE_LENGTH:
@@ -153,24 +152,24 @@ def _read_line(
     if re.search(r"[ \t][/.$~]", when):
         raise Untranslatable("its schedule has fewer than five fields")
     before = when
-    if table.users:
+    if table.has_user_column:
         column = _USER.fullmatch(command)
         if column is None:
             raise Untranslatable("it has no command after the user")
         user, command = column["user"], column["command"]
         before = f"{when}{user}{column['space']}"
-    schedule, comment = environment.schedule(when)
+    schedule, comment = environment.convert_schedule(when)
     if schedule is not None:
-        schedule = dict(validate_schedule(schedule, environment.machine.now))
-    name = existing_monitor(command)
+        validate_schedule(schedule, environment.machine.now)
+    name = find_monitor_name(command)
     replacement = None
     warnings: tuple[str, ...] = ()
     if name is None and names is not None:
         shell = environment["SHELL"] or "/bin/sh"
-        name = names.for_command(command)
-        monitored, warnings = review_guards(command)
+        name = names.allocate_for_command(command)
+        monitored, warnings = adapt_shell_conditions(command)
         replacement = before + wrap_command(
-            monitored, name, program=environment.program, shell=shell
+            monitored, name, program=environment.tocsin_command, shell=shell
         )
     return ScheduledCommand(
         name=name or "",
@@ -211,11 +210,13 @@ def make_crontab(text: str, path: str, *, user_column: bool | None) -> Crontab:
         users, guessed = True, False
     else:
         users, guessed = _detect_user_column(text)
-    return Crontab(title=title, edit=title, text=text, users=users, users_guessed=guessed)
+    return Crontab(
+        title=title, edit=title, text=text, has_user_column=users, user_column_guessed=guessed
+    )
 
 
 def _detect_user_column(text: str) -> tuple[bool, bool]:
-    """Return whether the sixth column holds users, and whether that is only a guess."""
+    """Return whether a crontab's sixth column holds user names, and whether that is a guess."""
     entries = filter(None, map(_match_entry, text.split("\n", MAX_LINES)[:MAX_LINES]))
     commands = [entry["command"].split(maxsplit=2) or [""] for entry in entries]
     first_words = {words[0] for words in commands}
@@ -237,19 +238,15 @@ def _detect_user_column(text: str) -> tuple[bool, bool]:
 
 
 def _user_column_warning(table: Crontab) -> str:
-    if table.users:
-        return (
-            f"{table.title}: the sixth column was read as a user; if it is the command, pass "
-            "--no-user-column"
-        )
-    return (
-        f"{table.title}: the sixth column was read as the command; if it is a user, pass "
-        "--user-column"
+    assumed, other = (
+        ("a user", "the command") if table.has_user_column else ("the command", "a user")
     )
+    option = "--no-user-column" if table.has_user_column else "--user-column"
+    return f"{table.title}: the sixth column was read as {assumed}; if it is {other}, pass {option}"
 
 
 def _is_user(name: str) -> bool:
-    """Return whether a word is more likely a user name than a command."""
+    """Guess whether a word in a crontab line is a user name rather than a command."""
     if name in _COMMON_USERS:
         return True
     try:

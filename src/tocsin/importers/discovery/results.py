@@ -5,44 +5,36 @@ from dataclasses import dataclass, field
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.schedule import parse_schedule
-from tocsin.importers.errors import Untranslatable
+from tocsin.importers.errors import SkippedEntry, Untranslatable
 
 UNLIMITED_RUN = "36500d"
-"""The ``longest_run`` of a daemon that is started at boot."""
+"""An effectively unlimited ``longest_run``, for programs that start at boot and never exit."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ScheduledCommand:
-    """A command that is started by a schedule."""
+    """A command found in a crontab or systemd timer, with the monitor proposed for it."""
 
     name: str
-    """The name of its monitor."""
+    """The name of the monitor for this command."""
     location: str
-    """Its position in the source, such as ``line 3``."""
+    """The command's position in the crontab, such as ``line 3``."""
     schedule: Mapping[str, str] | None
-    """``None`` if it has no recurring schedule."""
+    """The monitor's schedule; ``None`` if the command does not recur."""
     extra_fields: Mapping[str, str]
-    """Other fields of the monitor."""
+    """Monitor fields besides the name and schedule, such as ``grace``."""
     comment: str = ""
-    """A note about its schedule."""
+    """A note for the user about the command's schedule."""
     warnings: tuple[str, ...] = ()
-    """What could make the monitor raise a false alarm or miss a failure."""
+    """Warnings about anything that could cause a false alert or hide a failure."""
     user: str = ""
-    """The user it runs as, if the source names one."""
+    """The user that the command runs as, if the crontab or unit names one."""
     replacement: str | None
-    """The line or drop-in that reports to the monitor; ``None`` if it already does."""
+    """The rewritten crontab line or unit override; ``None`` if the command already reports."""
     command: str = ""
-    """The original command."""
+    """The command as the crontab has it, before it is wrapped in ``tocsin exec``."""
     settings: Mapping[str, str] = field(default_factory=dict)
-    """Its environment variables."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class SkippedEntry:
-    """A crontab line or timer that cannot be monitored without a manual change, with the reason."""
-
-    location: str
-    reason: str
+    """The command's environment variables."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -50,7 +42,7 @@ class ScanResult:
     """The result of scanning one crontab or systemd timer: its commands and its rewritten text."""
 
     title: str
-    """Its display name, such as ``/etc/cron.d/backup``."""
+    """The display name of the crontab or timer, such as ``/etc/cron.d/backup``."""
     edit: str
     """The file to edit, or the command that edits it."""
     found: tuple[ScheduledCommand, ...]
@@ -77,11 +69,9 @@ class Machine:
     now: int
 
 
-def validate_schedule(schedule: Mapping[str, str], now: int) -> Mapping[str, str]:
-    """Return the schedule; raises ``Untranslatable`` if the server would reject it."""
+def validate_schedule(schedule: Mapping[str, str], now: int) -> None:
+    """Raise ``Untranslatable`` if the server would reject a schedule."""
     try:
         parse_schedule(schedule, now=now)
     except InvalidInput as error:
-        (problem, *_) = error.problems
-        raise Untranslatable(f"its schedule {problem.message}") from None
-    return schedule
+        raise Untranslatable(f"its schedule {error.problems[0].message}") from None

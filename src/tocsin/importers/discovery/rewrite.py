@@ -28,12 +28,12 @@ _PLAIN = re.compile(r"[\w./+@:=, -]+", re.ASCII)
 _WRAPPED = re.compile(r"\btocsin\s+exec\s(?:.{0,500}?\s)?--monitor[\s=]+([a-z0-9][a-z0-9._-]*)")
 
 
-def existing_monitor(command: str) -> str | None:
-    """Return the monitor that a command already reports to, if any."""
-    return next(iter(existing_monitors(command)), None)
+def find_monitor_name(command: str) -> str | None:
+    """Return the monitor's name if a command is already wrapped in ``tocsin exec``."""
+    return next(iter(find_monitor_names(command)), None)
 
 
-def existing_monitors(text: str) -> list[str]:
+def find_monitor_names(text: str) -> list[str]:
     """Return the monitors named by ``tocsin exec`` commands in a text."""
     return _WRAPPED.findall(text)
 
@@ -46,15 +46,14 @@ def wrap_command(command: str, monitor: str, *, program: str, shell: str) -> str
     """
     wrapper = f"{shlex.quote(program)} exec --monitor {monitor} --"
     run, standard_input = split_cron_stdin(command)
-    if shell.rpartition("/")[2] not in SHELLS:
-        if not _PLAIN.fullmatch(run) or not is_simple_command(run):
-            raise Untranslatable(
-                f"its shell is {shell}, which quotes differently; put "
-                f"'{wrapper}' before the command yourself"
-            )
+    is_posix = shell.rpartition("/")[2] in SHELLS
+    if is_simple_command(run) and (is_posix or _PLAIN.fullmatch(run)):
         replacement = f"{wrapper} {command}"
-    elif is_simple_command(run):
-        replacement = f"{wrapper} {command}"
+    elif not is_posix:
+        raise Untranslatable(
+            f"its shell is {shell}, which quotes differently; put "
+            f"'{wrapper}' before the command yourself"
+        )
     else:
         end = "" if run.rstrip().endswith("\\") else " \t"
         quoted = run.rstrip(end).replace("'", "'\\''")

@@ -1,9 +1,9 @@
 """Derive a monitor for a systemd timer, and a unit override that runs it via ``tocsin exec``."""
 
-import re
 import shlex
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 
 from tocsin.domain.duration import format_duration
 from tocsin.importers.discovery.calendar import calendar_schedule, parse_timespan
@@ -11,27 +11,26 @@ from tocsin.importers.discovery.results import (
     Machine,
     ScanResult,
     ScheduledCommand,
-    SkippedEntry,
     validate_schedule,
 )
-from tocsin.importers.discovery.rewrite import existing_monitor
+from tocsin.importers.discovery.rewrite import find_monitor_name
 from tocsin.importers.discovery.units import (
     Unit,
     get_last_value,
-    is_enabled,
+    is_setting_enabled,
+    parse_success_statuses,
     parse_unit,
-    success_statuses,
 )
-from tocsin.importers.errors import Untranslatable
+from tocsin.importers.errors import SkippedEntry, Untranslatable
 from tocsin.importers.names import NameAllocator
 
 ACCURACY = "1min"
 """The default of systemd's ``AccuracySec``."""
 
 GRACE = "1h"
-"""The grace for a timer that counts from the end of a run, whose duration is unknown."""
+"""The grace period for a timer whose interval starts when a run of unknown length ends."""
 
-_PREFIX = re.compile(r"([-:+!|]*)(.*)", re.DOTALL)
+_PREFIXES = "-:+!|"
 _FOREGROUND_TYPES = frozenset({"", "simple", "exec", "oneshot", "idle"})
 """Service types whose process exits when the work is done."""
 
@@ -50,20 +49,20 @@ class Timer:
     """A timer unit and its service."""
 
     unit: str
-    """The name of the service that it starts."""
+    """The name of the service that the timer starts."""
     title: str
     edit: str
     timer: str
-    """The text of its unit, with its drop-ins."""
+    """The text of the timer's unit file, followed by its drop-ins."""
     service: str
 
 
 def service_name(timer: str, stem: str) -> str:
-    """Return the name of the service that a timer unit starts: its ``Unit=``, or the default."""
+    """Return the name of the service that a systemd timer starts."""
     return get_last_value(parse_unit(timer), "Unit") or f"{stem}.service"
 
 
-def require_foreground(service: Unit) -> None:
+def require_foreground_service(service: Unit) -> None:
     """Raise ``Untranslatable`` unless a service's process exits when its work is done."""
     if (kind := get_last_value(service, "Type")) not in _FOREGROUND_TYPES:
         raise Untranslatable(f"Type={kind} does not exit when its work is done")
@@ -79,25 +78,19 @@ def timer_schedule(timer: Unit, zone: str | None) -> dict[str, str] | None:
 
 def scan_timer(timer: Timer, names: NameAllocator, machine: Machine) -> ScanResult:
     """Return the command that a timer starts, or the reason why it cannot be monitored."""
-    replacement = ""
-    found: tuple[ScheduledCommand, ...] = ()
-    skipped: tuple[SkippedEntry, ...] = ()
+    result = partial(ScanResult, title=timer.title, edit=timer.edit)
     try:
-        one = _convert_timer(timer, names, machine)
+        command = _convert_timer(timer, names, machine)
     except Untranslatable as error:
-        skipped = (SkippedEntry(location=timer.unit, reason=str(error)),)
-    else:
-        found, replacement = (one,), one.replacement or ""
-    return ScanResult(
-        title=timer.title, edit=timer.edit, found=found, skipped=skipped, text=replacement
-    )
+        return result(found=(), skipped=(SkippedEntry(timer.unit, str(error)),), text="")
+    return result(found=(command,), text=command.replacement or "")
 
 
 def _convert_timer(timer: Timer, names: NameAllocator, machine: Machine) -> ScheduledCommand:
     service = parse_unit(timer.service)
     schedule, extra_fields, comment = _convert_timer_schedule(parse_unit(timer.timer), machine)
     if schedule is not None:
-        schedule = dict(validate_schedule(schedule, machine.now))
+        validate_schedule(schedule, machine.now)
     commands = service.get("ExecStart", [])
     if len(commands) != 1:
         raise Untranslatable(
@@ -105,12 +98,12 @@ def _convert_timer(timer: Timer, names: NameAllocator, machine: Machine) -> Sche
             if commands
             else "it starts no command"
         )
-    require_foreground(service)
-    name, replacement = existing_monitor(commands[0]), None
+    require_foreground_service(service)
+    name, replacement = find_monitor_name(commands[0]), None
     if name is None:
         name = names.allocate(timer.unit.partition(".")[0])
         replacement = _render_unit_override(
-            commands[0], name, success_statuses(service)[0], machine
+            commands[0], name, parse_success_statuses(service)[0], machine
         )
     return ScheduledCommand(
         name=name,
@@ -133,7 +126,7 @@ def _find_unit_warnings(timer: Unit, service: Unit) -> Iterator[str]:
                 f"{name}={value} can skip a run, which the monitor counts as missed; raise "
                 "`misses` if that is normal"
             )
-        elif not is_enabled(timer | service, name) or (
+        elif not is_setting_enabled(timer | service, name) or (
             name == "RestrictAddressFamilies" and ("AF_INET" in value) != value.startswith("~")
         ):
             continue
@@ -146,15 +139,15 @@ def _find_unit_warnings(timer: Unit, service: Unit) -> Iterator[str]:
             )
         elif name in _ROOT_SETTINGS:
             yield f"{name}={value} must contain tocsin and its key"
-    if others := success_statuses(service)[1]:
+    if others := parse_success_statuses(service)[1]:
         yield f"SuccessExitStatus={' '.join(others)} is not imported, so it counts as a failure"
     if get_last_value(service, "ExecStart").startswith("-"):
         yield "systemd ignores this command's failures (ExecStart=-), but the monitor reports them"
 
 
 def _render_unit_override(start: str, name: str, success_codes: list[int], machine: Machine) -> str:
-    found = _PREFIX.fullmatch(start)
-    prefix, command = found.groups() if found else ("", start)
+    command = start.lstrip(_PREFIXES)
+    prefix = start.removesuffix(command)
     if command.startswith("@"):
         raise Untranslatable("its command overrides argv[0] with @")
     settings = f"Environment=TOCSIN_SERVER={machine.server}\n" if machine.server else ""

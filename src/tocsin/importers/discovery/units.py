@@ -18,7 +18,7 @@ Unit = dict[str, list[str]]
 
 
 def parse_unit(text: str) -> Unit:
-    """Parse a unit and its drop-ins. An empty value resets a setting."""
+    """Parse a systemd unit file into a mapping from each setting to its list of values."""
     settings: dict[str, list[str]] = {}
     for line in " ".join(
         part.strip() for part in _COMMENT.sub("", text).split("\\\n")
@@ -34,16 +34,16 @@ def parse_unit(text: str) -> Unit:
 
 
 def get_last_value(unit: Unit, name: str) -> str:
-    """Return the value of a setting that is in effect, or an empty string."""
+    """Return the last value assigned to a unit setting, or an empty string."""
     return unit.get(name, [""])[-1]
 
 
-def is_enabled(unit: Unit, name: str) -> bool:
+def is_setting_enabled(unit: Unit, name: str) -> bool:
     """Return whether a setting is present and not false."""
     return get_last_value(unit, name).lower() not in _OFF
 
 
-def success_statuses(service: Unit) -> tuple[list[int], list[str]]:
+def parse_success_statuses(service: Unit) -> tuple[list[int], list[str]]:
     """Split ``SuccessExitStatus`` into non-zero exit codes and everything else, such as signals."""
     codes, others = set(), []
     for word in " ".join(service.get("SuccessExitStatus", [])).split():

@@ -5,7 +5,8 @@ from typing import Any
 
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.fields import as_mapping, get_integer, get_mapping, get_text
-from tocsin.importers.formats.groc import groc_schedules
+from tocsin.importers.formats.groc import convert_groc_schedule
+from tocsin.importers.formats.schedules import with_timezone
 from tocsin.importers.names import name_from_url
 from tocsin.importers.results import ImportCollector
 from tocsin.importers.targets import ANY_FAILURE
@@ -30,7 +31,7 @@ def read_app_engine(documents: Iterable[Any], collector: ImportCollector) -> Non
         location = f"cron {number}"
         if isinstance(entry, dict):
             location += f" ({entry.get('description') or entry.get('url')})"
-        with collector.entry(location):
+        with collector.skip_on_error(location):
             _import_entry(as_mapping(entry), location, collector)
 
 
@@ -39,14 +40,14 @@ def _import_entry(entry: Mapping[str, Any], location: str, collector: ImportColl
     if not path.startswith("/"):
         raise Untranslatable("url is missing, or is not a path such as /tasks/summary")
     url = f"{collector.options.base}{path}"
-    schedules, comment = groc_schedules(get_text(entry, "schedule"))
+    schedules, comment = convert_groc_schedule(get_text(entry, "schedule"))
     timezone = get_text(entry, "timezone", "UTC")
     service = get_text(entry, "target")
     routing = (
         f"it was routed to the service {service!r}; use that host in the URL" if service else ""
     )
     for schedule in schedules:
-        collector.job(
+        collector.add_job(
             location,
             name_from_url(url),
             comment,
@@ -56,7 +57,7 @@ def _import_entry(entry: Mapping[str, Any], location: str, collector: ImportColl
             if "job_age_limit" in get_mapping(entry, "retry_parameters")
             else "",
             description=get_text(entry, "description"),
-            schedule=schedule | ({"timezone": timezone} if "cron" in schedule else {}),
+            schedule=with_timezone(schedule, timezone),
             target={"url": url, "method": "GET", "timeout": "10m"},
             retry=_convert_retry_policy(get_mapping(entry, "retry_parameters")),
             overlap="skip",

@@ -1,10 +1,13 @@
-"""The connections of EventBridge's API destinations. Secret values are never copied."""
+"""Convert EventBridge connections, which hold the authentication of API destinations.
+
+Secret values are never copied.
+"""
 
 from collections.abc import Mapping
 from typing import Any
 from urllib.parse import urlencode
 
-from tocsin.importers.credentials import NeededCredential
+from tocsin.importers.credentials import RequiredCredential
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.fields import (
     get_boolean,
@@ -13,49 +16,50 @@ from tocsin.importers.fields import (
     get_text,
     get_text_with_placeholders,
 )
-from tocsin.importers.names import SecretNames
+from tocsin.importers.names import SecretNameAllocator
 from tocsin.importers.references import make_placeholder
 
 
 class Connection:
-    """What the output of ``aws events describe-connection`` adds to a request."""
+    """The headers, parameters and credentials that an EventBridge connection adds to requests."""
 
-    def __init__(self, description: Mapping[str, Any], secrets: SecretNames) -> None:
+    def __init__(self, description: Mapping[str, Any], secrets: SecretNameAllocator) -> None:
         self._name = get_text(description, "Name")
         self._arn = get_text_with_placeholders(description, "ConnectionArn")
         self._secrets = secrets
         auth = get_mapping(description, "AuthParameters")
         extra = get_mapping(auth, "InvocationHttpParameters")
-        self.headers = self._parameters(extra, "HeaderParameters")
-        self.query = self._parameters(extra, "QueryStringParameters")
-        self.body = self._parameters(extra, "BodyParameters")
+        self.headers = self._read_parameters(extra, "HeaderParameters")
+        self.query = self._read_parameters(extra, "QueryStringParameters")
+        self.body = self._read_parameters(extra, "BodyParameters")
         self.login = ""
         if key := get_mapping(auth, "ApiKeyAuthParameters"):
-            self.headers[get_text(key, "ApiKeyName")] = self._secret("API key")
+            self.headers[get_text(key, "ApiKeyName")] = self._secret_placeholder("API key")
         if basic := get_mapping(auth, "BasicAuthParameters"):
-            self.login = (
-                f"{get_text_with_placeholders(basic, 'Username')}:{self._secret('password')}"
-            )
+            user = get_text_with_placeholders(basic, "Username")
+            self.login = f"{user}:{self._secret_placeholder('password')}"
         oauth = get_mapping(auth, "OAuthParameters")
-        self.credential = self._oauth(oauth) if oauth else None
+        self.credential = self._convert_oauth(oauth) if oauth else None
 
-    def _secret(self, label: str, place: str = "") -> str:
-        name = self._secrets.allocate(f"{self._name}-{label}", (self._arn, place, label))
+    def _secret_placeholder(self, label: str, section: str = "") -> str:
+        name = self._secrets.allocate(f"{self._name}-{label}", (self._arn, section, label))
         return make_placeholder(f"the {label} of the connection {self._name}", name)
 
-    def _parameters(self, parent: Mapping[str, Any], place: str) -> dict[str, str]:
+    def _read_parameters(self, parent: Mapping[str, Any], section: str) -> dict[str, str]:
         found = {}
-        for one in get_mappings(parent, place):
+        for one in get_mappings(parent, section):
             name, secret = get_text(one, "Key"), get_boolean(one, "IsValueSecret")
             found[name] = (
-                self._secret(name, place) if secret else get_text_with_placeholders(one, "Value")
+                self._secret_placeholder(name, section)
+                if secret
+                else get_text_with_placeholders(one, "Value")
             )
         return found
 
-    def _oauth(self, oauth: Mapping[str, Any]) -> NeededCredential:
+    def _convert_oauth(self, oauth: Mapping[str, Any]) -> RequiredCredential:
         extra = get_mapping(oauth, "OAuthHttpParameters")
-        form, query = (_token_parameters(extra, one) for one in ("Body", "QueryString"))
-        headers = {name.lower() for name in self._parameters(extra, "HeaderParameters")}
+        form, query = (_read_token_parameters(extra, one) for one in ("Body", "QueryString"))
+        headers = {name.lower() for name in self._read_parameters(extra, "HeaderParameters")}
         if (
             get_text(oauth, "HttpMethod", "POST") != "POST"
             or form.pop("grant_type", "client_credentials") != "client_credentials"
@@ -68,7 +72,7 @@ class Connection:
         url = get_text(oauth, "AuthorizationEndpoint")
         if query:
             url += ("&" if "?" in url else "?") + urlencode(query)
-        in_form = "client_secret" in self._parameters(extra, "BodyParameters")
+        in_form = "client_secret" in self._read_parameters(extra, "BodyParameters")
         fields = {
             "type": "oauth2",
             "token_url": url,
@@ -78,7 +82,7 @@ class Connection:
             "audience": form.pop("audience", ""),
             "parameters": form,
         }
-        return NeededCredential(
+        return RequiredCredential(
             name_hint=self._name,
             account=f"the connection {self._arn}",
             fields=fields,
@@ -86,9 +90,9 @@ class Connection:
         )
 
 
-def _token_parameters(parent: Mapping[str, Any], place: str) -> dict[str, str]:
+def _read_token_parameters(parent: Mapping[str, Any], section: str) -> dict[str, str]:
     found = {}
-    for one in get_mappings(parent, f"{place}Parameters"):
+    for one in get_mappings(parent, f"{section}Parameters"):
         name = get_text(one, "Key")
         if name not in {"client_id", "client_secret"}:
             if get_boolean(one, "IsValueSecret"):

@@ -1,14 +1,14 @@
-"""EventBridge's Lambda and SQS targets."""
+"""Convert EventBridge's Lambda and SQS targets to job targets."""
 
 import re
 from collections.abc import Mapping
 from typing import Any
 from urllib.parse import quote
 
-from tocsin.importers.credentials import NeededCredential
+from tocsin.importers.credentials import RequiredCredential
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.fields import get_mapping, get_text, get_text_with_placeholders
-from tocsin.importers.references import MARKER
+from tocsin.importers.references import PLACEHOLDER
 
 _ARN = re.compile(r"arn:(aws|aws-cn|aws-us-gov):(lambda|sqs):([a-z0-9-]+):(\d{12}):([\w.:$-]+)")
 _TIME, _ID = "<aws.scheduler.scheduled-time>", "<aws.scheduler.execution-id>"
@@ -20,8 +20,13 @@ _CONTEXT = {
 }
 
 
-def service_job(rule: Mapping[str, Any], target: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
-    """Return arguments for ``ImportCollector.job``, and a comment; raises ``Untranslatable``."""
+def convert_lambda_or_sqs_target(
+    rule: Mapping[str, Any], target: Mapping[str, Any]
+) -> tuple[dict[str, Any], str]:
+    """Convert an AWS target to arguments for ``ImportCollector.add_job``, and a note for the user.
+
+    Raises ``Untranslatable`` unless the target is a Lambda function or an SQS queue.
+    """
     arn = get_text(target, "Arn")
     if not arn:
         raise Untranslatable("its targets are not in this file")
@@ -31,7 +36,7 @@ def service_job(rule: Mapping[str, Any], target: Mapping[str, Any]) -> tuple[dic
             f"its target {arn} is not a Lambda function, an SQS queue or a listed API destination"
         )
     partition, service, region, account, resource = parts.groups()
-    reject_event_input(target)
+    reject_computed_input(target)
     own_arn = get_text_with_placeholders(rule, "Arn")
     text, is_schedule = get_text_with_placeholders(target, "Input"), "Target" in rule
     placeholders = _CONTEXT if is_schedule or not text else {}
@@ -47,7 +52,7 @@ def service_job(rule: Mapping[str, Any], target: Mapping[str, Any]) -> tuple[dic
         "account": account,
         "time": _TIME,
         "region": region,
-        "resources": [own_arn] if own_arn and not MARKER.search(own_arn) else [],
+        "resources": [own_arn] if own_arn and not PLACEHOLDER.search(own_arn) else [],
         "detail": "{}" if is_schedule else {},
     }
     origin = f"https://{service}.{region}.amazonaws.com{'.cn' if partition == 'aws-cn' else ''}"
@@ -65,7 +70,7 @@ def service_job(rule: Mapping[str, Any], target: Mapping[str, Any]) -> tuple[dic
         }
         comment = "its credential needs lambda:InvokeFunction; success means the event was queued"
     request |= {"body_text": text} if text else {"body": event}
-    credential = NeededCredential(
+    credential = RequiredCredential(
         name_hint=f"aws-{account}",
         account=f"an IAM user in the account {account}",
         fields={"type": "aws"},
@@ -74,7 +79,7 @@ def service_job(rule: Mapping[str, Any], target: Mapping[str, Any]) -> tuple[dic
     return {"target": request, "credential": credential, "placeholders": placeholders}, comment
 
 
-def reject_event_input(target: Mapping[str, Any]) -> None:
+def reject_computed_input(target: Mapping[str, Any]) -> None:
     """Raise ``Untranslatable`` if the target's input is computed from the event."""
     for name in ("InputTransformer", "InputPath"):
         if target.get(name):

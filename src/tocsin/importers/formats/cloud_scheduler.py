@@ -20,8 +20,9 @@ from tocsin.importers.fields import (
     get_text_mapping,
     get_text_with_placeholders,
 )
-from tocsin.importers.formats.google_targets import publish_request, token_credential
-from tocsin.importers.formats.groc import groc_schedules
+from tocsin.importers.formats.google_targets import convert_pubsub_target, convert_token_config
+from tocsin.importers.formats.groc import convert_groc_schedule
+from tocsin.importers.formats.schedules import with_timezone
 from tocsin.importers.names import basename
 from tocsin.importers.results import NAME_MARKER, ImportCollector, explain_monitor_fallback
 from tocsin.importers.targets import ANY_FAILURE
@@ -50,7 +51,7 @@ def read_cloud_scheduler(
     collector.field_names = field_names
     for number, job in enumerate(flatten_documents(documents), 1):
         name = basename(str(job.get("name") or "")) if isinstance(job, dict) else ""
-        with collector.entry(location := name or f"job {number}"):
+        with collector.skip_on_error(location := name or f"job {number}"):
             _import_job(as_mapping(job), name, location, collector)
 
 
@@ -63,21 +64,21 @@ def _import_job(
         timezone = "UTC"
     expression = get_text(job, "schedule")
     schedules, schedule_comment = (
-        groc_schedules(expression)
+        convert_groc_schedule(expression)
         if re.search(r"(?i)every|:", expression)
-        else ([{"cron": expression}], _day_fields_comment(expression))
+        else ([{"cron": expression}], _day_matching_warning(expression))
     )
     for schedule in schedules:
         common: dict[str, Any] = {
             "description": get_text(job, "description"),
             "status": "paused" if get_boolean(job, "paused") else get_choice(job, "state", _STATES),
-            "schedule": schedule | ({"timezone": timezone} if "cron" in schedule else {}),
+            "schedule": with_timezone(schedule, timezone),
         }
         add_job = partial(
-            collector.job, location, name, comment, schedule_comment, **common, overlap="queue"
+            collector.add_job, location, name, comment, schedule_comment, **common, overlap="queue"
         )
         if "pubsubTarget" not in job:
-            credential = token_credential(get_mapping(job, "httpTarget"))
+            credential = convert_token_config(get_mapping(job, "httpTarget"))
             target = _convert_target(job, collector.options.base, has_token=credential is not None)
             differs = (
                 credential and credential.fields.get("audience") == "" and "?" in target["url"]
@@ -86,10 +87,10 @@ def _import_job(
             continue
         config = get_mapping(job, "pubsubTarget")
         try:
-            target, credential = publish_request(config)
+            target, credential = convert_pubsub_target(config)
             add_job(target=target, credential=credential, retry=retry)
         except Untranslatable as error:
-            collector.monitor(
+            collector.add_monitor(
                 location,
                 name,
                 explain_monitor_fallback(error),
@@ -100,7 +101,7 @@ def _import_job(
             )
 
 
-def _day_fields_comment(expression: str) -> str:
+def _day_matching_warning(expression: str) -> str:
     days = expression.split()[2::2]
     if "*" in days or not any(field.startswith("*") for field in days):
         return ""
@@ -139,7 +140,7 @@ def _convert_target(job: Mapping[str, Any], base: str | None, *, has_token: bool
 
 
 def _decode_body(encoded: str, headers: Mapping[str, str]) -> dict[str, Any]:
-    """Convert a base64 request body to a JSON or text body if lossless, or else keep the base64."""
+    """Decode a base64 request body to JSON or text, unless that would change its bytes."""
     if not encoded:
         return {}
     try:

@@ -2,11 +2,11 @@
 
 from tocsin.importers.discovery.crontab import Crontab, scan_crontab
 from tocsin.importers.discovery.results import Machine, ScheduledCommand
-from tocsin.importers.discovery.rewrite import existing_monitors, split_cron_stdin
+from tocsin.importers.discovery.rewrite import find_monitor_names, split_cron_stdin
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.names import NameAllocator, name_from_url
 from tocsin.importers.results import ImportCollector, explain_monitor_fallback
-from tocsin.importers.shell.command import call_from_script
+from tocsin.importers.shell.command import parse_script_call
 
 FIELD_NAMES = {"schedule": "its schedule", "target.url": "its URL", "target.headers": "a header"}
 
@@ -17,7 +17,7 @@ def read_crontab(table: Crontab, collector: ImportCollector) -> None:
     options = collector.options
     machine = Machine(host="", zone=options.zone, program="tocsin", server=None, now=options.now)
     names = NameAllocator(options.prefix)
-    for name in existing_monitors(table.text):
+    for name in find_monitor_names(table.text):
         names.reserve(name)
     source = scan_crontab(table, names, machine)
     collector.warnings += source.warnings
@@ -35,7 +35,7 @@ def read_crontab(table: Crontab, collector: ImportCollector) -> None:
             )
             continue
         monitors.add(line.name)
-        collector.add(
+        collector.add_valid_entry(
             "monitors",
             line.location,
             {
@@ -62,14 +62,14 @@ def _add_job(line: ScheduledCommand, collector: ImportCollector) -> bool:
         raise Untranslatable("cron ends its command at the first %; write \\% for a percent sign")
     if standard_input or line.schedule is None:
         return False
-    call = call_from_script(
+    call = parse_script_call(
         script.replace("\\%", "%"), {**line.settings, **collector.options.variables}
     )
     if call is None:
         return False
     comments, fields = call.to_job(dict(line.schedule))
     name_hint = name_from_url(call.target["url"])
-    collector.job(
+    collector.add_job(
         line.location,
         name_hint,
         line.comment,

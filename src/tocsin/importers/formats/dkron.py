@@ -21,8 +21,8 @@ from tocsin.importers.formats.schedules import convert_go_cron
 from tocsin.importers.names import slugify
 from tocsin.importers.results import NAME_MARKER, ImportCollector, explain_monitor_fallback
 from tocsin.importers.shell.calls import HttpCall
-from tocsin.importers.shell.command import call_from_arguments, call_from_script
-from tocsin.importers.shell.parser import check_length
+from tocsin.importers.shell.command import parse_argv_call, parse_script_call
+from tocsin.importers.shell.parser import check_script_length
 from tocsin.importers.targets import ALWAYS_VERIFIED, ANY_FAILURE, MAX_TIMEOUT, NETWORK_ERRORS
 
 FIELD_NAMES = {
@@ -37,7 +37,7 @@ FIELD_NAMES = {
     "metadata": "metadata",
 }
 _HASH_RANGES = (range(60), range(60), range(24), range(1, 29), range(1, 13), range(7))
-"""The values that ``~`` can take in each field of a schedule."""
+"""The range of each cron field, from which Dkron's ``~`` picks a value by the job's name."""
 
 
 def read_dkron(documents: Iterable[Any], collector: ImportCollector) -> None:
@@ -45,7 +45,7 @@ def read_dkron(documents: Iterable[Any], collector: ImportCollector) -> None:
     collector.field_names = FIELD_NAMES
     for number, job in enumerate(flatten_documents(documents), 1):
         name = str((job.get("name") if isinstance(job, dict) else None) or f"job {number}")
-        with collector.entry(name):
+        with collector.skip_on_error(name):
             _import_job(as_mapping(job), name, collector)
 
 
@@ -66,15 +66,15 @@ def _import_job(job: Mapping[str, Any], name: str, collector: ImportCollector) -
     executor = get_text(job, "executor").strip().lower()
 
     def add_job(call: HttpCall, **extra: Any) -> None:
-        comments, fields = call.with_restarts(retries).to_job(common["schedule"])
+        comments, fields = call.with_scheduler_retries(retries).to_job(common["schedule"])
         fields |= {"overlap": overlap or call.overlap, "metadata": metadata}
-        collector.job(
+        collector.add_job(
             name, name, *comments, secret_scope=call.env_files, **(common | fields), **extra
         )
 
     if executor == "http":
         add_job(
-            _http_call(config),
+            _convert_http_executor(config),
             success=get_text(config, "expectCode").replace(",", " ").split(),
             pause_reason="it needs a client certificate, which a job cannot send"
             if config.get("tlsCertificateFile")
@@ -89,13 +89,14 @@ def _import_job(job: Mapping[str, Any], name: str, collector: ImportCollector) -
     timeout, reason = get_text(config, "timeout"), ""
     if collector.options.commands:
         selection, comments, pause_reason = _select_runners(job, collector.options.runner)
-        collector.command_job(
+        collector.add_command_job(
             name,
             name,
             _convert_command(config) | {"user": collector.options.user},
             *comments,
             "it does not inherit the Dkron agent's user, variables or directory",
             f"mem_limit is not applied: {config['mem_limit']}" if config.get("mem_limit") else "",
+            per_host=False,
             pause_reason=pause_reason,
             **common,
             target=selection | {"timeout": None if timeout in {"0", "0s"} else timeout},
@@ -106,14 +107,14 @@ def _import_job(job: Mapping[str, Any], name: str, collector: ImportCollector) -
         )
         return
     try:
-        if call := _shell_call(config, collector.options.variables):
+        if call := _convert_shell_executor(config, collector.options.variables):
             add_job(call.with_time_limit(timeout or "0s"))
             return
     except Untranslatable as error:
         reason = explain_monitor_fallback(error)
     if get_boolean(config, "shell"):
         command = f"sh -c {shlex.quote(command)}"
-    collector.monitor(
+    collector.add_monitor(
         name,
         name,
         reason,
@@ -144,12 +145,14 @@ def _read_start_and_end(job: Mapping[str, Any]) -> dict[str, str]:
     }
 
 
-def _shell_call(config: Mapping[str, Any], overrides: Mapping[str, str]) -> HttpCall | None:
+def _convert_shell_executor(
+    config: Mapping[str, Any], overrides: Mapping[str, str]
+) -> HttpCall | None:
     command = get_text(config, "command")
     environment = _read_environment(config) | dict(overrides)
     if get_boolean(config, "shell"):
-        return call_from_script(command, environment)
-    return call_from_arguments(_split_command(command), environment)
+        return parse_script_call(command, environment)
+    return parse_argv_call(_split_command(command), environment)
 
 
 def _read_environment(config: Mapping[str, Any]) -> dict[str, str]:
@@ -157,7 +160,7 @@ def _read_environment(config: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _split_command(command: str) -> list[str]:
-    check_length(len(command))
+    check_script_length(len(command))
     try:
         return shlex.split(command)
     except ValueError:
@@ -179,7 +182,7 @@ def _convert_command(config: Mapping[str, Any]) -> dict[str, Any]:
 def _select_runners(
     job: Mapping[str, Any], chosen: Sequence[str]
 ) -> tuple[dict[str, Any], list[str], str]:
-    """Convert a job's tags to target fields, comments, and a reason to pause the job.
+    """Convert a Dkron job's tags to runner labels; also return notes and any reason to pause it.
 
     Dkron runs a job on every matching node, unless a tag ends in a count, as in ``web:1``.
     """
@@ -196,8 +199,10 @@ def _select_runners(
     return {"runner": labels}, comments, reason
 
 
-def _http_call(config: Mapping[str, Any]) -> HttpCall:
-    headers = [line.partition(":") for line in _header_lines(get_text(config, "headers")) if line]
+def _convert_http_executor(config: Mapping[str, Any]) -> HttpCall:
+    headers = [
+        line.partition(":") for line in _parse_header_list(get_text(config, "headers")) if line
+    ]
     seconds = get_integer(config, "timeout", 30)
     target: dict[str, Any] = {
         "url": get_text(config, "url"),
@@ -225,7 +230,7 @@ def _http_call(config: Mapping[str, Any]) -> HttpCall:
     )
 
 
-def _header_lines(text: str) -> list[str]:
+def _parse_header_list(text: str) -> list[str]:
     if not text:
         return []
     try:

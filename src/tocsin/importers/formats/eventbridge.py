@@ -23,7 +23,7 @@ from tocsin.importers.fields import (
     get_text_with_placeholders,
 )
 from tocsin.importers.formats.aws_connections import Connection
-from tocsin.importers.formats.aws_targets import reject_event_input, service_job
+from tocsin.importers.formats.aws_targets import convert_lambda_or_sqs_target, reject_computed_input
 from tocsin.importers.formats.schedules import convert_aws_schedule
 from tocsin.importers.references import encode_url_part, require_resolved
 from tocsin.importers.results import NAME_MARKER, ImportCollector, explain_monitor_fallback
@@ -83,7 +83,7 @@ def read_eventbridge(
             continue
         own = [rule["Target"]] if "Target" in rule else targets.get(name) or [{}]
         for target in own:
-            with collector.entry(name):
+            with collector.skip_on_error(name):
                 _import_rule(rule, name, as_mapping(target, "Target"), destinations, collector)
     for name in sorted(targets.keys() - name_counts.keys()):
         collector.skip(
@@ -141,11 +141,11 @@ def _import_rule(
     destination = destinations.get(arn)
     if destination is None:
         try:
-            job, comment = service_job(rule, target)
+            job, comment = convert_lambda_or_sqs_target(rule, target)
             retry, retry_comment = _convert_retry_policy(get_mapping(target, "RetryPolicy"))
-            collector.job(name, name, comment, retry_comment, **common, **job, retry=retry)
+            collector.add_job(name, name, comment, retry_comment, **common, **job, retry=retry)
         except Untranslatable as error:
-            collector.monitor(
+            collector.add_monitor(
                 name,
                 name,
                 explain_monitor_fallback(error),
@@ -156,7 +156,7 @@ def _import_rule(
         return
     connection = Connection(destination["Connection"], collector.secrets)
     retry, retry_comment = _convert_retry_policy(get_mapping(target, "RetryPolicy"))
-    collector.job(
+    collector.add_job(
         name,
         name,
         ""
@@ -183,7 +183,7 @@ def _build_request(
     ]
     query = get_text_mapping(parameters, "QueryStringParameters") | connection.query
     headers = get_text_mapping(parameters, "HeaderParameters") | connection.headers
-    reject_event_input(target)
+    reject_computed_input(target)
     for value in (*segments, *query.values(), *headers.values()):
         if value.startswith("$."):
             raise Untranslatable(f"{value} reads from the AWS event, which a job does not have")
@@ -215,21 +215,21 @@ def _build_request(
 
 def _convert_retry_policy(policy: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
     """Convert an AWS retry policy; return it with a note if Tocsin will retry fewer times."""
-    wanted = get_integer(policy, "MaximumRetryAttempts", _DEFAULT_RETRIES)
+    aws_retries = get_integer(policy, "MaximumRetryAttempts", _DEFAULT_RETRIES)
     max_age = get_integer(policy, "MaximumEventAgeInSeconds", 0) or 86_400
-    if not wanted:
+    if not aws_retries:
         return {"max_attempts": 1}, ""
-    elapsed = accumulate(min(2**number, 15 * 60) for number in range(min(wanted, 99)))
+    elapsed = accumulate(min(2**number, 15 * 60) for number in range(min(aws_retries, 99)))
     retries = sum(seconds <= max_age for seconds in elapsed)
     comment = (
-        f"AWS retried up to {wanted} times within {max_age} s; the job retries {retries} times"
+        f"AWS retried up to {aws_retries} times within {max_age} s; the job retries {retries} times"
     )
     return {
         "max_attempts": retries + 1,
         "initial": "1s",
         "max": "15m",
         "on": _RETRIED,
-    }, "" if retries == wanted else comment
+    }, "" if retries == aws_retries else comment
 
 
 def _parse_timestamp(value: object, name: str) -> str:

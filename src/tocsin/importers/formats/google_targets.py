@@ -1,4 +1,4 @@
-"""Cloud Scheduler's tokens and Pub/Sub targets."""
+"""Convert Cloud Scheduler's authentication tokens and Pub/Sub targets."""
 
 import re
 from base64 import b64decode
@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 from urllib.parse import quote
 
-from tocsin.importers.credentials import NeededCredential, require_literal
+from tocsin.importers.credentials import RequiredCredential, require_literal_text
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.fields import (
     get_mapping,
@@ -20,8 +20,8 @@ _TOPIC = re.compile(r"projects/([\w.:-]+)/topics/[\w.~+%-]+", re.ASCII)
 _KEY = ("service_account_key",)
 
 
-def token_credential(request: Mapping[str, Any]) -> NeededCredential | None:
-    """Translate the ``oidcToken`` or ``oauthToken`` of an HTTP target."""
+def convert_token_config(request: Mapping[str, Any]) -> RequiredCredential | None:
+    """Return the credential for the ``oidcToken`` or ``oauthToken`` of an HTTP target, if any."""
     fields: dict[str, Any]
     if token := get_mapping(request, "oidcToken"):
         fields = {
@@ -34,7 +34,7 @@ def token_credential(request: Mapping[str, Any]) -> NeededCredential | None:
         return None
     # The address only identifies the key to store, so it may be an unresolved reference.
     email = format_placeholders(get_text_with_placeholders(token, "serviceAccountEmail", "google"))
-    return NeededCredential(
+    return RequiredCredential(
         name_hint=re.sub(r"^google_service_account\.|\.email$|@.*", "", email),
         account=f"the service account {email}",
         fields=fields,
@@ -42,7 +42,7 @@ def token_credential(request: Mapping[str, Any]) -> NeededCredential | None:
     )
 
 
-def publish_request(config: Mapping[str, Any]) -> tuple[dict[str, Any], NeededCredential]:
+def convert_pubsub_target(config: Mapping[str, Any]) -> tuple[dict[str, Any], RequiredCredential]:
     """Translate a Pub/Sub target into a call of ``topics.publish``."""
     topic = _TOPIC.fullmatch(get_text(config, "topicName"))
     if topic is None:
@@ -53,14 +53,14 @@ def publish_request(config: Mapping[str, Any]) -> tuple[dict[str, Any], NeededCr
             text = b64decode(data, altchars=b"-_", validate=True).decode(errors="replace")
         except ValueError:
             raise Untranslatable("its data is not base64") from None
-        require_literal(text, "data")
+        require_literal_text(text, "data")
         message["data"] = data
     if attributes := get_text_mapping(config, "attributes"):
         message["attributes"] = attributes
     if not message:
         raise Untranslatable("its message has neither data nor attributes")
     url = f"https://pubsub.googleapis.com/v1/{quote(topic[0], safe='/:')}:publish"
-    return {"url": url, "method": "POST", "body": {"messages": [message]}}, NeededCredential(
+    return {"url": url, "method": "POST", "body": {"messages": [message]}}, RequiredCredential(
         name_hint=f"pubsub-{topic[1]}",
         account=f"a service account with roles/pubsub.publisher in {topic[1]}",
         fields={

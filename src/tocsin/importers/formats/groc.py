@@ -5,25 +5,16 @@ from collections.abc import Iterable, Sequence
 
 from tocsin.importers.errors import Untranslatable
 
-_DAYS = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
-_MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
-_ORDINALS = {
-    "1st": 1,
-    "2nd": 2,
-    "3rd": 3,
-    "4th": 4,
-    "5th": 5,
-    "first": 1,
-    "second": 2,
-    "third": 3,
-    "fourth": 4,
-    "fifth": 5,
-}
-_LONG_DAYS = ("sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday")
-_LONG_MONTHS = (
+_DAYS = ("sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday")
+_MONTHS = (
     *("january", "february", "march", "april", "may", "june", "july"),
     *("august", "september", "october", "november", "december"),
 )
+_ORDINALS = {
+    word: number
+    for words in ("1st 2nd 3rd 4th 5th", "first second third fourth fifth")
+    for number, word in enumerate(words.split(), 1)
+}
 _TIME = r"([01]?\d|2[0-3]):([0-5]\d)"
 _INTERVAL = re.compile(
     rf"every (\d{{1,5}}) (hours?|minutes?|mins?)(?: (?:(synchronized)|from {_TIME} to {_TIME}))?"
@@ -35,7 +26,7 @@ _MAX_EXPRESSIONS = 24
 _DAY = 24 * 60
 
 
-def groc_schedules(text: str) -> tuple[list[dict[str, str]], str]:
+def convert_groc_schedule(text: str) -> tuple[list[dict[str, str]], str]:
     """Convert an App Engine schedule to one or more Tocsin schedules and a note for the user.
 
     The schedules have no time zone. Raises ``Untranslatable`` if the text is invalid or needs too
@@ -61,7 +52,7 @@ def groc_schedules(text: str) -> tuple[list[dict[str, str]], str]:
     elif None in numbers:
         raise Untranslatable(f"{which!r} is neither 'every' nor ordinals such as '1st,third'")
     elif days == "day":
-        cron = f"{_comma_list(filter(None, numbers))} {_convert_months(months)} *"
+        cron = f"{_join_with_commas(filter(None, numbers))} {_convert_months(months)} *"
     else:
         chosen = [
             f"{day}#{number}" for day in _convert_weekdays(days).split(",") for number in numbers
@@ -110,36 +101,36 @@ def _format_cron_field(values: Sequence[int], size: int) -> str:
             return f"*/{step}"
         if regular and step == 1:
             return f"{values[0]}-{values[-1]}"
-    return _comma_list(values)
+    return _join_with_commas(values)
 
 
-def _comma_list(values: Iterable[int | None]) -> str:
+def _join_with_commas(values: Iterable[int | None]) -> str:
     return ",".join(map(str, values))
 
 
 def _convert_weekdays(text: str) -> str:
-    return "*" if text == "day" else _abbreviate_names(text, _DAYS, _LONG_DAYS, "a day of the week")
+    return "*" if text == "day" else _abbreviate_names(text, _DAYS, "a day of the week")
 
 
 def _convert_months(text: str | None) -> str:
-    if text in {None, "month"}:
+    if text is None or text == "month":
         return "*"
-    assert text is not None  # noqa: S101  # for the type checker
     if text == "quarter":
         return "JAN,APR,JUL,OCT"
     if within := re.fullmatch(r"(\S+) month of quarter", text):
         firsts = [_ORDINALS.get(word, 9) for word in within[1].split(",")]
         if max(firsts) > 3:
             raise Untranslatable(f"{within[1]!r} is not a month of a quarter")
-        return _comma_list(sorted(first + 3 * quarter for first in firsts for quarter in range(4)))
-    return _abbreviate_names(text, _MONTHS, _LONG_MONTHS, "a month")
+        return _join_with_commas(
+            sorted(first + 3 * quarter for first in firsts for quarter in range(4))
+        )
+    return _abbreviate_names(text, _MONTHS, "a month")
 
 
-def _abbreviate_names(text: str, short: Sequence[str], long: Sequence[str], what: str) -> str:
-    found = []
-    for word in text.split(","):
-        known = long if word in long else short
-        if word not in known:
+def _abbreviate_names(text: str, names: Sequence[str], what: str) -> str:
+    """Convert a list of full or three-letter day or month names to cron's abbreviations."""
+    words = text.split(",")
+    for word in words:
+        if not any(word in {name, name[:3]} for name in names):
             raise Untranslatable(f"{word!r} is not {what}")
-        found.append(short[known.index(word)].upper())
-    return ",".join(found)
+    return ",".join(word[:3].upper() for word in words)

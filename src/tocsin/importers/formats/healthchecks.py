@@ -6,7 +6,7 @@ from typing import Any
 from tocsin.domain.errors import InvalidInput
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.fields import as_mapping, flatten_documents, get_list
-from tocsin.importers.formats.healthchecks_checks import parse_listed_check
+from tocsin.importers.formats.healthchecks_checks import convert_check
 from tocsin.importers.results import ImportCollector
 from tocsin.services.monitors.names import derive_name
 
@@ -16,22 +16,22 @@ def read_healthchecks(documents: Iterable[Any], collector: ImportCollector) -> N
     checks: list[Any] = []
     for document in documents:
         if isinstance(document, dict) and "ping_url" not in document:
-            with collector.entry("checks"):
+            with collector.skip_on_error("checks"):
                 checks += get_list(document, "checks")
         else:
             checks += flatten_documents([document])
     for number, listed in enumerate(checks, 1):
         name = listed.get("name") if isinstance(listed, dict) else None
-        with collector.entry(str(name or f"check {number}")):
+        with collector.skip_on_error(str(name or f"check {number}")):
             try:
-                check = parse_listed_check(as_mapping(listed), collector.options.now)
+                check = convert_check(as_mapping(listed), collector.options.now)
             except InvalidInput as error:
                 reasons = [f"{problem.field} {problem.message}" for problem in error.problems]
                 raise Untranslatable("; ".join(reasons)) from None
-            collector.monitor(
+            collector.add_monitor(
                 check.label,
                 derive_name(check.label, "check"),
-                *(f"without {lost}" for lost in check.lost),
+                *(f"without {dropped}" for dropped in check.dropped),
                 **check.definition,
                 ping_id=check.ping_id,
                 status="paused" if check.paused else None,

@@ -10,7 +10,7 @@ from tocsin.domain.instant import Millis
 from tocsin.services.monitors.check_spec import EMAIL_FILTERS, monitor_fields, read_check
 from tocsin.services.monitors.definitions import read_monitor
 
-_LONGEST_TEXT = 2_000
+_MAX_DESCRIPTION_LENGTH = 2_000
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -18,28 +18,28 @@ class ImportedCheck:
     """A healthchecks.io check converted to a monitor definition."""
 
     label: str
-    """Display name."""
+    """The check's name, for messages."""
     ping_id: str
     definition: dict[str, Any]
     """The monitor's definition, without a name."""
     paused: bool
     down: bool
-    lost: list[str] = field(default_factory=list)
-    """Descriptions of the settings not imported."""
+    dropped: list[str] = field(default_factory=list)
+    """A description of each setting of the check that could not be imported."""
 
 
-def parse_listed_check(listed: Mapping[str, Any], now: Millis) -> ImportedCheck:
-    """Parse a check; raises ``InvalidInput`` if it is invalid or has no ping URL."""
+def convert_check(listed: Mapping[str, Any], now: Millis) -> ImportedCheck:
+    """Convert a healthchecks.io check; raise ``InvalidInput`` if invalid or without ping URL."""
     ping_id = _extract_ping_id(listed)
-    lost: list[str] = []
+    dropped: list[str] = []
     desc = str(listed.get("desc") or "")
-    if len(desc) > _LONGEST_TEXT:
-        lost.append(f"its description after {_LONGEST_TEXT:,} characters")
-    given = {**listed, "desc": desc[:_LONGEST_TEXT], "channels": None, "unique": None}
-    definition = monitor_fields(read_check(given | EMAIL_FILTERS))
-    lost += _drop_invalid_fields(definition, now)
+    if len(desc) > _MAX_DESCRIPTION_LENGTH:
+        dropped.append(f"its description after {_MAX_DESCRIPTION_LENGTH:,} characters")
+    fields = {**listed, "desc": desc[:_MAX_DESCRIPTION_LENGTH], "channels": None, "unique": None}
+    definition = monitor_fields(read_check(fields | EMAIL_FILTERS))
+    dropped += _drop_invalid_fields(definition, now)
     if any(listed.get(name) for name in EMAIL_FILTERS):
-        lost.append("its email filters: there are no pings by email")
+        dropped.append("its email filters: there are no pings by email")
     status = str(listed.get("status")).strip().lower()
     return ImportedCheck(
         label=str(listed.get("name") or listed.get("slug") or ping_id),
@@ -47,7 +47,7 @@ def parse_listed_check(listed: Mapping[str, Any], now: Millis) -> ImportedCheck:
         definition=definition,
         paused=status == "paused",
         down=status == "down",
-        lost=lost,
+        dropped=dropped,
     )
 
 
@@ -64,21 +64,21 @@ def _extract_ping_id(listed: Mapping[str, Any]) -> str:
 
 def _drop_invalid_fields(definition: dict[str, Any], now: Millis) -> list[str]:
     """Remove invalid fields from a monitor definition, and return a message for each."""
-    lost = []
+    dropped = []
     while True:
         try:
             read_monitor({**definition, "name": "check"}, now=now)
         except InvalidInput as error:
             problem = error.problems[0]
-            lost.append(_remove_field(definition, problem))
+            dropped.append(_remove_field(definition, problem))
         else:
-            return lost
+            return dropped
 
 
 def _remove_field(definition: dict[str, Any], problem: FieldProblem) -> str:
-    name, _, place = problem.field.partition(".")
-    if name == "tags" and place.isdecimal():
-        return f"its tag {definition[name].pop(int(place))!r}, which {problem.message}"
+    name, _, subfield = problem.field.partition(".")
+    if name == "tags" and subfield.isdecimal():
+        return f"its tag {definition[name].pop(int(subfield))!r}, which {problem.message}"
     definition.pop(name)
     if name == "schedule":
         return f"its schedule, which {problem.message}: only failures count until it has one"

@@ -27,7 +27,7 @@ from tocsin.importers.formats.schedules import convert_go_cron
 from tocsin.importers.names import basename
 from tocsin.importers.results import NAME_MARKER, ImportCollector, explain_monitor_fallback
 from tocsin.importers.shell.calls import HttpCall
-from tocsin.importers.shell.command import SHELLS, call_from_arguments
+from tocsin.importers.shell.command import SHELLS, parse_argv_call
 
 FIELD_NAMES = {
     "schedule": "spec.schedule",
@@ -75,7 +75,7 @@ def read_kubernetes(documents: Iterable[Any], collector: ImportCollector) -> Non
         name = name or f"cronjob-{number}"
         location = f"CronJob {namespace}/{name}" if namespace else f"CronJob {name}"
         name_hint = f"{namespace}-{name}" if namespace and len(namespaces) > 1 else name
-        with collector.entry(location):
+        with collector.skip_on_error(location):
             _import_cron_job(cron_job, location, name_hint, resolver, collector)
 
 
@@ -122,7 +122,7 @@ def _import_cron_job(
     try:
         _require_single_container(job, pod)
         if call := _extract_http_call(container, resolver.resolve(container, namespace)):
-            call = call.with_time_limit(f"{active_deadline}s").with_restarts(
+            call = call.with_time_limit(f"{active_deadline}s").with_scheduler_retries(
                 restarts, initial="10s", max="6m"
             )
             if active_deadline and call.retry["max_attempts"] > 1:
@@ -136,7 +136,7 @@ def _import_cron_job(
             misfire, misfire_comment = _convert_starting_deadline(
                 schedule, starting_deadline, collector.options.now
             )
-            collector.job(
+            collector.add_job(
                 location,
                 name_hint,
                 *comments,
@@ -160,7 +160,7 @@ def _import_cron_job(
         *(_get_string_list(container, "command") or ["ENTRYPOINT"]),
         *_get_string_list(container, "args"),
     ]
-    collector.monitor(
+    collector.add_monitor(
         location,
         name_hint,
         reason,
@@ -200,7 +200,7 @@ def _extract_http_call(
         and basename(args[0]) not in {"curl", *SHELLS}
     ):
         command = ["curl"]
-    return call_from_arguments([*command, *args], variables)
+    return parse_argv_call([*command, *args], variables)
 
 
 def _get_string_list(container: Mapping[str, Any], name: str) -> list[str]:

@@ -8,7 +8,7 @@ from typing import Any
 from tocsin.importers.fields import as_text, get_mapping, get_mappings, get_text, get_text_mapping
 from tocsin.importers.references import NOT_A_SECRET, make_placeholder
 from tocsin.importers.results import ImportCollector
-from tocsin.importers.shell.parser import check_length
+from tocsin.importers.shell.parser import check_script_length
 
 _VARIABLE = re.compile(r"\$\$|\$\(([A-Za-z_][\w.-]*)\)")
 
@@ -54,7 +54,7 @@ class EnvironmentResolver:
             else:
                 value = "" if entry.get("value") is None else as_text(entry["value"], name)
                 (own[name],) = expand_variables([value], variables)
-                check_length(length := length + len(own[name]))
+                check_script_length(length := length + len(own[name]))
         return variables
 
     def _resolve_value_from(self, source: Mapping[str, Any], variable: str, namespace: str) -> str:
@@ -101,7 +101,7 @@ def expand_variables(texts: Iterable[str], variables: Mapping[str, str]) -> list
             return "$"
         # An undefined name in lower case, such as $(date), is a command for the shell.
         value = variables.get(name, match[0] if name.islower() else make_placeholder(name))
-        check_length(length := length + len(value))
+        check_script_length(length := length + len(value))
         return value
 
     return [_VARIABLE.sub(substitute, text) for text in texts]

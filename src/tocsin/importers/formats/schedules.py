@@ -23,7 +23,7 @@ def convert_aws_schedule(expression: str, timezone: str) -> dict[str, str]:
             continue
         if reading.schedule is None or reading.reason:
             raise Untranslatable(f"{expression!r} has no equivalent: {reading.reason}")
-        return _with_timezone(reading.schedule, timezone)
+        return with_timezone(reading.schedule, timezone)
     raise Untranslatable(f"{expression!r} must be cron(…) with six fields, rate(…) or at(…)")
 
 
@@ -40,7 +40,7 @@ def convert_go_cron(expression: str, timezone: str) -> dict[str, str]:
     if text.startswith("@every "):
         for reading in translate_dialects(text, timezone=timezone):
             if reading.schedule:
-                return _with_timezone(reading.schedule, timezone)
+                return with_timezone(reading.schedule, timezone)
         raise Untranslatable(f"{expression!r} has no duration such as 1h30m")
     if text == "@minutely":
         text = "* * * * *"
@@ -58,5 +58,6 @@ def convert_go_cron(expression: str, timezone: str) -> dict[str, str]:
     return {"cron": " ".join(fields), "timezone": timezone}
 
 
-def _with_timezone(schedule: Mapping[str, str], timezone: str) -> dict[str, str]:
+def with_timezone(schedule: Mapping[str, str], timezone: str) -> dict[str, str]:
+    """Add a time zone to a cron schedule. Intervals and single instants need none."""
     return {**schedule, **({"timezone": timezone} if "cron" in schedule else {})}

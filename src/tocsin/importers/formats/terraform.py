@@ -3,17 +3,16 @@
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import replace
 from typing import Any, NamedTuple
 
-from tocsin.importers.errors import InvalidFile, Untranslatable
+from tocsin.importers.errors import InvalidFile, SkippedEntry, Untranslatable
 from tocsin.importers.fields import get_boolean
 from tocsin.importers.formats.cloud_scheduler import FIELD_NAMES as GOOGLE_FIELD_NAMES
 from tocsin.importers.formats.cloud_scheduler import read_cloud_scheduler
 from tocsin.importers.formats.eventbridge import FIELD_NAMES as AWS_FIELD_NAMES
 from tocsin.importers.formats.eventbridge import read_eventbridge
-from tocsin.importers.references import MARKER, make_placeholder
-from tocsin.importers.results import ImportCollector, SkippedImport
+from tocsin.importers.references import PLACEHOLDER, make_placeholder
+from tocsin.importers.results import ImportCollector
 
 _RULE = "aws_cloudwatch_event_rule"
 _TARGET = "aws_cloudwatch_event_target"
@@ -34,7 +33,7 @@ _UNSUPPORTED_TYPE = "this resource type is not supported"
 _PROVIDER_DEFAULTS = frozenset(
     {"state", "paused", "is_enabled", "retry_config", "retry_policy", "app_engine_routing"}
 )
-"""Arguments that a plan shows as unknown when the configuration leaves them out."""
+"""Arguments that a Terraform plan shows as unknown when the configuration omits them."""
 _VERBATIM = frozenset(
     {"headers", "attributes", "Input", "input", "HeaderParameters", "QueryStringParameters"}
 )
@@ -48,7 +47,7 @@ _SINGLE_BLOCKS = frozenset(
         "invocation_http_parameters",
     }
 )
-"""Blocks that occur at most once."""
+"""Terraform blocks that occur at most once, and so are objects in the cloud's API, not lists."""
 _CONNECTION_NAMES = {
     "api_key": "ApiKeyAuthParameters",
     "basic": "BasicAuthParameters",
@@ -97,7 +96,7 @@ def read_terraform(text: str, collector: ImportCollector) -> None:
             )
         elif block.type == "resource" and len(block.labels) == 2 and block.labels[0] in _TYPES:
             kind, label = block.labels
-            with collector.entry(address):
+            with collector.skip_on_error(address):
                 instances = module.instances(block)
                 if not instances:
                     raise Untranslatable(
@@ -105,7 +104,9 @@ def read_terraform(text: str, collector: ImportCollector) -> None:
                     )
                 for one in instances:
                     name = label if one.key is None else f"{label}-{one.key}"
-                    resources.append(_Resource(kind, one.address, name, module.values(one)))
+                    resources.append(
+                        _Resource(kind, one.address, name, module.evaluate_arguments(one))
+                    )
         elif block.type == "resource" and _SCHEDULING_TYPE.search(address.partition(".")[0]):
             collector.skip(address, _UNSUPPORTED_TYPE)
     if module.defaults_used:
@@ -120,13 +121,15 @@ def read_terraform_json(documents: list[Any], collector: ImportCollector) -> Non
     """Import the output of ``terraform show -json``; raise ``InvalidFile`` for other JSON."""
     for document in documents:
         try:
-            resources = list(_json_resources(document, collector))
+            resources = list(_iter_json_resources(document, collector))
         except (AttributeError, KeyError, TypeError):
             raise InvalidFile("it is not the output of 'terraform show -json'") from None
         _import_resources(resources, collector)
 
 
-def _json_resources(document: Mapping[str, Any], collector: ImportCollector) -> Iterator[_Resource]:
+def _iter_json_resources(
+    document: Mapping[str, Any], collector: ImportCollector
+) -> Iterator[_Resource]:
     overrides = collector.options.variables
     unknown = {
         one["address"]: one["change"].get("after_unknown")
@@ -140,25 +143,29 @@ def _json_resources(document: Mapping[str, Any], collector: ImportCollector) -> 
                 continue
             address = one.get("address") or f"{one['type']}.{one.get('name')}"
             if one["type"] in _TYPES:
-                values = _mark_unknown(one["values"], unknown.get(address), address, overrides)
+                values = _insert_placeholders(
+                    one["values"], unknown.get(address), address, overrides
+                )
                 yield _Resource(one["type"], address, str(one["name"]), {**values})
             elif _SCHEDULING_TYPE.search(one["type"]):
                 collector.skip(address, _UNSUPPORTED_TYPE)
 
 
-def _mark_unknown(value: Any, unknown: Any, address: str, overrides: Mapping[str, str]) -> Any:
+def _insert_placeholders(
+    value: Any, unknown: Any, address: str, overrides: Mapping[str, str]
+) -> Any:
     """Insert a placeholder for each value that a Terraform plan marks as known only after apply."""
     if unknown is True:
         return overrides.get(address, make_placeholder(address))
     if isinstance(unknown, dict) and isinstance(value, dict):
         return value | {
-            name: _mark_unknown(value.get(name), part, f"{address}.{name}", overrides)
+            name: _insert_placeholders(value.get(name), part, f"{address}.{name}", overrides)
             for name, part in unknown.items()
             if name not in _PROVIDER_DEFAULTS
         }
     if isinstance(unknown, list) and isinstance(value, list) and len(unknown) == len(value):
         return [
-            _mark_unknown(value[at], part, f"{address}.{at}", overrides)
+            _insert_placeholders(value[at], part, f"{address}.{at}", overrides)
             for at, part in enumerate(unknown)
         ]
     return value
@@ -172,8 +179,8 @@ def _import_resources(resources: list[_Resource], collector: ImportCollector) ->
     rule_names: dict[str, str] = {}
     for kind, address, default_name, values in resources:
         name = str(values.get("name") or default_name)
-        body = {**values, "name": default_name if MARKER.search(name) else name}
-        if MARKER.search(str(body.get("description"))):
+        body = {**values, "name": default_name if PLACEHOLDER.search(name) else name}
+        if PLACEHOLDER.search(str(body.get("description"))):
             del body["description"]
         if kind == "google_cloud_scheduler_job":
             google.append(_rename_keys(body, _camel_case))
@@ -189,7 +196,7 @@ def _import_resources(resources: list[_Resource], collector: ImportCollector) ->
             )
         elif kind == _CONNECTION:
             arn = body.get("arn") or make_placeholder(f"{address}.arn")
-            aws.append(_connection(body) | {"ConnectionArn": arn})
+            aws.append(_convert_connection(body) | {"ConnectionArn": arn})
         elif kind == _DESTINATION:
             arn = body.get("arn") or make_placeholder(f"{address}.arn")
             aws.append({"ApiDestinations": [entry | {"ApiDestinationArn": arn}]})
@@ -199,7 +206,7 @@ def _import_resources(resources: list[_Resource], collector: ImportCollector) ->
                 (name, make_placeholder(f"{address}.name"), make_placeholder(f"{address}.id")),
                 body["name"],
             )
-            with collector.entry(address):
+            with collector.skip_on_error(address):
                 if body.get("is_enabled") is not None and not get_boolean(body, "is_enabled"):
                     entry["State"] = "DISABLED"
                 aws.append({"Rules": [entry]})
@@ -213,8 +220,8 @@ def _import_resources(resources: list[_Resource], collector: ImportCollector) ->
     read_eventbridge(aws, collector, _terraform_field_names(AWS_FIELD_NAMES))
     # A reason starts with the API's name of a field; use Terraform's.
     collector.entries[start:] = [
-        replace(one, reason=re.sub(r"^[\w.]+", lambda name: _snake_case(name[0]), one.reason))
-        if isinstance(one, SkippedImport)
+        one._replace(reason=re.sub(r"^[\w.]+", lambda name: _snake_case(name[0]), one.reason))
+        if isinstance(one, SkippedEntry)
         else one
         for one in collector.entries[start:]
     ]
@@ -238,16 +245,16 @@ def _rename_keys(value: Any, rename: Callable[[str], str]) -> Any:
     }
 
 
-def _connection(value: Any, block: str = "") -> Any:
-    """Convert a connection, whose arguments are named differently in the API."""
+def _convert_connection(value: Any, block: str = "") -> Any:
+    """Convert a Terraform EventBridge connection to the field names of the AWS API."""
     if isinstance(value, list):
-        items = [_connection(one, block) for one in value]
+        items = [_convert_connection(one, block) for one in value]
         return items[0] if items and block in _SINGLE_BLOCKS else items
     if not isinstance(value, dict):
         return value
     names = {"key": "ApiKeyName"} if block == "api_key" else _CONNECTION_NAMES
     return {
-        names.get(name) or _pascal_case(name): _connection(part, name)
+        names.get(name) or _pascal_case(name): _convert_connection(part, name)
         for name, part in value.items()
         if part not in (None, [])
     }

@@ -20,12 +20,12 @@ def read_vercel(documents: Iterable[Any], collector: ImportCollector) -> None:
     collector.field_names = FIELD_NAMES
     entries = [entry for document in documents for entry in document.get("crons") or ()]
     for index, entry in enumerate(entries):
-        with collector.entry(location := f"crons[{index}]"):
+        with collector.skip_on_error(location := f"crons[{index}]"):
             path = get_text(as_mapping(entry), "path")
             if not path.startswith("/"):
                 raise Untranslatable("path is missing, or does not begin with /")
             url = f"{collector.options.base}{path}"
-            collector.job(
+            collector.add_job(
                 location,
                 name_from_url(url),
                 "" if collector.options.bearer else _NO_BEARER,

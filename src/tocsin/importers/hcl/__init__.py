@@ -1,4 +1,4 @@
-"""Evaluate Terraform configuration as far as the file itself determines its values.
+"""Evaluate Terraform files without running Terraform.
 
 python-hcl2 parses the text. A value that only Terraform can compute is ``Unknown``.
 """

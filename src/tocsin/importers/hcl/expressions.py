@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 from tocsin.importers.hcl import functions
 from tocsin.importers.hcl.syntax import (
     Node,
-    bare_name,
+    as_identifier,
     children,
     get_token_types,
     parse_expression,
@@ -32,7 +32,7 @@ from tocsin.importers.hcl.values import (
 )
 
 Scope: TypeAlias = Mapping[str, Any]
-"""Names bound by ``for``, ``for_each``, ``count`` and ``dynamic``."""
+"""The local variables that Terraform's ``for``, ``for_each``, ``count`` and ``dynamic`` bind."""
 
 _NUMERIC_OPERATORS: dict[str, Callable[[Decimal, Decimal], Decimal | bool]] = {
     "PLUS": operator.add,
@@ -68,31 +68,31 @@ class Evaluator:
         self._overrides = overrides
         self.budget = EvaluationBudget()
 
-    def value(self, node: Node, scope: Scope) -> Any:
+    def evaluate(self, node: Node, scope: Scope) -> Any:
         """Return the value of an expression, or ``Unknown`` if it cannot be evaluated."""
         try:
             return self._evaluate(node, scope)
         except EvaluationError as error:
             return Unknown(str(error))
 
-    def unresolved(self, address: str) -> Any:
-        """Return the ``--set`` value of a reference missing from the file, or ``Unknown``."""
-        return self._overrides.get(address, Unknown.at(address))
+    def resolve_missing_ref(self, address: str) -> Any:
+        """Return the value that ``--set`` gives an undefined reference, or else ``Unknown``."""
+        return self._overrides.get(address, Unknown.for_reference(address))
 
-    def convert(self, value: Any, constraint: Node) -> Any:
+    def convert_to_type(self, value: Any, constraint: Node) -> Any:
         """Convert a variable's value to its declared type, applying ``optional`` defaults."""
         self.budget.spend(1)
         if isinstance(value, Unknown):
             return value
         (node,) = children(constraint)
         if node.data != "function_call":
-            convert = _PRIMITIVE_TYPES.get(bare_name(node))
+            convert = _PRIMITIVE_TYPES.get(as_identifier(node))
             return value if value is None or convert is None else convert(value)
         name, arguments = children(node)
         kind, (inner, *default) = source_text(name), children(arguments)
         if kind == "optional":
-            return self.convert(
-                self.value(default[0], {}) if value is None and default else value, inner
+            return self.convert_to_type(
+                self.evaluate(default[0], {}) if value is None and default else value, inner
             )
         if value is None:
             return None
@@ -101,11 +101,11 @@ class Evaluator:
                 self._evaluate_key(key, {}): one
                 for key, one in map(children, children(children(inner)[0]))
             }
-            return {key: self.convert(value.get(key), one) for key, one in types.items()}
+            return {key: self.convert_to_type(value.get(key), one) for key, one in types.items()}
         if kind == "tuple":
-            return list(map(self.convert, value, children(children(inner)[0])))
+            return list(map(self.convert_to_type, value, children(children(inner)[0])))
         elements = functions.unify_element_types(
-            {key: self.convert(one, inner) for key, one in get_collection_items(value)}
+            {key: self.convert_to_type(one, inner) for key, one in get_collection_items(value)}
         )
         if kind == "map":
             return elements
@@ -134,7 +134,7 @@ class Evaluator:
                 # "${x}" alone keeps the type of x.
                 return values[0] if len(values) == 1 else self._join_strings(values)
             case "heredoc_template" | "heredoc_template_trim":
-                return self._join_strings(list(self._heredoc_parts(source_text(node), scope)))
+                return self._join_strings(list(self._iter_heredoc_parts(source_text(node), scope)))
             case "tuple":
                 return [self._evaluate(part, scope) for part in parts]
             case "object":
@@ -147,7 +147,7 @@ class Evaluator:
                 if not to_bool(self._evaluate(condition, scope)):
                     chosen, other = other, chosen
                 value = self._evaluate(chosen, scope)
-                if isinstance(value, int | float) and isinstance(self.value(other, scope), str):
+                if isinstance(value, int | float) and isinstance(self.evaluate(other, scope), str):
                     return to_string(value)  # both branches have one type
                 return value
             case "unary_op":
@@ -167,9 +167,12 @@ class Evaluator:
                     require_known(self._evaluate(parts[0], scope)), parts[1], scope
                 )
             case "function_call":
-                return self._call(parts, scope)
+                return self._evaluate_function_call(parts, scope)
             case "for_tuple_expr":
-                return [self._evaluate(parts[1], inner) for inner in self._loop(parts, scope)]
+                return [
+                    self._evaluate(parts[1], inner)
+                    for inner in self._iter_loop_scopes(parts, scope)
+                ]
             case "for_object_expr":
                 return self._evaluate_object_comprehension(
                     parts, scope, grouped="ELLIPSIS" in get_token_types(node)
@@ -177,11 +180,11 @@ class Evaluator:
         raise Unresolved(f"the expression {source_text(node)[:60]}")
 
     def _evaluate_key(self, node: Node, scope: Scope) -> str:
-        return bare_name(node) or to_string(self._evaluate(node, scope))
+        return as_identifier(node) or to_string(self._evaluate(node, scope))
 
     def _join_strings(self, values: list[Any]) -> str | Unknown:
         result = concatenate(values)
-        self.budget.spend_on(result)
+        self.budget.spend_for_size(result)
         return result
 
     def _evaluate_string_part(self, part: Node, scope: Scope) -> Any:
@@ -190,16 +193,16 @@ class Evaluator:
                 raise Unresolved(_DIRECTIVE)
             return self._evaluate(nested[0], scope)
         text = source_text(part)
-        self.budget.spend_on(text)
+        self.budget.spend_for_size(text)
         if get_token_types(part) != ["STRING_CHARS"]:  # $${…} or %%{…}
             text = text[1:]
             if _TEMPLATE_START.search(text, 1):
                 raise Unresolved("an interpolation inside $${ … }")
         return _ESCAPE.sub(lambda match: _ESCAPED.get(match[1]) or chr(int(match[1][1:], 16)), text)
 
-    def _heredoc_parts(self, source: str, scope: Scope) -> Iterator[Any]:
+    def _iter_heredoc_parts(self, source: str, scope: Scope) -> Iterator[Any]:
         """Yield a heredoc's literal text and evaluated interpolations, in order."""
-        self.budget.spend_on(source)
+        self.budget.spend_for_size(source)
         lines = source.split("\n")[1:-2]
         if source.startswith("<<-"):
             indent = min((len(one) - len(one.lstrip()) for one in lines if one.strip()), default=0)
@@ -253,9 +256,9 @@ class Evaluator:
                 name = suffix[1:]
             if isinstance(value, Namespace):
                 value = value.get(name)
-            elif isinstance(value, Unknown) and value == Unknown.at(value.cause):
-                value = self.unresolved(value.cause + suffix)
-                self.budget.spend_on(value)
+            elif isinstance(value, Unknown) and value == Unknown.for_reference(value.cause):
+                value = self.resolve_missing_ref(value.cause + suffix)
+                self.budget.spend_for_size(value)
             elif isinstance(require_known(value), dict) and name in value:
                 value = value[name]
             elif isinstance(value, list) and name.isdecimal() and to_number(name) < len(value):
@@ -277,7 +280,7 @@ class Evaluator:
             scope,
         )
 
-    def _call(self, parts: list[Node], scope: Scope) -> Any:
+    def _evaluate_function_call(self, parts: list[Node], scope: Scope) -> Any:
         name = "::".join(source_text(part) for part in parts if part.data == "identifier")
         nodes = children(parts[-1])
         if name in {"try", "can"}:
@@ -298,7 +301,7 @@ class Evaluator:
             arguments[-1:] = [value for _, value in get_collection_items(arguments[-1])]
         return functions.call_function(name, arguments, self.budget)
 
-    def _loop(self, parts: list[Node], scope: Scope) -> Iterator[Scope]:
+    def _iter_loop_scopes(self, parts: list[Node], scope: Scope) -> Iterator[Scope]:
         """Yield the variables of each ``for`` iteration that satisfies the ``if`` clause."""
         *variables, collection = children(parts[0])
         names = [source_text(variable) for variable in variables]
@@ -314,7 +317,7 @@ class Evaluator:
         self, parts: list[Node], scope: Scope, *, grouped: bool
     ) -> dict[str, Any]:
         result: dict[str, Any] = {}
-        for inner in self._loop(parts, scope):
+        for inner in self._iter_loop_scopes(parts, scope):
             key, value = to_string(self._evaluate(parts[1], inner)), self._evaluate(parts[2], inner)
             if grouped:
                 result.setdefault(key, []).append(value)

@@ -36,18 +36,18 @@ def call_function(name: str, arguments: list[Any], budget: EvaluationBudget) -> 
     if name not in _FUNCTIONS:
         raise Unresolved(f"the function {name}()")
     if name not in _CONSTANT_TIME:
-        budget.spend_on(arguments)
+        budget.spend_for_size(arguments)
     try:
         result = _FUNCTIONS[name](*arguments)
     except (TypeError, ValueError, LookupError, AttributeError, ArithmeticError):
         raise Unresolved(f"this use of {name}()") from None
     if name not in _CONSTANT_TIME:
-        budget.spend_on(result)
+        budget.spend_for_size(result)
     return result
 
 
 def values_equal(left: Any, right: Any) -> bool:
-    """Return whether two Terraform values are equal; raise ``Unresolved`` for two collections."""
+    """Compare two Terraform values. Comparing two collections raises ``Unresolved``."""
     if isinstance(require_known(left), list | dict) & isinstance(require_known(right), list | dict):
         # Terraform also compares their types (list or tuple), which are not tracked here.
         raise Unresolved("a comparison of two collections")
@@ -132,8 +132,8 @@ def _allow_null_argument(convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
     return lambda value: None if value is None else convert(value)
 
 
-def _map_case(text: str, convert: Callable[[str], str]) -> str:
-    """Change case letter by letter, as Go does: ß stays ß."""
+def _convert_case(text: str, convert: Callable[[str], str]) -> str:
+    """Change a string's case letter by letter, as Terraform does, so that ß stays ß."""
     return "".join(new if len(new := convert(old)) == 1 else old for old in text)
 
 
@@ -174,7 +174,7 @@ _FUNCTIONS: dict[str, Callable[..., Any]] = {
     "keys": lambda mapping: [key for key, _ in get_collection_items(mapping)],
     "length": lambda value: len(require_known(value)),
     "lookup": _lookup,
-    "lower": _with_string_arguments(lambda text: _map_case(text, str.lower)),
+    "lower": _with_string_arguments(lambda text: _convert_case(text, str.lower)),
     "max": lambda *values: max(map(to_number, values)),
     "merge": lambda *maps: {
         key: value for one in maps for key, value in (require_known(one) or {}).items()
@@ -196,7 +196,7 @@ _FUNCTIONS: dict[str, Callable[..., Any]] = {
     "trimprefix": _with_string_arguments(str.removeprefix),
     "trimspace": _with_string_arguments(str.strip),
     "trimsuffix": _with_string_arguments(str.removesuffix),
-    "upper": _with_string_arguments(lambda text: _map_case(text, str.upper)),
+    "upper": _with_string_arguments(lambda text: _convert_case(text, str.upper)),
     "urlencode": _with_string_arguments(quote_plus),
     "values": lambda mapping: [value for _, value in get_collection_items(mapping)],
     "zipmap": lambda keys, values: dict(

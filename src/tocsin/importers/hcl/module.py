@@ -9,7 +9,7 @@ from typing import Any
 
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.hcl.expressions import Evaluator, Scope
-from tocsin.importers.hcl.syntax import Block, bare_name, parse_expression
+from tocsin.importers.hcl.syntax import Block, as_identifier, parse_expression
 from tocsin.importers.hcl.values import (
     EvaluationError,
     Namespace,
@@ -53,7 +53,7 @@ class Module:
             if block.type == "locals":
                 for name, node in block.attributes.items():
                     self._register_definition(
-                        f"local.{name}", partial(self._evaluator.value, node, {})
+                        f"local.{name}", partial(self._evaluator.evaluate, node, {})
                     )
             elif block.type == "variable" and block.labels:
                 self._register_definition(
@@ -79,10 +79,10 @@ class Module:
             argument = "count" if "count" in block.attributes else "for_each"
             raise Untranslatable(f"{argument} depends on {make_placeholder(str(error))}") from None
 
-    def values(self, instance: ResourceInstance) -> dict[str, Any]:
+    def evaluate_arguments(self, instance: ResourceInstance) -> dict[str, Any]:
         """Evaluate a resource instance's arguments, with placeholders for unknown values."""
-        body = self._body(instance.block, instance.scope)
-        self._evaluator.budget.spend_on(body)
+        body = self._evaluate_block(instance.block, instance.scope)
+        self._evaluator.budget.spend_for_size(body)
         return {name: _replace_unknown_values(value, name) for name, value in body.items()}
 
     def _register_definition(self, address: str, compute: Callable[[], Any]) -> None:
@@ -96,7 +96,7 @@ class Module:
     def _resolve(self, address: str) -> Any:
         compute = self._definitions.get(address)
         if compute is None or (address in self._overrides and not address.startswith("var.")):
-            return self._evaluator.unresolved(address)
+            return self._evaluator.resolve_missing_ref(address)
         if address not in self._cache:
             self._cache[address] = Unknown(f"{address}, which refers to itself")
             try:
@@ -109,20 +109,24 @@ class Module:
         address = f"var.{block.labels[0]}"
         constraint = block.attributes.get("type")
         node = self._tfvars.get(block.labels[0], block.attributes.get("default"))
-        value = Unknown.at(address) if node is None else self._evaluator.value(node, {})
+        value = (
+            Unknown.for_reference(address) if node is None else self._evaluator.evaluate(node, {})
+        )
         if (text := self._overrides.get(address)) is not None:
             if constraint is None:
                 verbatim = not isinstance(value, list | dict | int | float)
             else:
-                verbatim = bare_name(constraint) in {"string", "number", "bool"}
+                verbatim = as_identifier(constraint) in {"string", "number", "bool"}
             node = None if verbatim else parse_expression(text)
-            value = text if node is None else self._evaluator.value(node, {})
+            value = text if node is None else self._evaluator.evaluate(node, {})
         elif block.labels[0] in self._ambiguous:
-            return Unknown.at(address)
+            return Unknown.for_reference(address)
         elif node is not None and block.labels[0] not in self._tfvars:
             self.defaults_used.append(address)
         try:
-            return value if constraint is None else self._evaluator.convert(value, constraint)
+            return (
+                value if constraint is None else self._evaluator.convert_to_type(value, constraint)
+            )
         except (EvaluationError, TypeError, ValueError, AttributeError, IndexError):
             return Unknown(f"{address}, whose value cannot be converted to its type")
 
@@ -136,35 +140,35 @@ class Module:
     def _evaluate_attribute(self, instance: ResourceInstance, name: str) -> Any:
         address = f"{instance.address}.{name}"
         if (node := instance.block.attributes.get(name)) is not None:
-            self._definitions[address] = partial(self._evaluator.value, node, instance.scope)
+            self._definitions[address] = partial(self._evaluator.evaluate, node, instance.scope)
         value = self._resolve(address)
         # The provider may compute a null argument. An unknown name still identifies its resource.
         if value is None or (name == "name" and isinstance(value, Unknown)):
-            return Unknown.at(address)
+            return Unknown.for_reference(address)
         return value
 
     def _expand_instances(self, block: Block) -> list[ResourceInstance]:
         address = ".".join(block.labels)
         scopes: dict[int | str, Scope]
         if (node := block.attributes.get("count")) is not None:
-            count = to_number(self._evaluator.value(node, {}))
+            count = to_number(self._evaluator.evaluate(node, {}))
             if not isinstance(count, int) or not 0 <= count <= MAX_COUNT:
                 raise Unresolved(f"{count}, which is not a whole number from 0 to {MAX_COUNT:,}")
             scopes = {index: {"count": {"index": index}} for index in range(count)}
         elif (node := block.attributes.get("for_each")) is not None:
             scopes = {
                 to_string(key): {"each": {"key": key, "value": value}}
-                for key, value in get_collection_items(self._evaluator.value(node, {}))
+                for key, value in get_collection_items(self._evaluator.evaluate(node, {}))
             }
         else:
             return [ResourceInstance(address, None, block, {})]
-        self._evaluator.budget.spend_on([[address, key] for key in scopes])
+        self._evaluator.budget.spend_for_size([[address, key] for key in scopes])
         return [
             ResourceInstance(f"{address}[{json.dumps(key)}]", key, block, scope)
             for key, scope in scopes.items()
         ]
 
-    def _body(self, block: Block, scope: Scope) -> dict[str, Any]:
+    def _evaluate_block(self, block: Block, scope: Scope) -> dict[str, Any]:
         self._evaluator.budget.spend(1 + len(block.blocks))
         nested: dict[str, list[Any]] = {}
         for child in block.blocks:
@@ -173,9 +177,9 @@ class Module:
                     self._expand_dynamic_block(child, scope)
                 )
             else:
-                nested.setdefault(child.type, []).append(self._body(child, scope))
+                nested.setdefault(child.type, []).append(self._evaluate_block(child, scope))
         return nested | {
-            name: self._evaluator.value(node, scope)
+            name: self._evaluator.evaluate(node, scope)
             for name, node in block.attributes.items()
             if name not in _META_ARGUMENTS
         }
@@ -184,13 +188,15 @@ class Module:
         if "for_each" not in block.attributes or not block.blocks:
             return [Unknown("a dynamic block without for_each and content")]
         iterator = block.attributes.get("iterator")
-        name = (None if iterator is None else bare_name(iterator)) or block.labels[0]
+        name = (None if iterator is None else as_identifier(iterator)) or block.labels[0]
         try:
-            pairs = get_collection_items(self._evaluator.value(block.attributes["for_each"], scope))
+            pairs = get_collection_items(
+                self._evaluator.evaluate(block.attributes["for_each"], scope)
+            )
         except (Unresolved, EvaluationError) as error:
             return [Unknown(str(error))]
         return [
-            self._body(block.blocks[0], {**scope, name: {"key": key, "value": value}})
+            self._evaluate_block(block.blocks[0], {**scope, name: {"key": key, "value": value}})
             for key, value in pairs
         ]
 

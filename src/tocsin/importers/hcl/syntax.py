@@ -17,7 +17,7 @@ from tocsin.importers.errors import InvalidFile
 Node: TypeAlias = Tree[Token]
 
 MAX_SOURCE_LENGTH = 1024 * 1024
-"""The parse tree needs several hundred times as much memory as its source."""
+"""The size limit of Terraform source; its parse tree takes several hundred times the memory."""
 
 MAX_SYNTAX_ERRORS = 20
 
@@ -43,7 +43,7 @@ class Block:
 
 
 def parse_file(text: str) -> tuple[Block, list[tuple[str, str]]]:
-    """Parse Terraform source into a root block, plus the header and error of each bad block.
+    """Parse Terraform source; return the root block and the errors of unparsable blocks.
 
     Unparsable blocks are skipped, because python-hcl2 rejects a few valid constructs. Raises
     ``InvalidFile`` if the source is too large or an error cannot be confined to a block.
@@ -59,7 +59,7 @@ def parse_file(text: str) -> tuple[Block, list[tuple[str, str]]]:
     root = Block()
     errors: list[tuple[str, str]] = []
     start = 0
-    while (position := _parse_into(root, text, start, len(text))) is not None:
+    while (position := _parse_into_block(root, text, start, len(text))) is not None:
         line = text.count("\n", 0, position) + 1
         excerpt = text[position : position + 30].partition("\n")[0]
         near = repr(excerpt) if excerpt else "the end of the line"
@@ -68,7 +68,7 @@ def parse_file(text: str) -> tuple[Block, list[tuple[str, str]]]:
         if (
             index < 0
             or len(errors) == MAX_SYNTAX_ERRORS
-            or _parse_into(root, text, start, starts[index]) is not None
+            or _parse_into_block(root, text, start, starts[index]) is not None
         ):
             raise InvalidFile(message, hint="If it is valid, import 'terraform show -json'.")
         errors.append((headers[index][0].strip(), message))
@@ -91,17 +91,17 @@ def _choose_grammar_cache() -> None:
             hcl2.parser.PARSER_FILE = directory / "hcl2-grammar.bin"
 
 
-def _parse_into(root: Block, text: str, start: int, end: int) -> int | None:
-    """Add part of a file to ``root``; return the position of a syntax error, if any."""
+def _parse_into_block(root: Block, text: str, start: int, end: int) -> int | None:
+    """Parse ``text[start:end]`` into the block ``root``; return the offset of any syntax error."""
     try:
         tree = hcl2.parses_to_tree(text[start:end])
     except UnexpectedInput as error:
         return start + max(0, getattr(error, "pos_in_stream", 0) or 0)
-    _add_body(root, children(tree)[0])
+    _fill_block(root, children(tree)[0])
     return None
 
 
-def _add_body(block: Block, body: Node) -> Block:
+def _fill_block(block: Block, body: Node) -> Block:
     for item in children(body):
         *header, content = children(item)
         name, *labels = (source_text(part).strip('"') for part in header)
@@ -109,7 +109,7 @@ def _add_body(block: Block, body: Node) -> Block:
             if block.attributes.setdefault(name, content) != content:
                 block.conflicts.add(name)
         else:
-            block.blocks.append(_add_body(Block(name, tuple(labels)), content))
+            block.blocks.append(_fill_block(Block(name, tuple(labels)), content))
     return block
 
 
@@ -117,7 +117,7 @@ def _add_body(block: Block, body: Node) -> Block:
 def parse_expression(text: str) -> Node | None:
     """Parse a single expression; return ``None`` if it is invalid."""
     root, source = Block(), f"value = ({text})"
-    _parse_into(root, source, 0, len(source))
+    _parse_into_block(root, source, 0, len(source))
     return root.attributes.get("value")
 
 
@@ -140,8 +140,8 @@ def source_text(node: Node) -> str:
     return "".join(node.scan_values(lambda _: True))
 
 
-def bare_name(node: Node) -> str | None:
-    """Return the name if the expression is a single word without parentheses."""
+def as_identifier(node: Node) -> str | None:
+    """Return an expression's text if it is a bare identifier, or else ``None``."""
     while node.data in {"expr_term", "object_elem_key"} and len(node.children) == 1:
         (node,) = children(node)
     return source_text(node) if node.data in {"identifier", "keyword", "literal_value"} else None

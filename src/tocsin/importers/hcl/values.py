@@ -10,7 +10,7 @@ from tocsin.importers.references import make_placeholder
 
 MAX_STRING_LENGTH = 1024 * 1024
 MAX_STEPS = 2_000_000
-"""A step is one expression, one element of a collection or 32 characters of a string."""
+"""The limit on evaluation work. A step is an expression, an element or 32 characters."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,12 +20,12 @@ class Unknown:
     cause: str
     """The unresolved reference, or a description of what cannot be evaluated."""
     text: str | None = None
-    """The string with reference markers, if inserting their values is all that remains."""
+    """The string with a placeholder for each unresolved reference, if the rest is known."""
     base64: bool = False
     """Whether the value is the base64 encoding of ``text``."""
 
     @classmethod
-    def at(cls, address: str) -> "Unknown":
+    def for_reference(cls, address: str) -> "Unknown":
         """Create the unknown value for an unresolved reference such as ``var.token``."""
         return cls(address, make_placeholder(address))
 
@@ -65,7 +65,7 @@ class EvaluationBudget:
                 hint="Import the output of 'terraform show -json' instead.",
             )
 
-    def spend_on(self, value: Any) -> None:
+    def spend_for_size(self, value: Any) -> None:
         """Deduct evaluation steps from the budget in proportion to a value's size."""
         for part in iter_nested_values(value):
             text = part.text if isinstance(part, Unknown) else part
@@ -109,7 +109,7 @@ def to_string(value: Any) -> str:
 
 
 def to_number(value: Any) -> int | float:
-    """Convert a value to a number; raise ``Unresolved`` if Python would round or reformat it."""
+    """Convert a Terraform value to a number; raise ``Unresolved`` if precision could be lost."""
     text = to_string(value)
     if re.fullmatch(r"-?\d{1,30}(\.0+)?", text):
         return int(text.partition(".")[0])

@@ -22,15 +22,15 @@ class HttpCall:
     """The HTTP request that a curl or wget command makes, with its retry behaviour."""
 
     target: dict[str, Any]
-    """Target fields in plain text with reference markers; ``login`` is ``user:password``."""
+    """The job's target fields, with variables as placeholders; ``login`` is ``user:password``."""
     retry: dict[str, Any]
-    """The command's own retries."""
+    """The retry policy that the command's own options, such as ``--retry``, define."""
     fails_on: list[str]
     """The errors that give the command a non-zero exit status."""
     comments: tuple[str, ...] = ()
     overlap: str | None = None
     env_files: tuple[str, ...] = ()
-    """Sourced files, which may give the same variable a different value in each command."""
+    """The files that the script sources. They may give a variable a different value per command."""
     delay: str = ""
     """The argument of a ``sleep`` before the request."""
 
@@ -54,8 +54,8 @@ class HttpCall:
             ) from None
         return replace(self, target={**self.target, "timeout": limit})
 
-    def with_restarts(self, count: int, **backoff: str) -> "HttpCall":
-        """Return a copy that retries like a scheduler restarting the command ``count`` times."""
+    def with_scheduler_retries(self, count: int, **backoff: str) -> "HttpCall":
+        """Return a copy with ``count`` retries, for a scheduler that restarts failed commands."""
         if not count or not self.fails_on:
             return self
         attempts, own = min(count + 1, 100), self.retry["max_attempts"]
@@ -75,7 +75,7 @@ class HttpCall:
         )
 
     def to_job(self, schedule: dict[str, str]) -> tuple[tuple[str, ...], dict[str, Any]]:
-        """Convert the request and a schedule to notes for the user and job definition fields."""
+        """Return notes for the user, and the fields of a job that makes this request."""
         comments, fields = self.comments, schedule.get("cron", "").split()
         # With a seconds field, a fixed hour would be treated differently when the clocks change.
         if re.fullmatch(r"[1-5]?\ds?", self.delay) and len(fields) == 5 and fields[1] == "*":

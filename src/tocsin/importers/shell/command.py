@@ -30,7 +30,7 @@ _WRAPPERS = {
     "nohup": ((), 0),
     "timeout": (("-k", "-s", "--kill-after", "--signal"), 1),
 }
-"""Programs that run another one: their options that take a value, and their operand count."""
+"""For each program that runs another: its options that take a value, and its operand count."""
 
 _READERS = {"curl": read_curl, "wget": read_wget}
 _MENTIONS_CLIENT = re.compile(r"\b(?:curl|wget)\b", re.IGNORECASE)
@@ -44,7 +44,7 @@ _INSTALL_CLIENT = re.compile(
 _PROXY_VARIABLES = ("http_proxy", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY")
 
 
-def call_from_script(
+def parse_script_call(
     text: str, environment: Mapping[str, str], *, shell_options: str = "", depth: int = 0
 ) -> HttpCall | None:
     """Return the request that a script makes, or ``None`` if it runs neither curl nor wget.
@@ -52,14 +52,16 @@ def call_from_script(
     Raises ``Untranslatable`` if a job cannot replace the script.
     """
     try:
-        return _ScriptInterpreter(environment, shell_options, depth).read(parse_script(text))
+        return _ScriptInterpreter(environment, shell_options, depth).find_http_call(
+            parse_script(text)
+        )
     except Untranslatable:
         if _MENTIONS_CLIENT.search(text):
             raise
         return None
 
 
-def call_from_arguments(
+def parse_argv_call(
     words: Sequence[str], environment: Mapping[str, str], depth: int = 0
 ) -> HttpCall | None:
     """Return the HTTP request made by an argument list that runs curl or wget, or ``None``.
@@ -70,7 +72,7 @@ def call_from_arguments(
         raise Untranslatable(f"it nests more than {MAX_WRAPPERS} wrapper commands")
     program = basename(words[0]) if words else ""
     if program in SHELLS and _SHELL_OPTIONS.fullmatch(options := " ".join(words[1:-1])):
-        return call_from_script(words[-1], environment, shell_options=options, depth=depth + 1)
+        return parse_script_call(words[-1], environment, shell_options=options, depth=depth + 1)
     if program in _WRAPPERS:
         return _parse_wrapped_command(program, words[1:], environment, depth + 1)
     if program not in _READERS:
@@ -102,9 +104,9 @@ def _parse_wrapped_command(
     own, wrapped = words[: start + operands], list(words[start + operands :])
     if program == "flock" and wrapped[:1] == ["-c"]:
         wrapped.insert(0, "sh")
-    call = call_from_arguments(wrapped, environment, depth)
+    call = parse_argv_call(wrapped, environment, depth)
     if call is None and any(map(_MENTIONS_CLIENT.search, wrapped)):
-        raise _extra_command_error(wrapped[0])
+        raise _unsupported_command_error(wrapped[0])
     if call is not None and program == "flock":
         options = " ".join(own[:-1])
         skips = re.search(r"(?<!\S)(?:-[a-z]*n|--nb|--non)", options)
@@ -136,17 +138,17 @@ class _ScriptInterpreter:
         self._errexit = self._pipefail = False
         self._set_options(shell_options.split())
 
-    def read(self, commands: list[Command]) -> HttpCall | None:
+    def find_http_call(self, commands: list[Command]) -> HttpCall | None:
         for index, command in enumerate(commands):
             if command.operator not in {";", "&&"}:
                 raise Untranslatable(f"it has '{command.operator}' before the request")
             if self._apply_assignments(command):
                 continue
             words = self._expand_command(command)
-            if call := call_from_arguments(words, self._exported, self._depth):
+            if call := parse_argv_call(words, self._exported, self._depth):
                 rest = commands[index + 1 :]
                 for later in rest:
-                    self._check_logging(later)
+                    self._require_only_logging(later)
                 if words[0] != "exec" and not self._propagates_failure(rest):
                     call = replace(call, fails_on=[])
                 delay = " ".join(filter(None, [self._delay, call.delay]))
@@ -158,9 +160,9 @@ class _ScriptInterpreter:
 
     def _expand_command(self, command: Command) -> list[str]:
         for operator, file in command.redirects:
-            name = self._expander.text(file)
+            name = self._expander.expand(file)
             self._comments += check_output_files([name], errors_only=operator[0] == "2")
-        return [field for word in command.words for field in self._expander.fields(word)]
+        return [field for word in command.words for field in self._expander.expand_and_split(word)]
 
     def _apply_assignments(self, command: Command) -> bool:
         """If a command only assigns shell variables, record them and return true."""
@@ -170,7 +172,7 @@ class _ScriptInterpreter:
             return False
         for match in filter(None, matches):
             name = match[1]
-            self._variables[name] = self._expander.text(match[2])
+            self._variables[name] = self._expander.expand(match[2])
             if export or name in self._exported:
                 self._exported[name] = self._variables[name]
         return True
@@ -200,9 +202,9 @@ class _ScriptInterpreter:
         elif program == "cd":
             self._directory = arguments
         elif program not in _LOGGING and not _INSTALL_CLIENT.fullmatch(" ".join(words)):
-            raise _extra_command_error(words[0])
+            raise _unsupported_command_error(words[0])
 
-    def _check_logging(self, command: Command) -> None:
+    def _require_only_logging(self, command: Command) -> None:
         """Raise ``Untranslatable`` unless a command after the request only logs or exits."""
         if command.operator == "&":
             raise Untranslatable(
@@ -213,7 +215,7 @@ class _ScriptInterpreter:
         program = basename(first)
         allowed = _FILTERS if command.operator == "|" else {*_LOGGING, "exit", "false", "}"}
         if program not in allowed:
-            raise _extra_command_error(first)
+            raise _unsupported_command_error(first)
         if program == "jq" and any(re.match(r"-\w*e|--exit", word) for word in arguments):
             raise Untranslatable("it checks the response with jq")
         if program == "tee":
@@ -226,7 +228,7 @@ class _ScriptInterpreter:
             )
 
     def _propagates_failure(self, commands: list[Command]) -> bool:
-        """Return whether a failed request still fails the script after the remaining commands."""
+        """Return whether the script exits with an error when its HTTP request fails."""
         failed, ran, skipped_groups = True, True, 0
         for command in commands:
             words = command.words or [":"]
@@ -250,7 +252,7 @@ class _ScriptInterpreter:
         return failed
 
 
-def _extra_command_error(program: str) -> Untranslatable:
+def _unsupported_command_error(program: str) -> Untranslatable:
     if basename(program) in _READERS:
         return Untranslatable("it makes more than one request")
     if assignment := _ASSIGNMENT.fullmatch(program):

@@ -8,7 +8,7 @@ from urllib.parse import quote_plus
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.references import encode_url_part, require_resolved
 from tocsin.importers.shell.calls import HttpCall, check_output_files, extract_single_url
-from tocsin.importers.shell.options import Options, option_aliases
+from tocsin.importers.shell.options import ParsedOptions, option_aliases
 from tocsin.importers.targets import ALWAYS_VERIFIED, MAX_TIMEOUT, NETWORK_ERRORS
 
 _VALUED = option_aliases("""
@@ -83,34 +83,34 @@ _DATA = frozenset({"data", "data-ascii", "data-raw", "data-binary", "json"})
 _GLOB = re.compile(r"\[\w+-\w+(?::\d+)?\]|(?<![${])\{[^{}]*\}(?!\})")
 _FORM = "application/x-www-form-urlencoded"
 _TRANSIENT = ["timeout", "408", "429", "500", "502-504"]
-"""The errors that ``--retry`` retries."""
+"""The errors after which curl repeats a request if it has the ``--retry`` option."""
 
 
 def read_curl(words: Sequence[str]) -> HttpCall:
     """Convert curl arguments to a request; raise ``Untranslatable`` if a job cannot send it."""
-    options = Options(words, valued=_VALUED, flags=_FLAGS)
+    options = ParsedOptions(words, valued=_VALUED, flags=_FLAGS)
     if "form" in options:
         raise Untranslatable("it uploads a form (-F)")
-    url, login = extract_single_url([*options.all("url"), *options.positional])
+    url, login = extract_single_url([*options.get_all("url"), *options.positional])
     if "globoff" not in options and (glob := _GLOB.search(url)):
         raise Untranslatable(f"curl expands {glob[0]} in its URL")
-    comments = check_output_files([*options.all("output"), *options.all("dump-header")])
+    comments = check_output_files([*options.get_all("output"), *options.get_all("dump-header")])
     body = _build_body(options)
     if "get" in options and body is not None:
         url, body = f"{url}{'&' if '?' in url else '?'}{body}", None
     default_method = "HEAD" if "head" in options else "GET" if body is None else "POST"
     target: dict[str, Any] = {
         "url": url,
-        "method": options.last("request") or default_method,
+        "method": options.get_last("request") or default_method,
         "headers": _build_headers(options, has_body=body is not None),
-        "login": options.last("user") or login,
+        "login": options.get_last("user") or login,
     }
     if body is not None:
         target["body_text"] = body
-    target["timeout"] = _parse_seconds(options.last("max-time") or "0", "--max-time")
+    target["timeout"] = _parse_seconds(options.get_last("max-time") or "0", "--max-time")
     if "location" in options:
         target["redirects"] = min(
-            10, _parse_count(options.last("max-redirs") or "10", "--max-redirs")
+            10, _parse_count(options.get_last("max-redirs") or "10", "--max-redirs")
         )
     if "insecure" in options or "cacert" in options:
         comments.append(ALWAYS_VERIFIED)
@@ -124,15 +124,15 @@ def read_curl(words: Sequence[str]) -> HttpCall:
     )
 
 
-def _fails_on_status(options: Options) -> bool:
+def _fails_on_status(options: ParsedOptions) -> bool:
     return "fail" in options or "fail-with-body" in options
 
 
-def _build_headers(options: Options, *, has_body: bool) -> dict[str, str]:
+def _build_headers(options: ParsedOptions, *, has_body: bool) -> dict[str, str]:
     """Return the headers that curl would send; ``-H`` overrides those implied by other options."""
     headers: dict[str, str] = {}
     explicit: dict[str, str] = {}
-    for line in options.all("header"):
+    for line in options.get_all("header"):
         if line.startswith("@"):
             raise Untranslatable(f"its headers are in the file {line[1:]}")
         name, colon, value = (part.strip() for part in line.partition(":"))
@@ -144,15 +144,15 @@ def _build_headers(options: Options, *, has_body: bool) -> dict[str, str]:
             raise Untranslatable(f"it sends the header {name} twice")
         if value or not colon:
             headers[name] = value
-    for cookie in options.all("cookie"):
+    for cookie in options.get_all("cookie"):
         if "=" not in cookie:
             raise Untranslatable(f"its cookies are in the file {cookie}")
-    token, byte_range = options.last("oauth2-bearer"), options.last("range")
+    token, byte_range = options.get_last("oauth2-bearer"), options.get_last("range")
     json_type = "application/json" if "json" in options else None
     implied = {
-        "User-Agent": options.last("user-agent"),
-        "Referer": (options.last("referer") or "").removesuffix(";auto"),
-        "Cookie": ";".join(options.all("cookie")),
+        "User-Agent": options.get_last("user-agent"),
+        "Referer": (options.get_last("referer") or "").removesuffix(";auto"),
+        "Cookie": ";".join(options.get_all("cookie")),
         "Range": byte_range and f"bytes={byte_range}",
         "Authorization": token and f"Bearer {token}",
         "Accept": json_type,
@@ -163,7 +163,7 @@ def _build_headers(options: Options, *, has_body: bool) -> dict[str, str]:
     }
 
 
-def _build_body(options: Options) -> str | None:
+def _build_body(options: ParsedOptions) -> str | None:
     body = None
     for option, value in options.in_order:
         if option in _DATA and value.startswith("@") and option != "data-raw":
@@ -185,8 +185,8 @@ def _urlencode(value: str, *, in_url: bool) -> str:
     return (f"{name}=" if name else "") + encode_url_part(content, quote_plus)
 
 
-def _convert_retry_options(options: Options) -> dict[str, Any]:
-    count = _parse_count(options.last("retry") or "0", "--retry")
+def _convert_retry_options(options: ParsedOptions) -> dict[str, Any]:
+    count = _parse_count(options.get_last("retry") or "0", "--retry")
     if not count:
         return {"max_attempts": 1}
     on = list(_TRANSIENT)
@@ -195,7 +195,7 @@ def _convert_retry_options(options: Options) -> dict[str, Any]:
     if "retry-all-errors" in options:
         on = NETWORK_ERRORS + (["4xx", "5xx"] if _fails_on_status(options) else _TRANSIENT[1:])
     retry: dict[str, Any] = {"max_attempts": min(100, count + 1), "on": on}
-    delay = options.last("retry-delay")
+    delay = options.get_last("retry-delay")
     if delay and delay != "0":
         retry |= {"initial": _parse_seconds(delay, "--retry-delay"), "factor": 1}
     return retry

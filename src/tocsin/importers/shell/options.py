@@ -7,7 +7,7 @@ from tocsin.importers.errors import Untranslatable
 from tocsin.importers.references import require_resolved
 
 
-class Options:
+class ParsedOptions:
     """The options and positional arguments of a command line."""
 
     def __init__(
@@ -38,19 +38,19 @@ class Options:
     def __contains__(self, name: str) -> bool:
         return name in self.values
 
-    def all(self, name: str) -> list[str]:
+    def get_all(self, name: str) -> list[str]:
         """Return all values of an option, in order."""
         return self.values.get(name, [])
 
-    def last(self, name: str) -> str | None:
+    def get_last(self, name: str) -> str | None:
         """Return the last value of an option, or ``None`` if it is absent."""
-        return next(reversed(self.all(name)), None)
+        return next(reversed(self.get_all(name)), None)
 
     def _parse_long_option(self, word: str, remaining: deque[str]) -> None:
         name, equals, value = word.partition("=")
         if name in self._valued:
             self._record_option(
-                self._valued[name], value if equals else self._next(f"--{name}", remaining)
+                self._valued[name], value if equals else self._pop_value(f"--{name}", remaining)
             )
         elif name in self._flags:
             self._record_option(self._flags[name], "")
@@ -65,7 +65,7 @@ class Options:
             if letter in self._valued:
                 rest = word[at + 1 :]
                 self._record_option(
-                    self._valued[letter], rest or self._next(f"-{letter}", remaining)
+                    self._valued[letter], rest or self._pop_value(f"-{letter}", remaining)
                 )
                 return
             if letter not in self._flags:
@@ -77,7 +77,7 @@ class Options:
         self.values.setdefault(name, []).append(value)
         self.in_order.append((name, value))
 
-    def _next(self, option: str, remaining: deque[str]) -> str:
+    def _pop_value(self, option: str, remaining: deque[str]) -> str:
         if not remaining:
             raise Untranslatable(f"{option} has no value")
         return remaining.popleft()

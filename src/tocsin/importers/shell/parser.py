@@ -8,7 +8,7 @@ from tocsin.importers.errors import Untranslatable
 from tocsin.importers.references import COMPUTED, make_placeholder
 
 MAX_SCRIPT_LENGTH = 128 * 1024
-"""Applies before and after expansion. It is Linux's limit for one argument."""
+"""The maximum length of a script, before and after expansion; Linux's limit for one argument."""
 
 _EXPANSION = r"\$\(\([^()]*+\)\)|\$\([^()]*+\)|`[^`]*+`|\$\{[^{}]*+\}|\$[A-Za-z_]\w*+|\$[\d?$!#@*-]"
 _DOLLAR = r"\$(?![({])"
@@ -35,15 +35,15 @@ class Command:
     """A simple shell command, with its unexpanded words and output redirections."""
 
     operator: str
-    """What connects it to the previous command: ``;``, ``&&``, ``||``, ``|`` or ``&``."""
+    """The shell operator before this command: ``;``, ``&&``, ``||``, ``|`` or ``&``."""
     words: list[str] = field(default_factory=list)
     redirects: list[tuple[str, str]] = field(default_factory=list)
-    """Output redirections, as operator and file."""
+    """The command's output redirections, each as its operator and file name."""
 
 
 def parse_script(text: str) -> list[Command]:
     """Return the commands of a script; raises ``Untranslatable`` for unsupported syntax."""
-    check_length(len(text))
+    check_script_length(len(text))
     commands = [Command(";")]
     redirect, position = "", 0
     while position < len(text):
@@ -72,7 +72,7 @@ def parse_script(text: str) -> list[Command]:
     return commands
 
 
-def check_length(length: int) -> None:
+def check_script_length(length: int) -> None:
     """Raise ``Untranslatable`` if a script or its expansion is too long."""
     if length > MAX_SCRIPT_LENGTH:
         raise Untranslatable(f"its command expands to more than {MAX_SCRIPT_LENGTH:,} characters")
@@ -85,11 +85,11 @@ class WordExpander:
         self._variables = variables
         self._length = 0
 
-    def text(self, word: str) -> str:
+    def expand(self, word: str) -> str:
         """Expand a word without field splitting, as in an assignment."""
         return "".join(value for value, _ in self._expand_word_parts(word))
 
-    def fields(self, word: str) -> list[str]:
+    def expand_and_split(self, word: str) -> list[str]:
         """Expand a word into arguments, splitting unquoted variables at white space."""
         fields: list[list[str]] = [[]]
         for value, split in self._expand_word_parts(word):
@@ -127,5 +127,5 @@ class WordExpander:
         else:
             raise Untranslatable(f"it computes {part[:60]} on each run")
         self._length += len(value)
-        check_length(self._length)
+        check_script_length(self._length)
         return value

@@ -32,7 +32,7 @@ class JobDeclaration:
     function: Callable[..., Any]
     fields: JobFields
 
-    def rewrap(self, wrapper: Callable[..., Any]) -> None:
+    def replace_function(self, wrapper: Callable[..., Any]) -> None:
         """Replace the function with the wrapper that an outer ``@monitored`` decorator created."""
         self.function = wrapper
 
@@ -81,7 +81,7 @@ def scheduled(name: str | None = None, **job: Unpack[JobFields]) -> Callable[[F]
         declared[chosen] = JobDeclaration(function=function, fields=job)
         with suppress(AttributeError):  # A bound method has no attributes of its own.
             hooks = getattr(function, REWRAP_HOOKS, ())
-            setattr(function, REWRAP_HOOKS, (*hooks, declared[chosen].rewrap))
+            setattr(function, REWRAP_HOOKS, (*hooks, declared[chosen].replace_function))
         return function
 
     return declare
@@ -118,16 +118,16 @@ class Program:
         digest = sha256(json.dumps(sorted(self.jobs.items()), default=str).encode()).hexdigest()
         self._release = f"release:{name}/{digest[:12]}"
         self.capabilities = frozenset(
-            [self._release, *map(self.capability, self.jobs)] if self.jobs else ()
+            [self._release, *map(self.job_capability, self.jobs)] if self.jobs else ()
         )
         """What the node publishes: its jobs, and a hash of their definitions."""
 
-    def capability(self, job: str) -> str:
+    def job_capability(self, job: str) -> str:
         """Return the capability string that nodes advertise if they can run a declared job."""
         return function_capability(f"{self.name}/{job}")
 
     def is_other_release(self, capabilities: frozenset[str] | None) -> bool:
-        """Whether a node's capabilities suggest that it runs another version of this program."""
+        """Whether a node with these capabilities may run another version of this program."""
         return capabilities is None or any(
             one.startswith(f"release:{self.name}/") and one != self._release for one in capabilities
         )

@@ -1,4 +1,4 @@
-"""The executor of ``function`` targets."""
+"""Execution of jobs whose target is a Python function in the program that embeds the node."""
 
 import asyncio
 import inspect
@@ -16,7 +16,7 @@ from typing_extensions import override
 
 from tocsin.client import Received
 from tocsin.delivery.compose import RequestComposer, signed_headers
-from tocsin.delivery.deliver import classify_status, retry_after
+from tocsin.delivery.deliver import classify_status, parse_retry_after
 from tocsin.delivery.executors.base import Executor, Outcome
 from tocsin.delivery.signing import CannotSign, SignerCache
 from tocsin.domain.access import DEFAULT_NAMESPACE
@@ -27,7 +27,7 @@ from tocsin.domain.secret_mask import Mask
 from tocsin.domain.targets.function import ORIGIN, FunctionTarget
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.node.embedded.declared import Program
-from tocsin.node.embedded.invoke import FunctionError, Invoker
+from tocsin.node.embedded.invoke import FunctionError, FunctionInvoker
 from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import Claim
 
@@ -39,7 +39,7 @@ MAX_TRACEBACK = 8_000
 
 
 class FunctionExecutor(Executor):
-    """Runs a program's functions and routes. An attempt lasts until the function returns."""
+    """Runs an embedding program's functions and routes; an attempt ends when they return."""
 
     kind = FunctionTarget.kind
 
@@ -48,7 +48,7 @@ class FunctionExecutor(Executor):
         vault: Vault,
         *,
         program: Program,
-        invoker: Invoker,
+        invoker: FunctionInvoker,
         now: Callable[[], Millis],
         excerpt: int,
         wait_for_others: Callable[[Job], Awaitable[None]],
@@ -69,7 +69,7 @@ class FunctionExecutor(Executor):
         runs = self._running.setdefault(job_id, {})
         # After a lost lease this node may claim an execution that it is still running.
         if execution_id not in runs:
-            runs[execution_id] = asyncio.create_task(self._run(claim, [*runs.values()]))
+            runs[execution_id] = asyncio.create_task(self._run_function(claim, [*runs.values()]))
             runs[execution_id].add_done_callback(
                 lambda _: self._remove_finished_run(job_id, execution_id)
             )
@@ -86,12 +86,12 @@ class FunctionExecutor(Executor):
         if not self._running[job_id]:
             del self._running[job_id]
 
-    def runs(self) -> Json:
+    def running_executions(self) -> Json:
         """Return the ids of the executions whose functions have not returned, by job id."""
         return {job_id: [*runs] for job_id, runs in self._running.items()}
 
     async def drain(self) -> None:
-        """Wait until all uninterruptible functions have finished and no run is waiting to start."""
+        """Wait until no function is waiting to start, and those that cannot be cancelled end."""
         while True:
             await asyncio.sleep(0.05)  # First, so that a run that was just created is counted.
             if not self._waiting and not self._invoker.uninterruptible:
@@ -102,8 +102,8 @@ class FunctionExecutor(Executor):
         while self._running:
             await asyncio.wait([run for runs in self._running.values() for run in runs.values()])
 
-    async def _run(self, claim: Claim, earlier: list[asyncio.Task[Outcome]]) -> Outcome:
-        execution, target = claim.execution, self._target(claim)
+    async def _run_function(self, claim: Claim, earlier: list[asyncio.Task[Outcome]]) -> Outcome:
+        execution, target = claim.execution, self._function_target(claim)
         if claim.job.spec.overlap is not Overlap.ALLOW:
             self._waiting.add(execution.id)
             try:
@@ -116,12 +116,12 @@ class FunctionExecutor(Executor):
             error = f"only jobs of the namespace {DEFAULT_NAMESPACE} may run functions"
             return Outcome(error_kind=ErrorKind.BLOCKED, error=error, started=False)
         compiled = self._composer.compile(claim.job, target.request)
-        url, headers, body, mask = self._composer.fill(compiled, execution)
+        url, headers, body, mask = self._composer.render(compiled, execution)
         mask = mask or Mask(())
         function = self._program.functions.get(target.function)
         try:
             if target.path and self._program.app is not None:
-                signer = self._signers.of(execution.namespace, target.request.signing, self._now())
+                signer = self._signers.get(execution.namespace, target.request.signing, self._now())
                 own = signed_headers(execution, body, signer, self._now()).splitlines()
                 pairs = [*headers, *(line.partition(": ")[::2] for line in own)]
                 encoded = [(name.encode(), value.encode()) for name, value in pairs]
@@ -141,8 +141,8 @@ class FunctionExecutor(Executor):
             return _exception_outcome(claim, raised.error, mask)
         return Outcome()
 
-    def _target(self, claim: Claim) -> FunctionTarget:
-        """Return the claim's target, converting the URL that version 0.1.0 stored."""
+    def _function_target(self, claim: Claim) -> FunctionTarget:
+        """Return the function that a claimed job calls. Version 0.1.0 stored it as a URL."""
         target = claim.job.spec.target
         if isinstance(target, FunctionTarget):
             return target
@@ -160,7 +160,7 @@ class FunctionExecutor(Executor):
             error=error,
             http_status=response.status_code,
             response=ResponseExcerpt(excerpt=mask(text, truncated=truncated), truncated=truncated),
-            retry_after=retry_after(response.headers.get("retry-after", ""), self._now()),
+            retry_after=parse_retry_after(response.headers.get("retry-after", ""), self._now()),
         )
 
 
@@ -173,7 +173,7 @@ def _bind_call_argument(
     call = Received(
         id=execution.id,
         job=execution.job_name,
-        fire_time=datetime.fromtimestamp(execution.period / 1_000, UTC),
+        fire_time=datetime.fromtimestamp(execution.logical_time / 1_000, UTC),
         attempt=len(execution.attempts) + 1,
         body=body,
     )

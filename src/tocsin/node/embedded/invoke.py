@@ -21,7 +21,7 @@ class FunctionError(Exception):
         self.error = error
 
 
-class Invoker:
+class FunctionInvoker:
     """Runs scheduled functions outside the engine's event loop.
 
     Create it on the host program's event loop, and call ``run`` from the engine's.
@@ -37,7 +37,7 @@ class Invoker:
         self._released: Future[None] = Future()
         self._released.set_running_or_notify_cancel()
 
-    def release(self) -> None:
+    def allow_functions(self) -> None:
         """Allow scheduled functions to start, once the node's API clients have been created."""
         self._released.set_result(None)
 

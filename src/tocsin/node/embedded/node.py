@@ -25,7 +25,7 @@ from tocsin.domain import errors
 from tocsin.domain.access import DEFAULT_NAMESPACE
 from tocsin.node import databases
 from tocsin.node.embedded.declared import Program
-from tocsin.node.embedded.invoke import Invoker, in_function
+from tocsin.node.embedded.invoke import FunctionInvoker, in_function
 from tocsin.node.embedded.logs import forward_to_logging
 from tocsin.node.embedded.runtime import running_node
 from tocsin.node.settings import Settings
@@ -90,7 +90,7 @@ class Node:
             stack.enter_context(disable_batch_tuning())
             # The clients are closed last: functions may use them while the node stops.
             clients = await stack.enter_async_context(AsyncExitStack())
-            invoker = Invoker(settings.max_in_flight)
+            invoker = FunctionInvoker(settings.max_in_flight)
             # The engine has its own event loop, so that a blocked program cannot cost it its lease.
             engine = _LoopThread("tocsin-engine", running_node(settings, program, invoker))
             stack.push_async_callback(lambda: asyncio.wrap_future(engine.stop()))
@@ -109,7 +109,7 @@ class Node:
             except errors.TocsinError as error:
                 raise TocsinError(f"the node cannot start: {error}") from error
             finally:
-                invoker.release()
+                invoker.allow_functions()
             self._stack = stack.pop_all()
         return self
 
@@ -197,8 +197,8 @@ def _is_gunicorn_preload() -> bool:
     )
 
 
-def _parse_settings(given: Mapping[str, Any]) -> Settings:
-    for name in given:
+def _parse_settings(values: Mapping[str, Any]) -> Settings:
+    for name in values:
         if name == "processes" or name.startswith("log_"):
             raise TypeError(f"{name} is left to the program; the node's logger is `tocsin`")
         if name not in Settings.model_fields:
@@ -206,7 +206,7 @@ def _parse_settings(given: Mapping[str, Any]) -> Settings:
             hint = f"did you mean {near[0]}?" if near else "`tocsin serve --help` lists them"
             raise TypeError(f"{name} is not a setting; {hint}")
     try:
-        return Settings(**{name: _setting_value(value) for name, value in given.items()})
+        return Settings(**{name: _setting_value(value) for name, value in values.items()})
     except ValidationError as error:
         problems = [
             ": ".join([*map(str, one["loc"]), one["msg"].removeprefix("Value error, ")])

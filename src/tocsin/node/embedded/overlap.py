@@ -35,14 +35,14 @@ async def wait_for_other_workers(
                 for node in await store.nodes()
                 if node.incarnation != incarnation()
                 and node.lease_until >= now()
-                and job.spec.target.capability in (node.capabilities or ())
+                and job.spec.target.required_capability in (node.capabilities or ())
             ]
-            if not workers or not await _may_be_running(store, workers, job):
+            if not workers or not await _may_be_running_job(store, workers, job):
                 return
         await asyncio.sleep(POLL)
 
 
-async def _may_be_running(store: Store, workers: list[Node], job: Job) -> bool:
+async def _may_be_running_job(store: Store, workers: list[Node], job: Job) -> bool:
     for worker in workers:
         match worker.load.get(RUNS) if isinstance(worker.load, dict) else None:
             case {job.id: [*execution_ids]}:

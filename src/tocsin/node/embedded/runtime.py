@@ -16,23 +16,22 @@ from starlette.datastructures import Headers
 from starlette.responses import Response
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from tocsin.api.server.server import Config, Server
 from tocsin.client import AsyncClient
 from tocsin.client.receive import own_keys
 from tocsin.domain.access import DEFAULT_NAMESPACE
-from tocsin.engine.maintenance.timekeeper import create_store_clock
+from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases
 from tocsin.node.embedded.declared import Program
 from tocsin.node.embedded.executor import FunctionExecutor
-from tocsin.node.embedded.invoke import Invoker
+from tocsin.node.embedded.invoke import FunctionInvoker
 from tocsin.node.embedded.overlap import RUNS, wait_for_other_workers
 from tocsin.node.embedded.standby import Standby
 from tocsin.node.embedded.sync import JobSync
 from tocsin.node.listening import listen, listener_url
 from tocsin.node.node import Node
-from tocsin.node.serving import KEEP_ALIVE
+from tocsin.node.serving import KEEP_ALIVE, serve_in_background
 from tocsin.node.settings import Settings
-from tocsin.services.common.facts import cluster_id
+from tocsin.services.common.store_metadata import ensure_cluster_id
 from tocsin.services.secrets.vault import Vault
 
 
@@ -48,7 +47,7 @@ class Endpoints:
 
     @asynccontextmanager
     async def client(self) -> AsyncIterator[AsyncClient]:
-        """Open a client of the private API on the current event loop."""
+        """Open a client for the node's loopback API, on the current event loop."""
         async with httpx.AsyncClient(trust_env=False, timeout=60) as http:
             yield AsyncClient(
                 self.private_url, key=self.private_key, namespace=DEFAULT_NAMESPACE, http=http
@@ -57,7 +56,7 @@ class Endpoints:
 
 @asynccontextmanager
 async def running_node(
-    settings: Settings, program: Program, invoker: Invoker
+    settings: Settings, program: Program, invoker: FunctionInvoker
 ) -> AsyncIterator[Endpoints]:
     """Run a node on the current event loop during the context, yielding once it has started."""
     allowed = ",".join([settings.egress_allow, *map(_host_and_port, program.own_urls)])
@@ -78,7 +77,9 @@ async def running_node(
         )
         await store.open()
         stack.push_async_callback(store.close)
-        cluster = await cluster_id(store, lambda: str(uuid.uuid4())) if settings.redis else None
+        cluster = (
+            await ensure_cluster_id(store, lambda: str(uuid.uuid4())) if settings.redis else None
+        )
         clock = await create_store_clock(store)
         executors: list[FunctionExecutor] = []
 
@@ -112,21 +113,26 @@ async def running_node(
         )
         own_keys.append(node.signing_keys)
         stack.callback(own_keys.remove, node.signing_keys)
+        api = _require_bearer_key(node.make_private_api(), endpoints.private_key)
         await stack.enter_async_context(
-            _serve_private_api(
-                node.private_api(), private, endpoints.private_key, settings.max_connections
+            serve_in_background(
+                api,
+                private,
+                max_connections=settings.max_connections,
+                keep_alive=KEEP_ALIVE,
+                grace=5,
             )
         )
         stack.push_async_callback(executors[0].close)
         client = await stack.enter_async_context(endpoints.client())
         firing = _run_in_background(node, public, executors[0].drain)
         if program.jobs:
-            node.engine.published[RUNS] = executors[0].runs
+            node.engine.published[RUNS] = executors[0].running_executions
             sync = JobSync(program, client, store, clock.now, node.engine.claimer.excluded_jobs)
             await sync.apply()  # Before the first claim, so that overdue fires use today's code.
             await stack.enter_async_context(firing)
             await sync.record_ownership()
-            following = asyncio.create_task(sync.follow_deploys())
+            following = asyncio.create_task(sync.sync_after_deploys())
         else:
             standby = Standby(node.engine, store, settings, clock.now)
             await standby.step()
@@ -142,29 +148,13 @@ def _host_and_port(url: str) -> str:
     return parts.netloc + ("" if parts.port else ":443" if parts.scheme == "https" else ":80")
 
 
-@asynccontextmanager
-async def _serve_private_api(
-    api: ASGIApp, listener: socket.socket, key: str, max_connections: int
-) -> AsyncIterator[None]:
+def _require_bearer_key(api: ASGIApp, key: str) -> ASGIApp:
     async def guarded(scope: Scope, receive: Receive, send: Send) -> None:
         given = Headers(scope=scope).get("authorization", "")
         is_valid = hmac.compare_digest(given.encode(), f"Bearer {key}".encode())
         await (api if is_valid else Response(status_code=401))(scope, receive, send)
 
-    config = Config(
-        guarded,
-        ws="none",
-        lifespan="off",
-        timeout_keep_alive=KEEP_ALIVE,
-        timeout_graceful_shutdown=5,
-    )
-    server = Server(config, most=max_connections)
-    serving = asyncio.create_task(server.serve(sockets=[listener]))
-    try:
-        yield
-    finally:
-        server.end()
-        await serving
+    return guarded
 
 
 @asynccontextmanager

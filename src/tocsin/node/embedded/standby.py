@@ -43,17 +43,17 @@ class Standby:
         engine.published["standby"] = lambda: self._digest
 
     async def step(self) -> None:
-        """Suspend the engine if another node takes precedence, and resume it otherwise.
+        """Suspend this node's engine while it must yield to another node, and resume it after.
 
         Raises ``StoreError`` if the node list cannot be read.
         """
-        suspended = any(map(self._has_precedence, await self._store.nodes()))
+        suspended = any(map(self._must_yield_to, await self._store.nodes()))
         if suspended == self._suspended:
             return
         if suspended:
-            self._engine.follow()
+            self._engine.become_follower()
         else:
-            await self._engine.lead()
+            await self._engine.become_leader()
         self._suspended = suspended
         log.info("standby.started" if suspended else "standby.ended")
 
@@ -64,7 +64,7 @@ class Standby:
             with suppress(StoreError):
                 await self.step()
 
-    def _has_precedence(self, node: Node) -> bool:
+    def _must_yield_to(self, node: Node) -> bool:
         digest = node.load.get("standby") if isinstance(node.load, dict) else None
         # Workers of an application that declares nothing have equal settings, and share the work.
         return node.lease_until >= self._now() and (

@@ -51,12 +51,12 @@ class JobSync:
                 if job.id != owned.get(name):
                     self._require_same_target(job, definition["target"])
                 self._ids[name] = job.id
-            await self._put(name, definition)
+            await self._put_job(name, definition)
         self._excluded_jobs.intersection_update(owned.values())
         for name in owned.keys() - self._program.jobs.keys():
             # Its target may need no capability: a route's URL, or what version 0.1.0 stored.
             self._excluded_jobs.add(owned[name])
-            capability = self._program.capability(name)
+            capability = self._program.job_capability(name)
             if not any(
                 one.capabilities is None or capability in one.capabilities for one in others
             ):
@@ -67,17 +67,17 @@ class JobSync:
                 self._excluded_jobs.discard(owned[name])
 
     async def record_ownership(self) -> None:
-        """Record which jobs are the program's.
+        """Store the list of jobs that belong to this program.
 
-        Call it once the node is registered. Before that, a worker of another release would find
-        no node that declares these jobs, and delete them.
+        Call this only after the node has registered. Before that, a worker of another release would
+        find no node that declares these jobs, and delete them.
         """
         before = await self._fetch_owned_jobs()
         owned = {name: id_ for name, id_ in before.items() if id_ not in self._deleted} | self._ids
         if owned != before:
             await self._client.request("PUT", self._owner_path, {"owns": {"jobs": owned}})
 
-    async def follow_deploys(self) -> None:
+    async def sync_after_deploys(self) -> None:
         """Sync the jobs after each rolling deploy, once workers of other versions have left."""
         quiet_polls = 0
         while True:
@@ -110,7 +110,7 @@ class JobSync:
         ]
 
     def _require_same_target(self, job: Job, target: Mapping[str, Any]) -> None:
-        """Raise unless a job without an ownership record already calls the declared target."""
+        """Refuse to take over an existing job that calls a different function or URL."""
         same = all(job.target.get(field) == target.get(field) for field in ("function", "url"))
         if not same and not job.target.get("url", "").startswith(self._program.legacy_url):
             raise TocsinError(
@@ -118,7 +118,7 @@ class JobSync:
                 f'{self._program.name}; delete it, or choose a name: @scheduled("another", …)'
             )
 
-    async def _put(self, name: str, definition: Mapping[str, Any]) -> None:
+    async def _put_job(self, name: str, definition: Mapping[str, Any]) -> None:
         try:
             self._ids[name] = (await self._client.request("PUT", f"/jobs/{name}", definition))["id"]
         except Refused as error:

@@ -28,7 +28,7 @@ class ProcessRole:
     """Where the processes have their private sockets."""
 
     @property
-    def first(self) -> bool:
+    def does_initial_setup(self) -> bool:
         """Whether this is the first start of process 1, which performs one-time setup."""
         return self.number == 1 and self.first_start
 
@@ -57,7 +57,7 @@ class SupervisorLink:
 
 
 def pop_process_role(environment: MutableMapping[str, str] | None = None) -> ProcessRole | None:
-    """Pop this process's role from the environment; ``None`` if unsupervised."""
+    """Remove and return the data that a supervisor put in the environment, if there is any."""
     encoded = (os.environ if environment is None else environment).pop(VARIABLE, None)
     return None if encoded is None else ProcessRole(**json.loads(encoded))
 

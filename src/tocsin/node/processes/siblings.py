@@ -36,7 +36,7 @@ _FULL = {errno.EAGAIN, errno.EWOULDBLOCK, errno.ENOBUFS}
 
 
 class SiblingTransport:
-    """The event ``Transport`` between a supervisor's processes."""
+    """Exchanges change events and metrics with the other server processes of this host."""
 
     def __init__(self, role: ProcessRole) -> None:
         self._directory = role.directory
@@ -70,9 +70,10 @@ class SiblingTransport:
         self._server = await asyncio.start_unix_server(answer, self._clear_socket_path(METRICS))
 
     def close(self, *, orphaned: bool) -> None:
-        """Close the sockets.
+        """Close this process's sockets.
 
-        If ``orphaned``, the last process also removes the socket directory.
+        If the supervisor has died (``orphaned``), the last process also removes the socket
+        directory.
         """
         asyncio.get_running_loop().remove_reader(self._events.fileno())
         self._events.close()
@@ -85,7 +86,7 @@ class SiblingTransport:
                 Path(self._directory).rmdir()
 
     def _clear_socket_path(self, purpose: str) -> str:
-        """Remove any stale socket file and return its path."""
+        """Return the path for a Unix socket, after deleting any stale file there."""
         path = socket_path(self._directory, self._own, purpose)
         Path(path).unlink(missing_ok=True)
         return path
@@ -107,7 +108,7 @@ class SiblingTransport:
         return True
 
     async def metrics(self) -> Sequence[bytes]:
-        """Fetch the metrics of responsive siblings."""
+        """Fetch the metrics of the other processes, omitting those that do not respond."""
         responses = await asyncio.gather(*(self._fetch_metrics(number) for number in self._others))
         return [answer for answer in responses if answer]
 

@@ -73,26 +73,26 @@ class Supervisor:
         self._flush = flush_logging
         loop = asyncio.get_running_loop()
         for number in (signal.SIGTERM, signal.SIGINT):
-            loop.add_signal_handler(number, self._stop, number)
+            loop.add_signal_handler(number, self._on_stop_signal, number)
         self._directory = _private_directory()
         try:
-            keepers = [
+            tasks = [
                 asyncio.create_task(self._supervise_child(number))
                 for number in range(1, self._count + 1)
             ]
             await self._stopping.wait()
             # New connections are refused once the last child has exited.
             self._listener.close()
-            _, late = await asyncio.wait(keepers, timeout=self._stop_timeout)
+            _, late = await asyncio.wait(tasks, timeout=self._stop_timeout)
             if late:
                 log.error("processes.killed", count=len(late), after_s=self._stop_timeout)
                 self._signal_all(signal.SIGKILL)
-            await asyncio.gather(*keepers)
+            await asyncio.gather(*tasks)
         finally:
             shutil.rmtree(self._directory, ignore_errors=True)
         return self._exit_code
 
-    def _stop(self, number: signal.Signals) -> None:
+    def _on_stop_signal(self, number: signal.Signals) -> None:
         if self._stopping.is_set():
             # A second signal forces the exit.
             log.warning("stopped.at_once", signal=number.name)
@@ -118,16 +118,16 @@ class Supervisor:
         first_start = True
         while not self._stopping.is_set():
             try:
-                child = await self._start(number, first_start=first_start)
+                child = await self._start_child(number, first_start=first_start)
             except OSError as error:  # no more processes, no more memory
                 early_ends += 1
                 pause = _restart_delay(early_ends)
-                log.error(  # noqa: TRY400  # said, not a bug
+                log.error(  # noqa: TRY400  # a traceback would not help
                     "process.not_started", number=number, error=str(error), again_in_s=pause
                 )
-                await self._pause(pause)
+                await self._sleep_unless_stopping(pause)
                 continue
-            code = await self._watch(number, child)
+            code = await self._wait_for_exit(number, child)
             if self._stopping.is_set():
                 return
             if first_start and not child.started and code in START_FAILURES:
@@ -148,9 +148,9 @@ class Supervisor:
                 lived_s=round(lived, 1),
                 again_in_s=pause,
             )
-            await self._pause(pause)
+            await self._sleep_unless_stopping(pause)
 
-    async def _start(self, number: int, *, first_start: bool) -> _Child:
+    async def _start_child(self, number: int, *, first_start: bool) -> _Child:
         command, environment = self._launch(number)
         ours, theirs = socket.socketpair()
         ours.setblocking(False)
@@ -180,7 +180,7 @@ class Supervisor:
             process.send_signal(signal.SIGTERM)  # It missed the stop signal.
         return child
 
-    async def _watch(self, number: int, child: _Child) -> int:
+    async def _wait_for_exit(self, number: int, child: _Child) -> int:
         """Wait for a child; return its exit code, negative for a signal."""
         listening = asyncio.create_task(self._read_status(child))
         code = await child.process.wait()
@@ -196,7 +196,7 @@ class Supervisor:
             while await loop.sock_recv(child.line, 1):
                 child.started = True
 
-    async def _pause(self, seconds: float) -> None:
+    async def _sleep_unless_stopping(self, seconds: float) -> None:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(seconds):
                 await self._stopping.wait()
@@ -208,10 +208,10 @@ def _restart_delay(early_ends: int) -> float:
 
 def _private_directory() -> str:
     """Create an owner-only temporary directory with a path short enough for Unix sockets."""
-    made = tempfile.mkdtemp(prefix="tocsin-")
-    if len(made) <= MAX_PATH or not Path("/tmp").is_dir():  # noqa: S108
-        return made
-    Path(made).rmdir()
+    directory = tempfile.mkdtemp(prefix="tocsin-")
+    if len(directory) <= MAX_PATH or not Path("/tmp").is_dir():  # noqa: S108
+        return directory
+    Path(directory).rmdir()
     return tempfile.mkdtemp(prefix="tocsin-", dir="/tmp")
 
 

@@ -2,7 +2,7 @@
 
 - start: startup and shutdown order
 - participant: leadership changes and peer calls
-- home: state directory, address and etcd settings
+- directory: state directory, address and etcd settings
 - joining: founding or joining a cluster
 - members: admitting and removing nodes
 - divergence: detecting rolled-back etcd members
@@ -11,5 +11,5 @@
 - routing: serving or forwarding user requests
 - peer_api: requests from other nodes
 - snapshots: snapshot and master key transfer
-- servers: the peer server and the startup API
+- servers: the placeholder API during startup
 """

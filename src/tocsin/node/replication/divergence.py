@@ -80,7 +80,7 @@ class DivergenceCheck:
             verified=self._status.verified,
         )
 
-    async def run(self) -> None:
+    async def run_until_diverged(self) -> None:
         """Compare etcd state with peers periodically; return once the local member has diverged."""
         status, outvoted = self._status, 0
         while outvoted < CONFIRMATIONS:
@@ -94,9 +94,9 @@ class DivergenceCheck:
         try:
             before = (await self._consensus.read(STATE)).revision
         except StoreError:
-            return await self._diagnose_member()
-        if not (status.leads or status.leader) and await self._replica.is_ahead_of_log():
-            self._update(verified=False, problem=LOG_LOST)
+            return await self._member_needs_rebuild()
+        if not (status.is_leader or status.leader) and await self._replica.is_ahead_of_log():
+            self._set_status(verified=False, problem=LOG_LOST)
             return False
 
         copies = [copy for copy in status.roster.replicas() if copy.usable]
@@ -115,16 +115,16 @@ class DivergenceCheck:
             nodes = agreeing | responses.keys()
 
         if 2 * len(agreeing & nodes) > len(nodes):
-            self._update(verified=True)
+            self._set_status(verified=True)
         elif differing:
             names = " and ".join(sorted(theirs["name"] for theirs in differing))
-            self._update(
+            self._set_status(
                 verified=False,
                 problem=f"its etcd history differs from that of {names}, as after a restore from "
                 "snapshots; start all nodes, and if this lasts, start a new cluster from one copy",
             )
         elif status.verified:
-            self._update(verified=True)
+            self._set_status(verified=True)
         return 2 * sum(theirs["verified"] for theirs in differing) > len(nodes)
 
     async def _fingerprint_matches(self, theirs: Fingerprint, before: int) -> bool:
@@ -135,7 +135,7 @@ class DivergenceCheck:
             await self._consensus.read(STATE, at=theirs["revision"])
         )
 
-    async def _diagnose_member(self) -> bool:
+    async def _member_needs_rebuild(self) -> bool:
         """After a failed etcd read, return whether the local member must be rebuilt.
 
         That is the case if its Raft log is lost while the other nodes still have a quorum.
@@ -149,7 +149,7 @@ class DivergenceCheck:
         if status.etcd_error or status.last_error:
             explained = status.degraded or isinstance(status.last_error, StoreFull)
             problem = LEFT_OUT if left_out and not explained else ""
-            self._update(verified=status.verified, problem=problem)
+            self._set_status(verified=status.verified, problem=problem)
         return left_out and self._raft_log_lost()
 
     async def _fetch_fingerprints(self, addresses: Collection[str]) -> dict[str, Fingerprint]:
@@ -158,19 +158,19 @@ class DivergenceCheck:
 
         async def ask(address: str) -> None:
             with suppress(StoreError):
-                responses[address] = await self._peers.ask(
+                responses[address] = await self._peers.call(
                     address, "fingerprint", None, timeout=timeout
                 )
 
         await asyncio.gather(*map(ask, sorted(addresses)))
         return responses
 
-    def _update(self, *, verified: bool, problem: str = "") -> None:
+    def _set_status(self, *, verified: bool, problem: str = "") -> None:
         status = self._status
         if problem and problem != status.divergence:
             log.error("etcd.out_of_sync", reason=problem)
         status.verified, status.divergence = verified, problem
-        status.changed()
+        status.notify_waiters()
 
 
 def _hash_state(state: ConsensusResponse) -> str:

@@ -34,10 +34,10 @@ class DiskProbe:
         self._samples = deque([0.0] * SAMPLES, maxlen=SAMPLES)
         self.problem = ""
 
-    async def run(self) -> None:
+    async def measure_periodically(self) -> None:
         """Measure the disk's ``fsync`` latency every second until cancelled."""
         while True:
-            sync = asyncio.get_running_loop().run_in_executor(None, self._sync)
+            sync = asyncio.get_running_loop().run_in_executor(None, self._time_fsync)
             while not (await asyncio.wait([sync], timeout=INTERVAL))[0]:
                 self.observe(INTERVAL)
             self.observe(seconds := sync.result())
@@ -51,7 +51,7 @@ class DiskProbe:
         elif max(self._samples) < SLOW_SYNC:
             self.problem = ""
 
-    def _sync(self) -> float:
+    def _time_fsync(self) -> float:
         # The store reports a full or failing disk.
         with (
             suppress(OSError),
@@ -72,7 +72,7 @@ class LeaseProbe:
         self._missing = self._penalty = 0.0
 
     def observe(self, elapsed: float, *, missing: bool, writing_for: float) -> None:
-        """Record whether this node has led without a lease since the last observation."""
+        """Record that ``elapsed`` seconds passed, and whether the leader's lease was missing."""
         # One large transaction delays renewals too, and would take as long on any other node.
         self._missing = self._missing + elapsed if missing and writing_for < self._ttl else 0
         self._penalty = LEASE_PENALTY if self._missing > self._ttl else self._penalty - elapsed

@@ -11,10 +11,10 @@ from dataclasses import dataclass, fields
 import structlog
 
 from tocsin.cluster.addresses import Address
-from tocsin.cluster.discovery import Seeds
+from tocsin.cluster.discovery import PeerDiscovery
 from tocsin.cluster.etcd.process import EtcdProcess
 from tocsin.domain.errors import Conflict, InvalidInput, StoreError, StoreUnavailable
-from tocsin.node.replication.home import NodeDirectory
+from tocsin.node.replication.directory import NodeDirectory
 from tocsin.store.port.replication import Peers
 from tocsin.store.replicated.replica import foreign_data_error
 
@@ -40,13 +40,13 @@ class PeerInfo:
     position: int = 0
 
     def would_lose_data(self, cluster: str) -> bool:
-        """Whether joining would overwrite user data."""
+        """Whether this node has data of its own that joining the cluster would overwrite."""
         return self.has_data and self.cluster != cluster
 
 
 async def fetch_peer_info(peers: Peers, address: Address) -> PeerInfo:
     """Fetch a peer's identity and membership status; raises ``StoreError`` if it is unreachable."""
-    response = await peers.ask(str(address), "hello", None, timeout=2)
+    response = await peers.call(str(address), "hello", None, timeout=2)
     try:
         return PeerInfo(
             **{one.name: response[one.name] for one in fields(PeerInfo) if one.name in response}
@@ -75,14 +75,17 @@ def choose_founder(nodes: Sequence[PeerInfo]) -> PeerInfo:
 
 
 class ClusterJoiner:
-    """Starts the local etcd member in a new or existing cluster; reports progress to ``waits``."""
+    """Starts this node's etcd member, by founding a cluster or joining an existing one.
+
+    The ``waits`` callback receives the reason whenever the node has to wait.
+    """
 
     def __init__(
         self,
         *,
         process: EtcdProcess,
         peers: Peers,
-        seeds: Seeds,
+        seeds: PeerDiscovery,
         size: int,
         home: NodeDirectory,
         own: Callable[[], PeerInfo],
@@ -99,7 +102,7 @@ class ClusterJoiner:
 
     async def start(self) -> None:
         """Start the etcd member from existing data, or else by creating or joining a cluster."""
-        alone = {self._own().name: self._url}
+        alone = {self._own().name: self._own_raft_url}
         if self._process.has_data:
             self._process.start(alone, founds=False)
             return
@@ -135,7 +138,7 @@ class ClusterJoiner:
                 if loop.time() - max(began, responded_at()) > HANG_TIMEOUT:
                     await self._process.stop()
             if await self._is_removed():
-                raise self._home.removed_error()
+                raise self._home.left_cluster_error()
             pause = PAUSE if loop.time() - began > 2 * MAX_PAUSE else 2 * pause
             pause = min(pause, MAX_PAUSE)
             log.error("etcd.ended", last_words=self._process.last_message, again_in=pause)
@@ -145,11 +148,11 @@ class ClusterJoiner:
     async def erase_if_removed(self) -> None:
         """Erase etcd's data if the cluster removed this node, so that the next start rejoins."""
         if await self._is_removed():
-            await self._process.erase()
+            await self._process.delete_data()
 
     @property
-    def _url(self) -> str:
-        return self._process.url_of(Address.parse(self._own().address))
+    def _own_raft_url(self) -> str:
+        return self._process.peer_url(Address.parse(self._own().address))
 
     async def _query_peers(self) -> tuple[list[PeerInfo], list[str]]:
         """Query all configured peers; return the responses and the errors of unreachable peers."""
@@ -165,18 +168,18 @@ class ClusterJoiner:
             else:
                 responses[hello.address] = hello
 
-        found = await asyncio.to_thread(self._seeds.find)
+        found = await asyncio.to_thread(self._seeds.find_addresses)
         await asyncio.gather(*(greet_one(one) for one in found if str(one) != own))
         return [responses[one] for one in sorted(responses.keys() - {own})], sorted(failures)
 
     async def _request_admission(self, members: Sequence[PeerInfo]) -> dict[str, str] | None:
-        """Ask to join; return the other members' URLs if admitted."""
+        """Ask the cluster to add this node; return the other etcd members' URLs if it does."""
         own, refusals = self._own(), []
         for member in members:
             if member.cluster and own.would_lose_data(member.cluster):
                 raise foreign_data_error(self._home.file)
             try:
-                return dict(await self._peers.ask(member.address, "join", own.address, timeout=10))
+                return dict(await self._peers.call(member.address, "join", own.address, timeout=10))
             except (StoreError, Conflict) as error:
                 refusals.append(str(error))
         self._waits(refusals[0])
@@ -187,7 +190,9 @@ class ClusterJoiner:
             return False
         for other in (await self._query_peers())[0]:
             try:
-                return not await self._peers.ask(other.address, "has", self._url, timeout=5)
+                return not await self._peers.call(
+                    other.address, "has", self._own_raft_url, timeout=5
+                )
             except StoreError:
                 continue
         return False

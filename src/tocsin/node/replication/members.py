@@ -9,8 +9,8 @@ from urllib.parse import urlsplit
 import structlog
 
 from tocsin.cluster.addresses import Address, resolve_address
-from tocsin.cluster.discovery import Seeds
-from tocsin.cluster.etcd.client import TIMEOUT, Etcd, Member
+from tocsin.cluster.discovery import PeerDiscovery
+from tocsin.cluster.etcd.client import TIMEOUT, EtcdClient, EtcdMember
 from tocsin.cluster.etcd.process import EtcdProcess
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound, StoreError, StoreUnavailable
 from tocsin.node.replication.compaction import LogCompactor
@@ -26,18 +26,18 @@ log = structlog.stdlib.get_logger("tocsin.cluster")
 POLL_INTERVAL = 5.0
 
 
-class Members:
+class MembershipManager:
     """Adds, promotes and removes cluster nodes. ``process`` is ``None`` for an external etcd."""
 
     def __init__(
         self,
         *,
-        etcd: Etcd,
+        etcd: EtcdClient,
         process: EtcdProcess | None,
         peers: Peers,
         status: ReplicaStatus,
-        space: LogCompactor,
-        seeds: Seeds,
+        compactor: LogCompactor,
+        seeds: PeerDiscovery,
         certified: bool,
     ) -> None:
         self._etcd = etcd
@@ -45,22 +45,22 @@ class Members:
         self._peers = peers
         self._status = status
         self._roster = status.roster
-        self._space = space
+        self._compactor = compactor
         self._seeds = seeds
         self._certified = certified
         self._changing = asyncio.Lock()
-        self._members: Sequence[Member] = ()
+        self._members: Sequence[EtcdMember] = ()
 
     def overview(self) -> ReplicationOverview:
         """Return the cluster status."""
         status, copies = self._status, self._list_replicas()
-        is_led = status.leads or bool(status.leader)
+        is_led = status.is_leader or bool(status.leader)
         problems = [] if is_led or status.divergence else [NO_LEADER]
         if self._process is not None and not self._process.is_running:
             problems.append(f"this node's etcd has ended: {self._process.last_message}")
         elif status.etcd_error is not None:
             problems.append(str(status.etcd_error))
-        problems += filter(None, [self._space.problem])
+        problems += filter(None, [self._compactor.problem])
         for copy in copies:
             if copy.role == "silent":
                 problems.append(f"{copy.name} is not responding: it is down, or cut off")
@@ -79,8 +79,8 @@ class Members:
             leader=self._roster.leader.name if is_led else None,
             term=self._roster.leader.term,
             copies=copies,
-            log_bytes=self._space.used,
-            quota_bytes=self._space.quota,
+            log_bytes=self._compactor.used,
+            quota_bytes=self._compactor.quota,
             problems=problems,
         )
 
@@ -90,12 +90,12 @@ class Members:
         return sum(one.votes for one in self._members)
 
     async def voter_addresses(self) -> list[str]:
-        """Return the nodes with a voting member, or the configured nodes if etcd is unavailable."""
+        """Return the addresses of voting nodes, or of all configured nodes if etcd is down."""
         if not self._members:
             try:
                 await self._refresh_members()
             except StoreError:
-                seeds = await asyncio.to_thread(self._seeds.find)
+                seeds = await asyncio.to_thread(self._seeds.find_addresses)
                 # A node that lists only itself may belong to a cluster that has grown since.
                 return list(map(str, seeds)) if len(seeds) > 1 else []
         return [_member_address(member) for member in self._members if member.votes]
@@ -109,29 +109,29 @@ class Members:
             for one in self._members
         }
         for copy in (*self._roster.replicas(), self._status.state):
-            has_stopped = copy.role == "silent" and self._roster.has_stopped(copy.address)
+            has_stopped = copy.role == "silent" and self._roster.is_replica_stopped(copy.address)
             found[copy.address] = replace(copy, role="stopped") if has_stopped else copy
         return sorted(found.values(), key=lambda one: one.name)
 
-    async def run(self) -> None:
+    async def promote_learners(self) -> None:
         """Promote non-voting etcd members (learners) once they have caught up, until cancelled."""
 
-        def gist() -> object:
+        def membership() -> object:
             return self._members, len(self._roster.replicas())
 
         while True:
             with suppress(StoreError):
                 for member in await self._refresh_members():
                     if member.name and not member.votes:
-                        await self._etcd.promote(member.id)
+                        await self._etcd.promote_learner(member.id)
                         log.info("member.joined", node=member.name)
-            seen, is_settled = gist(), 0 < self.voters == len(self._members)
+            seen, is_settled = membership(), 0 < self.voters == len(self._members)
             await self._status.wait_until(
-                lambda: gist() != seen,  # noqa: B023  # awaited within the iteration
+                lambda: membership() != seen,  # noqa: B023  # awaited within the iteration
                 POLL_INTERVAL if is_settled else PAUSE,
             )
 
-    async def has(self, url: str) -> bool:
+    async def has_member_url(self, url: str) -> bool:
         """Whether an etcd member has this peer URL."""
         return any(one.url == url for one in await self._refresh_members())
 
@@ -139,7 +139,7 @@ class Members:
         """Handle a node's request to join; return the other etcd members' URLs if it is allowed."""
         address = _parse_address(text)
         try:
-            known = any(
+            is_member = any(
                 _member_address(one) == str(address) for one in await self._refresh_members()
             )
         except StoreUnavailable as error:
@@ -149,17 +149,17 @@ class Members:
                 f"{self._status.options.name} reaches no majority, and so admits nobody; bring "
                 "the other nodes back with their disks, or start a new cluster from its copy"
             ) from error
-        if not (known or self._certified or await asyncio.to_thread(self._is_seed, address)):
+        if not (is_member or self._certified or await asyncio.to_thread(self._is_seed, address)):
             raise Conflict(f"an admin must admit this node: tocsin cluster join {address}")
         await self.admit_node(text)
         others = [one for one in self._members if _member_address(one) != str(address)]
         return {one.name or f"{one.id:x}": one.url for one in others}
 
     def _is_seed(self, address: Address) -> bool:
-        return not {address, *resolve_address(address)}.isdisjoint(self._seeds.find())
+        return not {address, *resolve_address(address)}.isdisjoint(self._seeds.find_addresses())
 
     async def admit_node(self, address: str) -> str:
-        """Admit the node at an address; return its name."""
+        """Add the node at an address to the cluster, and return its name."""
         try:
             hello = await fetch_peer_info(self._peers, _parse_address(address))
         except StoreError as error:
@@ -177,7 +177,9 @@ class Members:
                         f"--node-name, or run: tocsin cluster leave {one.name}"
                     )
             if not hello.is_member and self._process is not None:
-                await self._add_learner(hello, self._process.url_of(_parse_address(hello.address)))
+                await self._add_learner(
+                    hello, self._process.peer_url(_parse_address(hello.address))
+                )
             elif all(one.address != hello.address for one in self._list_replicas()):
                 raise Conflict(f"{hello.name} is a member of another cluster")
         return hello.name
@@ -191,7 +193,7 @@ class Members:
             if member.url == url or not (
                 member.votes or await self._is_reachable(_member_address(member))
             ):
-                await self._etcd.remove(member.id)
+                await self._etcd.remove_member(member.id)
             elif not member.votes:
                 raise Conflict("another node is joining; nodes join one after the other")
         await self._etcd.add_learner(url)
@@ -199,7 +201,7 @@ class Members:
         log.info("member.admitted", node=hello.name, address=hello.address)
 
     async def require_removable(self, name: str) -> ReplicaInfo:
-        """Return the named node; raise if removing it would lose the majority."""
+        """Return a node's status; raise ``Conflict`` if its removal would leave no quorum."""
         await self._refresh_members()
         copies = self._list_replicas()
         found = next((one for one in copies if name in {one.name, one.address}), None)
@@ -227,22 +229,22 @@ class Members:
         """Remove a node. A running node finishes its calls, removes itself and exits."""
         if copy.usable:
             with suppress(StoreError):
-                await self._peers.ask(copy.address, "dismissed", None, timeout=TIMEOUT)
+                await self._peers.call(copy.address, "dismissed", None, timeout=TIMEOUT)
                 return
         await self.remove_member(copy.address)
 
     async def remove_member(self, address: str) -> None:
         """Delete a node's published replica status, and remove its etcd member."""
         members = await self._refresh_members()
-        await self._etcd.change({REPLICAS + address: b""}, when={}, timeout=TIMEOUT)
+        await self._etcd.compare_and_set({REPLICAS + address: b""}, when={}, timeout=TIMEOUT)
         for member in members:
             if _member_address(member) == address:
-                await self._etcd.remove(member.id)
+                await self._etcd.remove_member(member.id)
         self._members = [one for one in members if _member_address(one) != address]
         log.info("member.left", address=address)
 
     async def transfer_raft_leadership(self) -> None:
-        """Hand over etcd leadership, if held, to avoid an election."""
+        """If this node's etcd member is the Raft leader, pass that role on to avoid an election."""
         status = self._status
         copies = status.healthy_successors or leader_candidates(
             self._list_replicas(), status.options.address
@@ -250,13 +252,13 @@ class Members:
         others = {copy.address for copy in copies}
         able = [one for one in self._members if one.votes and _member_address(one) in others]
         with suppress(StoreError):
-            if able and (await self._etcd.status()).leads:
+            if able and (await self._etcd.status()).is_leader:
                 await self._etcd.move_leader(able[0].id)
 
-    async def _refresh_members(self) -> Sequence[Member]:
+    async def _refresh_members(self) -> Sequence[EtcdMember]:
         if self._process is not None:
             self._members = await self._etcd.members()
-            self._status.changed()
+            self._status.notify_waiters()
         return self._members
 
     async def _is_reachable(self, address: str) -> bool:
@@ -267,7 +269,7 @@ class Members:
         return True
 
 
-def _member_address(member: Member) -> str:
+def _member_address(member: EtcdMember) -> str:
     url = urlsplit(member.url)
     return str(Address(url.hostname or "", (url.port or 0) - 1))
 

@@ -12,7 +12,7 @@ from tocsin.cluster.wire import PeerConnections
 from tocsin.domain.errors import NotLeader, StoreError
 from tocsin.node.replication.health import DiskProbe, LeaseProbe
 from tocsin.node.replication.hooks import NodeHooks
-from tocsin.node.replication.members import Members
+from tocsin.node.replication.members import MembershipManager
 from tocsin.node.replication.routing import LeaderRouter
 from tocsin.store.port.replication import Peers
 from tocsin.store.replicated.decisions import leader_candidates, usable_replicas
@@ -38,7 +38,7 @@ class ClusterParticipant:
         *,
         replica: Replica,
         store: ReplicatedStore,
-        members: Members,
+        members: MembershipManager,
         wire: PeerConnections,
         peers: Peers,
     ) -> None:
@@ -53,8 +53,8 @@ class ClusterParticipant:
         self._stop_requested = False
         self.dismissed = False
 
-    def attach(self, api: ASGIApp, roles: NodeHooks, metrics: Metrics) -> ASGIApp:
-        """Register the node's callbacks; return its API wrapped in routing to the leader."""
+    def attach(self, api: ASGIApp, hooks: NodeHooks, metrics: Metrics) -> ASGIApp:
+        """Register the node's callbacks, and wrap its API to forward writes to the leader."""
         measured = ReplicationMetrics(self.members.overview, node=self.replica.options.name)
         metrics.registry.register(measured)
         self.replica.on_commit = measured.commits.observe
@@ -64,11 +64,11 @@ class ClusterParticipant:
             wire=self._wire,
             peers=self._peers,
             serves=self._is_confirmed_leader,
-            forget_keys=roles.forget_keys,
+            forget_keys=hooks.forget_keys,
         )
-        self._node = roles, router
+        self._node = hooks, router
         if self._stop_requested:
-            roles.stop()
+            hooks.stop()
         return router
 
     def _is_serving_as_leader(self) -> bool:
@@ -78,8 +78,8 @@ class ClusterParticipant:
         """Whether this node is confirmed to still be the leader, so that its data is not stale."""
         return self._served is not None and self._served.is_confirmed
 
-    def api(self) -> ASGIApp | None:
-        """Return the app for forwarded requests, if this node leads."""
+    def leader_api(self) -> ASGIApp | None:
+        """Return the ASGI app that serves requests forwarded by followers, if this node leads."""
         return (
             self._node[1].serve_locally
             if self._node is not None and self._is_confirmed_leader()
@@ -92,11 +92,11 @@ class ClusterParticipant:
             raise NotLeader("this node is starting")
         return self._node[0]
 
-    async def run(self) -> None:
+    async def track_leadership(self) -> None:
         """Switch the node between leader and follower as its replica gains and loses leadership."""
         status = self._status
         while True:
-            await status.wait_until(lambda: status.leads)
+            await status.wait_until(lambda: status.is_leader)
             term = status.term
             try:
                 await self._node_hooks.lead()
@@ -105,17 +105,17 @@ class ClusterParticipant:
                 await asyncio.sleep(FAILURE_DELAY)
                 continue
             self._served = term
-            status.changed()
+            status.notify_waiters()
             await status.wait_until(lambda: term is None or status.term is not term)  # noqa: B023
             self._node_hooks.follow()
 
-    async def announce(self) -> None:
+    async def announce_join(self) -> None:
         """Notify the leader that this node joined; raises ``StoreError`` if it is unreachable."""
         own, leader = self.replica.options, await self.handle_rpc("leader", None)
-        await self._peers.ask(leader, "joined", [own.name, own.address], timeout=30)
+        await self._peers.call(leader, "joined", [own.name, own.address], timeout=30)
 
     async def watch_health(self, disk: DiskProbe, lease: LeaseProbe) -> None:
-        """Monitor disk and lease health, and give up Tocsin and etcd leadership while degraded."""
+        """Hand leadership to a healthy node whenever the disk or lease renewal is too slow."""
         status = self._status
         while True:
             await asyncio.sleep(HEALTH_INTERVAL)
@@ -123,7 +123,8 @@ class ClusterParticipant:
                 continue  # A starting node may have to lead in order to migrate.
             lease.observe(
                 HEALTH_INTERVAL,
-                missing=status.leads and not (status.stopping or self._node_hooks.holds_lease()),
+                missing=status.is_leader
+                and not (status.stopping or self._node_hooks.holds_lease()),
                 writing_for=status.write_duration,
             )
             problem = disk.problem or lease.problem
@@ -132,13 +133,13 @@ class ClusterParticipant:
             elif status.degraded and not problem:
                 log.info("node.recovered")
             status.degraded = problem
-            if status.should_yield:
+            if status.should_step_down:
                 await self._step_down(problem)
 
-    async def hand_over(self) -> None:
+    async def resign_for_shutdown(self) -> None:
         """Transfer leadership before shutdown if possible, without interrupting running jobs."""
         self._status.stopping = True
-        self._status.changed()
+        self._status.notify_waiters()
         await self._step_down("this node is stopping")
 
     async def _step_down(self, reason: str) -> None:
@@ -151,12 +152,12 @@ class ClusterParticipant:
             or not leader_candidates(status.roster.replicas(), own)
         ):
             return
-        roles, router = self._node
-        roles.follow()
+        hooks, router = self._node
+        hooks.follow()
         self._served = None
         await status.wait_until(lambda: not router.writing, DRAIN_TIMEOUT)
         term.end(reason)
-        status.changed()
+        status.notify_waiters()
 
     def stop(self) -> None:
         """Stop the node, or defer the stop until startup has finished."""
@@ -164,24 +165,24 @@ class ClusterParticipant:
         with suppress(NotLeader):
             self._node_hooks.stop()
 
-    async def check(self) -> ReadinessCheck:
+    async def check_readiness(self) -> ReadinessCheck:
         """Check for ``/readyz`` whether this node can serve requests."""
         status, seen = self._status, self.members.overview()
         problems = list(seen.problems)
         ok = self._is_serving_as_leader()
         if status.leader:
             try:
-                ok = await self._peers.ask(status.leader, "serves", None, timeout=1.5)
+                ok = await self._peers.call(status.leader, "serves", None, timeout=1.5)
             except StoreError as error:
                 problems.insert(0, str(error))
         if not (status.verified or status.divergence):
             ok = False
             problems.append("this node has not yet compared its etcd history with a majority")
         own = status.state
-        facts = [f"{seen.leader} leads"] if seen.leader else []
-        facts += [", ".join(f"{one.name} is at position {one.position}" for one in seen.copies)]
+        values = [f"{seen.leader} leads"] if seen.leader else []
+        values += [", ".join(f"{one.name} is at position {one.position}" for one in seen.copies)]
         return ReadinessCheck(
-            name="cluster", ok=ok and not own.problem, detail="; ".join(facts + problems)
+            name="cluster", ok=ok and not own.problem, detail="; ".join(values + problems)
         )
 
     async def send(self, message: bytes) -> None:
@@ -189,18 +190,18 @@ class ClusterParticipant:
         others = {one.address for one in usable_replicas(self._status.roster.replicas())}
         await asyncio.gather(
             *(
-                self._peers.ask(address, "news", message.decode(), timeout=1)
+                self._peers.call(address, "news", message.decode(), timeout=1)
                 for address in others - {self.replica.options.address}
             ),
             return_exceptions=True,
         )
 
-    async def handle_rpc(self, what: str, given: Any) -> Any:
+    async def handle_rpc(self, method: str, argument: Any) -> Any:
         """Handle a call from a peer or a CLI command."""
         status = self._status
-        match what:
+        match method:
             case "news":
-                self._node_hooks.receive(given.encode())
+                self._node_hooks.receive(argument.encode())
             case "dismissed":
                 self._node_hooks.stop()
                 self.dismissed = True
@@ -216,9 +217,9 @@ class ClusterParticipant:
                     raise NotLeader(NO_LEADER)
                 return status.roster.leader.address
             case "joined":
-                await self._node_hooks.note_joined(*given)
+                await self._node_hooks.note_joined(*argument)
             case "make_key":
-                return await self._node_hooks.make_key(*given)
+                return await self._node_hooks.make_key(*argument)
             case _:
-                return await self.store.handle_rpc(what, given)
+                return await self.store.handle_rpc(method, argument)
         return None

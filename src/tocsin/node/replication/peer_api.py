@@ -1,4 +1,4 @@
-"""The cluster port: peer calls and forwarded user requests."""
+"""The API on a node's cluster port, which serves RPCs and user requests forwarded by followers."""
 
 import hmac
 import json
@@ -20,7 +20,10 @@ PUBLIC = frozenset({"hello", "join", "has"})
 
 
 class PeerApi:
-    """The cluster port's ASGI app. ``api`` returns the user API on the leader."""
+    """The ASGI app on the cluster port, which serves RPCs and forwarded user requests.
+
+    The ``api`` callback returns the user API if this node is the leader.
+    """
 
     def __init__(
         self,
@@ -55,8 +58,8 @@ class PeerApi:
         await response(scope, receive, send)
 
     async def _dispatch(self, request: Request, *, is_peer: bool) -> Any:
-        what = request.scope["path"].removeprefix(PATH)
-        if not is_peer and what not in PUBLIC:
+        method = request.scope["path"].removeprefix(PATH)
+        if not is_peer and method not in PUBLIC:
             raise NotLeader("this port is for the nodes of one cluster; the API has another")
         body = bytearray()
         async for chunk in request.stream():
@@ -64,7 +67,7 @@ class PeerApi:
             if len(body) > (MAX_PEER_BODY if is_peer else 512):
                 raise InvalidInput.of("body", "is too long")
         try:
-            given = json.loads(body or b"null")
+            argument = json.loads(body or b"null")
         except ValueError:
             raise InvalidInput.of("body", "is not JSON") from None
-        return await self._handle_rpc(what, str(given) if what in PUBLIC else given)
+        return await self._handle_rpc(method, str(argument) if method in PUBLIC else argument)

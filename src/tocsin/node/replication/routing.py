@@ -16,7 +16,7 @@ from tocsin.api.http.problems import RETRY_AFTER, error_response, problem_respon
 from tocsin.api.monitors import pings
 from tocsin.api.server.preset_response import PRESET_RESPONSE
 from tocsin.cluster.peers import NOT_LEADER_STATUS, TOKEN
-from tocsin.cluster.wire import Exchange, PeerConnections
+from tocsin.cluster.wire import HttpExchange, PeerConnections
 from tocsin.domain.errors import NotLeader, StoreError, StoreFull, StoreUnavailable
 from tocsin.node.replication.peer_api import CLIENT
 from tocsin.store.port.replication import Peers
@@ -61,7 +61,7 @@ class _ReplayableRequest:
         self.responded = False
 
     def rewind(self) -> bool:
-        """Rewind the body; return whether a retry is possible."""
+        """Prepare to read the request's body again; return whether a retry is still possible."""
         self._next = 0
         return not self.responded and self._size <= MAX_REPLAY_BODY
 
@@ -117,32 +117,32 @@ class LeaderRouter:
         """Serve a request locally, or forward it to the leader."""
         path, is_safe = scope["path"], scope["method"] in SAFE_METHODS
         if path.startswith(pings.PREFIX):
-            attempts = _ReplayableRequest(receive, send, repeatable=True)
+            request = _ReplayableRequest(receive, send, repeatable=True)
             with suppress(StoreError, TimeoutError):
                 async with asyncio.timeout(pings.STORE_TIMEOUT):
-                    await self._serve_on_leader(scope, attempts, pings.STORE_TIMEOUT)
-            refusal: Response = PlainTextResponse("try again", 503, {"Retry-After": RETRY_AFTER})
+                    await self._serve_on_leader(scope, request, pings.STORE_TIMEOUT)
+            rejection: Response = PlainTextResponse("try again", 503, {"Retry-After": RETRY_AFTER})
         elif self._serves() or path.startswith(_LOCAL_PATHS):
             await self.serve_locally(scope, receive, send)
             return
         else:
-            attempts = _ReplayableRequest(receive, send, repeatable=is_safe)
+            request = _ReplayableRequest(receive, send, repeatable=is_safe)
             if is_safe and await self._wait_for_catch_up(scope):
-                await self.serve_locally(scope, attempts.receive, attempts.send)
+                await self.serve_locally(scope, request.receive, request.send)
             try:
-                await self._serve_on_leader(scope, attempts, self._leader_wait_timeout)
+                await self._serve_on_leader(scope, request, self._leader_wait_timeout)
             except StoreError as error:
-                refusal = self._error_response(error, reading=is_safe)
+                rejection = self._error_response(error, reading=is_safe)
             else:
                 return
-        if not attempts.responded:
-            await self._app({**scope, PRESET_RESPONSE: refusal}, receive, send)
+        if not request.responded:
+            await self._app({**scope, PRESET_RESPONSE: rejection}, receive, send)
 
     @property
     def _leader_wait_timeout(self) -> float:
-        """Seconds that a request waits for a leader; shorter once an election is overdue."""
+        """The seconds that a request may wait for a leader to be elected."""
         election = 2 * self._replica.options.leader_timeout
-        return max(CATCH_UP_TIMEOUT, election - self._state.roster.leader_silence)
+        return max(CATCH_UP_TIMEOUT, election - self._state.roster.heartbeat_age)
 
     async def serve_locally(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve a request on this node, adding a header with the replication log position."""
@@ -160,10 +160,10 @@ class LeaderRouter:
         finally:
             self.writing -= writes
             if self._state.stopping:
-                self._state.changed()
+                self._state.notify_waiters()
 
     async def _wait_for_catch_up(self, scope: Scope) -> bool:
-        """Wait for the replica to catch up; return whether it did."""
+        """Wait until this replica has the leader's latest writes; ``False`` after a timeout."""
         arrived = self._asked
         async with self._asking:
             # One position request serves all reads that preceded it.
@@ -178,7 +178,7 @@ class LeaderRouter:
     async def _update_min_position(self) -> None:
         """Fetch the leader's log position, retrying for at most the duration of an election."""
         state, loop = self._state, asyncio.get_running_loop()
-        election = 2 * self._replica.options.leader_timeout - state.roster.leader_silence
+        election = 2 * self._replica.options.leader_timeout - state.roster.heartbeat_age
         in_outage = self._gave_up_in == state.roster.revision(LEADER)
         deadline = loop.time() + (0 if in_outage else election)
         while True:
@@ -193,41 +193,39 @@ class LeaderRouter:
 
     async def _leader_position(self) -> int:
         state, position = self._state, self._replica.copy.position
-        if state.term is not None and state.leads:
-            await state.term.confirm(position)
+        if state.term is not None and state.is_leader:
+            await state.term.confirm_leadership(position)
             return position
         if not (leader := state.leader):
-            raise NotLeader("no node leads")
-        return int(await self._peers.ask(leader, "position", None, timeout=CATCH_UP_TIMEOUT))
+            raise NotLeader("the cluster has no leader")
+        return int(await self._peers.call(leader, "position", None, timeout=CATCH_UP_TIMEOUT))
 
     async def _serve_on_leader(
-        self, scope: Scope, attempts: _ReplayableRequest, timeout: float
+        self, scope: Scope, request: _ReplayableRequest, timeout: float
     ) -> None:
         """Send a request to the leader, with retries; raises ``StoreError`` if none responds."""
         state, loop = self._state, asyncio.get_running_loop()
         give_up_at = loop.time() + timeout
-        failure: StoreError = NotLeader("no node leads")
+        failure: StoreError = NotLeader("the cluster has no leader")
         pause = 0.01
-        while attempts.rewind() and (left := give_up_at - loop.time()) > 0:
+        while request.rewind() and (left := give_up_at - loop.time()) > 0:
             await state.wait_until(lambda: self._serves() or state.leader, left)
             try:
                 if self._serves():
-                    await self.serve_locally(scope, attempts.receive, attempts.send)
+                    await self.serve_locally(scope, request.receive, request.send)
                 elif leader := state.leader:
-                    await state.await_leader_response(
-                        leader, self._forward(leader, scope, attempts)
-                    )
+                    await state.await_leader_response(leader, self._forward(leader, scope, request))
             except StoreUnavailable as error:
-                if not (attempts.repeatable or isinstance(error, NotLeader)):
+                if not (request.repeatable or isinstance(error, NotLeader)):
                     raise
                 failure = error
-            if not attempts.responded:
+            if not request.responded:
                 await asyncio.sleep(pause)
                 pause = min(1.3 * pause, 0.2)
-        if not attempts.responded:
+        if not request.responded:
             raise failure
 
-    async def _forward(self, leader: str, scope: Scope, attempts: _ReplayableRequest) -> None:
+    async def _forward(self, leader: str, scope: Scope, request: _ReplayableRequest) -> None:
         client = (scope.get("client") or ["local"])[0]
         headers = [one for one in scope["headers"] if one[0] not in _NOT_FORWARDED]
         headers += [
@@ -236,16 +234,16 @@ class LeaderRouter:
         ]
         target = b"?".join(filter(None, [scope["raw_path"], scope["query_string"]]))
         async with self._wire.request(leader, scope["method"], target, headers) as exchange:
-            sending = asyncio.create_task(_send_body(attempts, exchange))
+            sending = asyncio.create_task(_send_body(request, exchange))
             try:
-                await exchange.head()
+                await exchange.read_headers()
                 if exchange.status == NOT_LEADER_STATUS:
                     raise NotLeader(f"the node at {leader} does not lead")
-                await self._relay_response(scope, exchange, attempts.send)
+                await self._relay_response(scope, exchange, request.send)
             finally:
                 sending.cancel()
 
-    async def _relay_response(self, scope: Scope, exchange: Exchange, send: Send) -> None:
+    async def _relay_response(self, scope: Scope, exchange: HttpExchange, send: Send) -> None:
         headers = [one for one in exchange.headers if one[0] not in _HOP_BY_HOP]
         self._min_position = max(self._min_position, int(dict(headers).get(POSITION, 0)))
         if scope["path"].startswith(_AUTH_PATHS) and exchange.status < 300:
@@ -271,10 +269,10 @@ class LeaderRouter:
         return problem_response(503, error.code, detail, headers={"Retry-After": RETRY_AFTER})
 
 
-async def _send_body(attempts: _ReplayableRequest, exchange: Exchange) -> None:
+async def _send_body(request: _ReplayableRequest, exchange: HttpExchange) -> None:
     """Stream the body to the leader, aborting if the client disconnects."""
     with suppress(OSError):
-        while (message := await attempts.receive())["type"] == "http.request":
+        while (message := await request.receive())["type"] == "http.request":
             await exchange.send(message.get("body", b""), more=message.get("more_body", False))
         if not exchange.complete:
             exchange.abort()

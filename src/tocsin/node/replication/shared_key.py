@@ -8,7 +8,7 @@ from tocsin.domain.errors import InvalidInput, StoreUnavailable
 from tocsin.domain.secrets import SIGNING
 from tocsin.engine.clock import SystemClock
 from tocsin.node.master_key import make_cipher
-from tocsin.node.replication.home import NodeDirectory
+from tocsin.node.replication.directory import NodeDirectory
 from tocsin.node.replication.snapshots import KeyFetchingClient
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.encryption import Cipher, DecryptionError
@@ -20,7 +20,7 @@ PROBE = "cluster probe"
 """The name under which nodes try each other's master keys; no secret can have it."""
 
 
-class SharedKey:
+class SharedMasterKey:
     """Verifies that this node's master key matches the leader's or decrypts the stored secrets."""
 
     def __init__(self, settings: Settings, home: NodeDirectory) -> None:
@@ -31,13 +31,13 @@ class SharedKey:
         self.file = None if is_set else home.key
         """The key file, unless a setting supplies the key."""
 
-    def text(self) -> str | None:
+    def read_key_file(self) -> str | None:
         """Return the key file's text for a joining node."""
         self._load_cipher()  # makes the file
         return None if self.file is None else self.file.read_text()
 
-    async def probe(self) -> str:
-        """Return a test ciphertext for peers, once this node's key is verified."""
+    async def make_test_ciphertext(self) -> str:
+        """Encrypt a test value, which a peer decrypts to check that it has the same key."""
         try:
             await asyncio.wait_for(self._tried.wait(), 0.5)
         except TimeoutError:
@@ -60,13 +60,16 @@ class SharedKey:
 
     async def _matches_leader(self, status: ReplicaStatus, peers: KeyFetchingClient) -> bool:
         """Whether another node is the leader and has the same master key as this node."""
-        if not await status.wait_until(lambda: status.leads or status.leader, 1) or status.leads:
+        if (
+            not await status.wait_until(lambda: status.is_leader or status.leader, 1)
+            or status.is_leader
+        ):
             return False
         try:
             if self.file is not None and not self.file.exists():
                 await peers.fetch_key(status.leader)
             self._load_cipher().decrypt(
-                await peers.ask(status.leader, "sealed", None, timeout=5), PROBE
+                await peers.call(status.leader, "sealed", None, timeout=5), PROBE
             )
         except StoreUnavailable:
             return False

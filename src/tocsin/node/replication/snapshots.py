@@ -10,15 +10,15 @@ from starlette.background import BackgroundTask
 from starlette.responses import FileResponse, Response
 from typing_extensions import override
 
-from tocsin.cluster.certificates import write_private_file
 from tocsin.cluster.peers import CHECKSUM, STALL_TIMEOUT, PeerClient
 from tocsin.cluster.wire import PeerConnections
 from tocsin.domain.errors import InvalidInput, StoreUnavailable
+from tocsin.files import write_private_file
 from tocsin.store.replicated.readers import ReplicaReaders
 
 
-class Snapshots:
-    """Creates snapshots one at a time and keeps them until fetched or expired."""
+class SnapshotServer:
+    """Creates database snapshots for peers, and keeps each until it is fetched or expires."""
 
     def __init__(self, readers: ReplicaReaders, folder: Path) -> None:
         self._readers = readers
@@ -28,24 +28,24 @@ class Snapshots:
         for left in folder.glob("snapshot-*"):
             left.unlink()
 
-    def begin(self) -> str:
-        """Start a snapshot; return its name."""
+    def start_snapshot(self) -> str:
+        """Start creating a database snapshot in the background, and return its name."""
         name = f"snapshot-{uuid.uuid4().hex}"
         self._made[name] = asyncio.create_task(self._create_snapshot(name))
         return name
 
     async def is_ready(self, name: str) -> bool:
-        """Wait briefly and return whether a snapshot is complete; raise if its creation failed."""
-        done, _ = await asyncio.wait({self._task(name)}, timeout=STALL_TIMEOUT / 3)
+        """Wait briefly for a snapshot, and return whether it is complete; raise if it failed."""
+        done, _ = await asyncio.wait({self._creation_task(name)}, timeout=STALL_TIMEOUT / 3)
         return any(task.result() for task in done)
 
     async def file_response(self, name: str) -> Response:
         """Return an HTTP response with the snapshot file and a checksum header."""
-        headers = {CHECKSUM.decode(): await self._task(name)}
+        headers = {CHECKSUM.decode(): await self._creation_task(name)}
         afterwards = BackgroundTask(self._delete_snapshot, name)
         return FileResponse(self._folder / name, headers=headers, background=afterwards)
 
-    def _task(self, name: str) -> "asyncio.Task[str]":
+    def _creation_task(self, name: str) -> "asyncio.Task[str]":
         if name not in self._made:
             raise StoreUnavailable("the snapshot is gone")
         return self._made[name]
@@ -74,7 +74,7 @@ class Snapshots:
 
 
 class KeyFetchingClient(PeerClient):
-    """A peer client that fetches the master key file with a snapshot."""
+    """A peer client that also downloads the master key file when it downloads a snapshot."""
 
     def __init__(
         self, wire: PeerConnections, token: Callable[[], str], *, key: Path | None
@@ -83,14 +83,14 @@ class KeyFetchingClient(PeerClient):
         self._key = key
 
     @override
-    async def fetch(self, address: str, into: Path) -> None:
+    async def download_snapshot(self, address: str, into: Path) -> None:
         await self.fetch_key(address)
-        await super().fetch(address, into)
+        await super().download_snapshot(address, into)
 
     async def fetch_key(self, address: str) -> None:
         """Download and save a peer's master key, unless this node's settings supply the key."""
         if self._key is not None:
-            text = await self.ask(address, "master_key", None, timeout=STALL_TIMEOUT)
+            text = await self.call(address, "master_key", None, timeout=STALL_TIMEOUT)
             if text is None:
                 raise InvalidInput.of(
                     "secret_key", f"is set on the node at {address}; give this node the same"

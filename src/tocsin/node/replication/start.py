@@ -11,25 +11,26 @@ from typing import Any
 import structlog
 
 from tocsin.cluster.addresses import Address
-from tocsin.cluster.discovery import Seeds
-from tocsin.cluster.etcd.client import Etcd, EtcdAccessDenied, require_safe_version
+from tocsin.cluster.discovery import PeerDiscovery
+from tocsin.cluster.etcd.client import EtcdAccessDenied, EtcdClient, require_safe_version
 from tocsin.cluster.etcd.process import EtcdProcess
 from tocsin.cluster.peers import PeerClient
-from tocsin.cluster.wire import PeerConnections
+from tocsin.cluster.wire import IDLE_TIMEOUT, PeerConnections
 from tocsin.domain.errors import InvalidInput, SchemaMismatch, StoreError, StoreUnavailable
 from tocsin.engine.clock import SystemClock
 from tocsin.node.listening import listen
 from tocsin.node.replication.compaction import LogCompactor
+from tocsin.node.replication.directory import NodeDirectory, build_etcd_config, own_address
 from tocsin.node.replication.divergence import DivergenceCheck
 from tocsin.node.replication.health import DiskProbe, LeaseProbe
-from tocsin.node.replication.home import NodeDirectory, build_etcd_config, own_address
 from tocsin.node.replication.joining import ClusterJoiner, PeerInfo
-from tocsin.node.replication.members import Members
+from tocsin.node.replication.members import MembershipManager
 from tocsin.node.replication.participant import ClusterParticipant
 from tocsin.node.replication.peer_api import PeerApi
-from tocsin.node.replication.servers import not_ready_app, serve_in_background
-from tocsin.node.replication.shared_key import SharedKey
-from tocsin.node.replication.snapshots import KeyFetchingClient, Snapshots
+from tocsin.node.replication.servers import not_ready_app
+from tocsin.node.replication.shared_key import SharedMasterKey
+from tocsin.node.replication.snapshots import KeyFetchingClient, SnapshotServer
+from tocsin.node.serving import serve_in_background
 from tocsin.node.setting_checks import split_commas
 from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
@@ -43,6 +44,7 @@ from tocsin.store.sqlite.runner import READERS, ThreadRunner
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 
+KEEP_ALIVE = round(2 * IDLE_TIMEOUT)
 ANNOUNCE_RETRY_DELAY = 1.0
 
 FOUNDER_WAIT = 30.0
@@ -55,7 +57,7 @@ async def join_cluster(
 ) -> AsyncIterator[ClusterParticipant]:
     """Join the cluster for the duration of the context, yielding once the store is open."""
     session.load_library()
-    home, seeds = NodeDirectory(settings.database), Seeds.parse(settings.cluster)
+    home, seeds = NodeDirectory(settings.database), PeerDiscovery.parse(settings.cluster)
     address = await own_address(settings, seeds)
     async with AsyncExitStack() as stack:
         stack.enter_context(home.locked())
@@ -65,14 +67,18 @@ async def join_cluster(
             tls = ServerTls(settings.tls_cert, settings.tls_key).context
         try:
             async with serve_in_background(
-                not_ready_app, listener.dup(), tls=tls, most=settings.max_connections
+                not_ready_app,
+                listener.dup(),
+                tls=tls,
+                keep_alive=KEEP_ALIVE,
+                max_connections=settings.max_connections,
             ):
-                await start.open()
+                await start.join()
             yield start.participant
         except (InvalidInput, SchemaMismatch):
-            await start.withdraw()
+            await start.leave_after_failed_start()
             raise
-        await start.finish()
+        await start.shut_down()
 
 
 class _Startup:
@@ -80,24 +86,24 @@ class _Startup:
         self,
         settings: Settings,
         home: NodeDirectory,
-        seeds: Seeds,
+        seeds: PeerDiscovery,
         address: Address,
         stack: AsyncExitStack,
     ) -> None:
         self._settings, self._home, self._seeds = settings, home, seeds
         self._address, self._stack = address, stack
-        self._facts = {
+        self._join_settings = {
             "node_name": settings.node_name,
             "cluster_address": str(address),
             "cluster_tls": settings.cluster_tls is not None,
             "etcd": bool(settings.etcd),
         }
-        home.require_same(**({"etcd": True} if settings.etcd else self._facts))
+        home.require_same_settings(**({"etcd": True} if settings.etcd else self._join_settings))
         if home.metadata.get("diverged"):
             if (len(seeds.listed) or settings.cluster_size) == 1:
                 raise InvalidInput.of("cluster", "must name all nodes, so that this one can rejoin")
-            home.archive_diverged()
-        self._tls = tls = home.tls(settings, address)
+            home.archive_diverged_database()
+        self._tls = tls = home.issue_node_certificate(settings, address)
         self._process = None
         if not settings.etcd:
             self._process = EtcdProcess(
@@ -109,15 +115,15 @@ class _Startup:
                 leader_timeout_ms=settings.leader_timeout,
             )
             stack.push_async_callback(self._process.stop)
-        self._etcd = Etcd(build_etcd_config(settings, address, tls))
+        self._etcd = EtcdClient(build_etcd_config(settings, address, tls))
         stack.push_async_callback(self._etcd.close)
-        self._key = SharedKey(settings, home)
+        self._key = SharedMasterKey(settings, home)
         self._initial_info = self._inspect_database()
         self._tasks: list[asyncio.Task[None]] = []
         self._waited_for = ""
         self._joining: ClusterJoiner | None = None
         self.participant = self._build_participant()
-        self._snapshots = Snapshots(self._replica.readers, home.folder)
+        self._snapshots = SnapshotServer(self._replica.readers, home.folder)
 
     def _inspect_database(self) -> PeerInfo:
         has_data = False
@@ -161,12 +167,12 @@ class _Startup:
         self._compactor = LogCompactor(
             etcd=self._etcd, peers=peers, status=replica.status, quota=settings.etcd_quota
         )
-        members = Members(
+        members = MembershipManager(
             etcd=self._etcd,
             process=self._process,
             peers=peers,
             status=replica.status,
-            space=self._compactor,
+            compactor=self._compactor,
             seeds=self._seeds,
             certified=self._tls is not None,
         )
@@ -193,28 +199,32 @@ class _Startup:
             return self._initial_info
         return replace(self._initial_info, is_member=True, cluster=self._replica.roster.identity.id)
 
-    async def open(self) -> None:
+    async def join(self) -> None:
         """Join the cluster and open the replica; raise on a fatal error."""
         peer_api = PeerApi(
-            token=self._cluster_token, handle_rpc=self._handle_rpc, api=self.participant.api
+            token=self._cluster_token, handle_rpc=self._handle_rpc, api=self.participant.leader_api
         )
         tls = None if self._tls is None else self._tls.context(server=True)
         await self._stack.enter_async_context(
             serve_in_background(
-                peer_api, self._listen(), tls=tls, most=2 * self._settings.max_connections
+                peer_api,
+                self._listen(),
+                tls=tls,
+                keep_alive=KEEP_ALIVE,
+                max_connections=2 * self._settings.max_connections,
             )
         )
         self._stack.push_async_callback(self.participant.store.close)
         self._stack.push_async_callback(self._cancel_tasks)
         expected = await self._start_or_check_etcd()
-        notes = self._home.metadata
-        self._home.update_metadata(**self._facts, new=notes.get("new", not notes))
+        metadata = self._home.metadata
+        self._home.update_metadata(**self._join_settings, new=metadata.get("new", not metadata))
         disk = DiskProbe(self._home.folder / "probe")
         for loop in (
-            self._compactor.run(),
+            self._compactor.compact_periodically(),
             self._watch_replica(),
             self._watch_divergence(),
-            disk.run(),
+            disk.measure_periodically(),
             self.participant.watch_health(disk, LeaseProbe(self._settings.lease_ttl / 1_000)),
         ):
             self._start_critical_task(loop)
@@ -229,7 +239,7 @@ class _Startup:
         address = self._address
         try:
             if self._process is not None:
-                for port in (address.raft.bind_address, address.etcd):
+                for port in (address.etcd_peer.bind_address, address.etcd_client):
                     listen(port.host, port.port).close()
             return listen(address.bind_address.host, address.port)
         except OSError as error:
@@ -237,7 +247,10 @@ class _Startup:
             raise InvalidInput.of(setting, str(error).partition(";")[0]) from error
 
     async def _start_or_check_etcd(self) -> int:
-        """Start or check etcd; return how many replicas to wait for if creating a cluster."""
+        """Start the local etcd member, or check the external etcd.
+
+        Returns the number of replicas to wait for, which is 0 unless this node founds the cluster.
+        """
         if self._process is None:
             await self._check_external_etcd()
             return 0
@@ -248,11 +261,11 @@ class _Startup:
             size=self._settings.cluster_size,
             home=self._home,
             own=self._own_peer_info,
-            waits=self._log_waiting,
+            waits=self._log_wait_reason,
         )
         await joining.start()
         self._start_critical_task(joining.supervise(lambda: self._compactor.responded_at))
-        self._start_critical_task(self.participant.members.run())
+        self._start_critical_task(self.participant.members.promote_learners())
         return joining.size if joining.founded else 0
 
     async def _check_external_etcd(self) -> None:
@@ -267,7 +280,7 @@ class _Startup:
             except StoreUnavailable as error:
                 if loop.time() >= give_up_at:
                     raise
-                self._log_waiting(str(error))
+                self._log_wait_reason(str(error))
                 await asyncio.sleep(0.5)
         for at in range(len(split_commas(self._settings.etcd))):
             with suppress(StoreUnavailable):
@@ -295,7 +308,7 @@ class _Startup:
         """After the first join, ask the leader to record this node in the audit log."""
         while self._home.metadata.get("new"):
             try:
-                await self.participant.announce()
+                await self.participant.announce_join()
             except StoreError:
                 await asyncio.sleep(ANNOUNCE_RETRY_DELAY)
             else:
@@ -314,7 +327,7 @@ class _Startup:
 
     async def _watch_divergence(self) -> None:
         """Stop the node if its etcd state diverges, so that it cannot spread the state to peers."""
-        await self._divergence.run()
+        await self._divergence.run_until_diverged()
         self._home.update_metadata(diverged=True)
         raise StoreError(
             "this node's etcd history differs from the majority's, as after a restore from "
@@ -322,13 +335,13 @@ class _Startup:
             f"as {self._home.file}.diverged"
         )
 
-    def _log_waiting(self, why: str) -> None:
-        if why != self._waited_for:
-            self._waited_for = why
-            log.info("cluster.waiting", reason=why)
+    def _log_wait_reason(self, reason: str) -> None:
+        if reason != self._waited_for:
+            self._waited_for = reason
+            log.info("cluster.waiting", reason=reason)
 
     def _start_critical_task(self, loop: Coroutine[Any, Any, None]) -> None:
-        """Start a task whose exit stops the node."""
+        """Start a background task, and stop the node if that task ends."""
         self._tasks.append(asyncio.create_task(loop))
         self._tasks[-1].add_done_callback(lambda _: self.participant.stop())
 
@@ -337,7 +350,7 @@ class _Startup:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
-    async def withdraw(self) -> None:
+    async def leave_after_failed_start(self) -> None:
         """Leave the cluster after a failed first start, so that the others keep their quorum."""
         if self._joining is None or not self._joining.was_admitted:
             return
@@ -348,7 +361,7 @@ class _Startup:
             await self.participant.members.remove_member(str(self._address))
         await self._joining.erase_if_removed()
 
-    async def finish(self) -> None:
+    async def shut_down(self) -> None:
         """Finish shutdown, raising any error that caused it."""
         for task in self._tasks:
             if task.done():
@@ -373,26 +386,25 @@ class _Startup:
                 await self.participant.members.remove_member(str(self._address))
             self._home.update_metadata(left=True)
 
-    async def _handle_rpc(self, what: str, given: Any) -> Any:
-        """Handle a call from a peer."""
-        match what:
+    async def _handle_rpc(self, method: str, argument: Any) -> Any:
+        match method:
             case "hello":
                 return asdict(self._own_peer_info())
             case "join":
-                return await self.participant.members.handle_join(given)
+                return await self.participant.members.handle_join(argument)
             case "has":
-                return await self.participant.members.has(given)
+                return await self.participant.members.has_member_url(argument)
             case "fingerprint":
                 return await self._divergence.fingerprint()
             case "begin_snapshot":
-                return self._snapshots.begin()
+                return self._snapshots.start_snapshot()
             case "await_snapshot":
-                return await self._snapshots.is_ready(given)
+                return await self._snapshots.is_ready(argument)
             case "snapshot":
-                return await self._snapshots.file_response(given)
+                return await self._snapshots.file_response(argument)
             case "sealed":
-                return await self._key.probe()
+                return await self._key.make_test_ciphertext()
             case "master_key":
-                return self._key.text()
+                return self._key.read_key_file()
             case _:
-                return await self.participant.handle_rpc(what, given)
+                return await self.participant.handle_rpc(method, argument)

@@ -16,12 +16,12 @@ class AuditService:
         self._store = store
 
     async def page(self, query: AuditQuery) -> tuple[Sequence[AuditEntry], str | None]:
-        """Return the newest matching entries and the next cursor."""
+        """Return a page of matching audit entries, newest first, and the next page's cursor."""
         found = await self._store.list_audit(replace(query, limit=query.limit + 1))
         part = found[: query.limit]
         return part, part[-1].id if len(found) > len(part) else None
 
-    async def all(self, query: AuditQuery) -> AsyncIterator[Sequence[AuditEntry]]:
+    async def iter_pages(self, query: AuditQuery) -> AsyncIterator[Sequence[AuditEntry]]:
         """Yield all matching audit entries in pages, newest first."""
         before = query.before
         while True:

@@ -2,12 +2,11 @@
 
 from typing import Annotated, Final, Literal, Required
 
-from pydantic import Field, SkipValidation, TypeAdapter, WithJsonSchema, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.services.common.schemas import Duration
+from tocsin.services.common.schemas import Duration, OptionalInstant, Tag
 from tocsin.services.common.validation import STRICT
-from tocsin.services.jobs.schemas import TAG_PATTERN
 
 NAMESPACE_PATTERN: Final = "^(\\*|[a-z0-9][a-z0-9._-]{0,62})$"
 RATE_PATTERN: Final = "^(off|[1-9][0-9]{0,5}/(second|minute|hour))$"
@@ -62,7 +61,7 @@ class KeyIn(TypedDict, total=False):
         ),
     ]
     tags: Annotated[
-        list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
+        list[Tag] | None,
         Field(max_length=20, description="Limits the key to jobs with one of these tags."),
     ]
     actions: Annotated[
@@ -84,15 +83,7 @@ class KeyIn(TypedDict, total=False):
     ]
     expires_in: Annotated[Duration, Field(description="Lifetime; 1 s to 3650 d.")]
     expires_at: Annotated[
-        SkipValidation[str | None],
-        WithJsonSchema(
-            {
-                "anyOf": [
-                    {"type": "string", "format": "date-time", "maxLength": 64},
-                    {"type": "null"},
-                ]
-            }
-        ),
+        OptionalInstant,
         Field(
             description="Alternative to `expires_in`. Without either, the key inherits the "
             "creating key's expiry, if any."
@@ -117,15 +108,6 @@ class SignInIn(TypedDict):
     key: Annotated[str, Field(min_length=1, max_length=MAX_SECRET)]
 
 
-KEY: Final[TypeAdapter[KeyIn]] = TypeAdapter(KeyIn)
-ROTATE: Final[TypeAdapter[RotateIn]] = TypeAdapter(RotateIn)
-SIGN_IN: Final[TypeAdapter[SignInIn]] = TypeAdapter(SignInIn)
-
-KEY_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {(): tuple(KeyIn.__annotations__)}
-ROTATE_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {(): tuple(RotateIn.__annotations__)}
-SIGN_IN_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(SignInIn.__annotations__)
-}
 KEY_READ_ONLY: Final = frozenset(
     {"id", "prefix", "status", "created_at", "created_by", "last_used_at", "revoked_at", "key"}
 )

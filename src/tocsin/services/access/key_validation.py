@@ -7,50 +7,43 @@ from tocsin.domain.access import Action, Grant, Role
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, SECOND, Millis, parse_instant
 from tocsin.domain.key import ApiKey, secret_hash
-from tocsin.services.access.key_schemas import KEY, KEY_FIELDS, KEY_READ_ONLY, KeyIn
+from tocsin.services.access.key_schemas import KEY_READ_ONLY, KeyIn
 from tocsin.services.access.random_secrets import new_key_secret
 from tocsin.services.common.durations import read_duration
-from tocsin.services.common.validation import validate_input
+from tocsin.services.common.validation import add_problem, validate_input
 
 MAX_LIFE: Millis = 3_650 * DAY
 
 
-def read_key(
-    data: object, now: Millis, *, new_id: Callable[[], str], namespace: str, maker: str
+def build_key(
+    data: object, now: Millis, *, new_id: Callable[[], str], namespace: str, creator: str
 ) -> tuple[ApiKey, str]:
     """Build an API key and its secret from a request; raises ``InvalidInput`` if it is invalid.
 
-    ``namespace`` is the default namespace; ``maker`` is the caller's name.
+    ``namespace`` is the default namespace; ``creator`` is the caller's name.
     """
-    given = validate_input(KEY, data, KEY_FIELDS, KEY_READ_ONLY)
+    fields = validate_input(KeyIn, data, KEY_READ_ONLY)
     problems: list[FieldProblem] = []
-    name = given["name"]
+    name = fields["name"]
     check_name(name, problems)
-    expires_at = _read_expiry(given, now, problems)
-    tags, actions = given.get("tags"), given.get("actions")
+    expires_at = _read_expiry(fields, now, problems)
+    tags, actions = fields.get("tags"), fields.get("actions")
     for index, tag in enumerate(tags or ()):
         if not tag.isprintable() or not unicodedata.is_normalized("NFC", tag):
-            problems.append(
-                FieldProblem(
-                    field=f"tags.{index}",
-                    message="is not a valid tag",
-                    code="pattern",
-                )
-            )
+            add_problem(problems, f"tags.{index}", "must be a valid tag", "pattern")
     grant = Grant(
-        role=Role(given["role"]),
-        namespace=given.get("namespace") or namespace,
+        role=Role(fields["role"]),
+        namespace=fields.get("namespace") or namespace,
         tags=None if tags is None else frozenset(tags),
         actions=None if actions is None else frozenset(map(Action, actions)),
     )
-    beyond = sorted((grant.actions or frozenset()) - grant.allowed)
+    beyond = sorted((grant.actions or frozenset()) - grant.allowed_actions)
     if beyond:
-        problems.append(
-            FieldProblem(
-                field="actions",
-                message=f"{', '.join(beyond)} is not allowed for the role {grant.role}",
-                code="conflict",
-            )
+        add_problem(
+            problems,
+            "actions",
+            f"{', '.join(beyond)} is not allowed for the role {grant.role}",
+            "conflict",
         )
     if problems:
         raise InvalidInput(problems)
@@ -62,8 +55,8 @@ def read_key(
         hash=secret_hash(secret),
         grant=grant,
         created_at=now,
-        created_by=maker,
-        rate_limit=given.get("rate_limit"),
+        created_by=creator,
+        rate_limit=fields.get("rate_limit"),
         expires_at=expires_at,
     )
     return key, secret
@@ -78,22 +71,18 @@ def check_name(name: str, problems: list[FieldProblem]) -> None:
         or not unicodedata.is_normalized("NFC", name)
         or not 1 <= len(name) <= 100
     ):
-        problems.append(
-            FieldProblem(
-                field="name",
-                message="must be 1 to 100 visible characters without surrounding spaces (Unicode "
-                "as NFC)",
-                code="pattern",
-            )
+        add_problem(
+            problems,
+            "name",
+            "must be 1 to 100 visible characters without surrounding spaces (Unicode as NFC)",
+            "pattern",
         )
 
 
-def _read_expiry(given: KeyIn, now: Millis, problems: list[FieldProblem]) -> Millis | None:
-    life, text = given.get("expires_in"), given.get("expires_at")
+def _read_expiry(fields: KeyIn, now: Millis, problems: list[FieldProblem]) -> Millis | None:
+    life, text = fields.get("expires_in"), fields.get("expires_at")
     if life is not None and text is not None:
-        problems.append(
-            FieldProblem(field="expires_in", message="conflicts with expires_at", code="conflict")
-        )
+        add_problem(problems, "expires_in", "conflicts with expires_at", "conflict")
         return None
     if life is not None:
         found = read_duration(life, "expires_in", SECOND, MAX_LIFE, problems)
@@ -103,12 +92,8 @@ def _read_expiry(given: KeyIn, now: Millis, problems: list[FieldProblem]) -> Mil
     try:
         at = parse_instant(str(text))
     except ValueError as error:
-        problems.append(FieldProblem(field="expires_at", message=str(error)))
+        add_problem(problems, "expires_at", str(error))
         return None
     if not now < at <= now + MAX_LIFE:
-        problems.append(
-            FieldProblem(
-                field="expires_at", message="is not within the next 3650 days", code="out_of_range"
-            )
-        )
+        add_problem(problems, "expires_at", "must be within the next 3650 days", "out_of_range")
     return at

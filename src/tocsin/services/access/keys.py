@@ -1,4 +1,4 @@
-"""API key management. A caller must have all permissions of the key that it manages."""
+"""API key management. Callers cannot manage a key that has more permissions than they do."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
@@ -13,15 +13,15 @@ from tocsin.domain.errors import (
     InvalidInput,
     NotFound,
 )
-from tocsin.domain.instant import DAY, Millis, format_instant
+from tocsin.domain.instant import DAY, Millis, format_optional
 from tocsin.domain.job import Json
 from tocsin.domain.key import ApiKey, KeyOrigin, KeyStatus, Rate, secret_hash
-from tocsin.services.access.key_schemas import ROTATE, ROTATE_FIELDS
-from tocsin.services.access.key_validation import check_name, read_key
+from tocsin.services.access.key_schemas import RotateIn
+from tocsin.services.access.key_validation import build_key, check_name
 from tocsin.services.access.random_secrets import new_key_secret
-from tocsin.services.common.durations import read_duration
+from tocsin.services.common.durations import require_duration
 from tocsin.services.common.ids import looks_like_uuid
-from tocsin.services.common.scope import ScopedService
+from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import validate_input
 from tocsin.store.port import Store
 
@@ -48,10 +48,11 @@ class KeyWithSecret:
     secret: str
 
 
-class KeyService(ScopedService):
-    """Creates, finds, rotates and revokes keys.
+class KeyService(AuditedService):
+    """Creates, finds, rotates and revokes API keys.
 
-    ``forget`` clears this node's key cache after a change. ``rate`` is the default limit, if any.
+    The ``forget`` callback clears this node's key cache after a change. ``rate`` is the rate limit
+    of keys that have none of their own.
     """
 
     def __init__(
@@ -63,9 +64,7 @@ class KeyService(ScopedService):
         forget: Callable[[], None] = lambda: None,
         rate: Rate | None = None,
     ) -> None:
-        self._store = store
-        self._now = now
-        self._new_id = new_id
+        super().__init__(store=store, now=now, new_id=new_id)
         self._forget = forget
         self._rate = rate
 
@@ -76,28 +75,26 @@ class KeyService(ScopedService):
         permissions, and ``CapacityExceeded`` at the key limit.
         """
         now = self._now()
-        key, secret = read_key(
+        key, secret = build_key(
             data,
             now,
             new_id=self._new_id,
             namespace=self._scope.namespace,
-            maker=self._scope.actor.name,
+            creator=self._scope.actor.name,
         )
         if not self._scope.grant.covers(key.grant):
             raise Forbidden("a key cannot grant more than it has: role, namespace, tags or actions")
         key = self._inherit_limits(key)
-        self._require_within_own_limits(key, "the new key")
+        self._require_within_caller_limits(key, "the new key")
         count = await self._store.count_keys(now)
-        if count.working >= MAX_KEYS:
+        if count.valid >= MAX_KEYS:
             raise CapacityExceeded(
                 f"there are {MAX_KEYS:,} active keys, which is the limit; revoke some",
                 limit="keys",
             )
-        if count.ended > MAX_ENDED:
-            await self._store.delete_ended_keys(now, keep=MAX_ENDED)
-        await self._store.add_key(
-            key, audit=[self._audit_entry("key.create", key, now, after=True)]
-        )
+        if count.invalid > MAX_ENDED:
+            await self._store.delete_invalid_keys(now, keep=MAX_ENDED)
+        await self._store.add_key(key, audit=[self._audit_entry("key.create", key)])
         return KeyWithSecret(key=key, secret=secret)
 
     async def list(self) -> Sequence[ApiKey]:
@@ -118,22 +115,17 @@ class KeyService(ScopedService):
         Raises ``NotFound`` for an unknown key, ``Forbidden`` for a key more privileged than the
         caller, ``InvalidInput`` for a bad overlap, and ``Conflict`` for an expired or revoked key.
         """
-        problems: list[FieldProblem] = []
-        given = validate_input(ROTATE, data, ROTATE_FIELDS).get("overlap")
-        overlap = (
-            DEFAULT_OVERLAP
-            if given is None
-            else read_duration(given, "overlap", 0, MAX_OVERLAP, problems)
-        )
-        if overlap is None:
-            raise InvalidInput(problems)
+        requested = validate_input(RotateIn, data).get("overlap")
+        overlap = DEFAULT_OVERLAP
+        if requested is not None:
+            overlap = require_duration(requested, "overlap", 0, MAX_OVERLAP)
         for _ in range(TRIES):
             old, now = await self._get_manageable_key(ref), self._now()
             # Rotation reveals the secret to the caller.
-            self._require_within_own_limits(old, f"the key {old.name!r}")
+            self._require_within_caller_limits(old, f"the key {old.name!r}")
             if old.status(now) is not KeyStatus.ACTIVE:
                 raise Conflict(
-                    f"the key {old.name!r} is {old.status(now).value}; make a new one",
+                    f"the key {old.name!r} is {old.status(now).value}; create a new one",
                     code="wrong_status",
                 )
             secret, prefix = new_key_secret()
@@ -144,7 +136,7 @@ class KeyService(ScopedService):
                 old_hash=old.hash if overlap else None,
                 old_until=now + overlap if overlap else None,
             )
-            entry = self._audit_entry("key.rotate", key, now, before=old, after=True)
+            entry = self._audit_entry("key.rotate", key, before=old)
             if await self._store.replace_key(key, if_hash=old.hash, audit=[entry]):
                 self._forget()
                 return KeyWithSecret(key=key, secret=secret)
@@ -164,30 +156,33 @@ class KeyService(ScopedService):
             if needed:
                 await self._require_another_admin(old)
             key = replace(old, revoked_at=now, old_hash=None, old_until=None)
-            entry = self._audit_entry("key.revoke", key, now, before=old, after=True)
+            entry = self._audit_entry("key.revoke", key, before=old)
             # Check again in the store: two admins may be revoking each other.
             if await self._store.replace_key(
-                key, if_hash=old.hash, if_another=needed, audit=[entry]
+                key, if_hash=old.hash, if_other_admin=needed, audit=[entry]
             ):
                 self._forget()
                 return
         raise _contention_error(ref)
 
-    async def make_first(self, given: str | None) -> KeyWithSecret | None:
-        """Create the first admin key with a given or random secret; ``None`` if any key existed."""
+    async def create_first_admin(self, configured: str | None) -> KeyWithSecret | None:
+        """Create the first admin key, with the ``configured`` secret or a random one.
+
+        Returns ``None`` if the database has ever had a key.
+        """
         now = self._now()
-        if given is None:
+        if configured is None:
             secret, prefix = new_key_secret()
         else:
             # Never reveal any part of a user-chosen secret.
-            secret, prefix = given, secret_hash(given)[:8]
+            secret, prefix = configured, secret_hash(configured)[:8]
         key = self._build_admin_key(FIRST_NAME, KeyOrigin.FIRST, secret, prefix, now)
-        entry = self._audit_entry("key.create", key, now, after=True)
-        made = await self._store.add_key(key, audit=[entry])
-        return KeyWithSecret(key=key, secret=secret) if made else None
+        entry = self._audit_entry("key.create", key)
+        created = await self._store.add_key(key, audit=[entry])
+        return KeyWithSecret(key=key, secret=secret) if created else None
 
-    async def recover(self, name: str) -> KeyWithSecret:
-        """Create an admin key for an operator with database access."""
+    async def create_recovery_key(self, name: str) -> KeyWithSecret:
+        """Create an admin key for an operator who has database access but no working key."""
         problems: list[FieldProblem] = []
         check_name(name, problems)
         if problems:
@@ -195,52 +190,50 @@ class KeyService(ScopedService):
         now = self._now()
         secret, prefix = new_key_secret()
         key = self._build_admin_key(name, KeyOrigin.RECOVERY, secret, prefix, now)
-        await self._store.add_key(
-            key, audit=[self._audit_entry("key.recover", key, now, after=True)]
-        )
+        await self._store.add_key(key, audit=[self._audit_entry("key.recover", key)])
         return KeyWithSecret(key=key, secret=secret)
 
     async def _get_manageable_key(self, ref: str) -> ApiKey:
         key = await self.get(ref)
         if not self._scope.grant.covers(key.grant):
             raise Forbidden(
-                f"the key {key.name!r} may do more than this one, which cannot change it"
+                f"the key {key.name!r} has more permissions than your key, so you cannot change it"
             )
         return key
 
     def _inherit_limits(self, key: ApiKey) -> ApiKey:
-        """Default a new key's expiry and rate limit to its creator's."""
-        maker = self._scope.key
-        if maker is None:
+        """Give a new key its creator's expiry and rate limit, unless the request sets them."""
+        creator = self._scope.key
+        if creator is None:
             return key
         return replace(
             key,
-            expires_at=maker.expires_at if key.expires_at is None else key.expires_at,
-            rate_limit=maker.rate_limit if key.rate_limit is None else key.rate_limit,
+            expires_at=creator.expires_at if key.expires_at is None else key.expires_at,
+            rate_limit=creator.rate_limit if key.rate_limit is None else key.rate_limit,
         )
 
-    def _require_within_own_limits(self, key: ApiKey, what: str) -> None:
-        """Raise ``Forbidden`` if a key exceeds the caller's expiry or rate limit."""
+    def _require_within_caller_limits(self, key: ApiKey, what: str) -> None:
+        """Raise ``Forbidden`` if a key expires later or has a higher rate than the caller's."""
         own = self._scope.key
         if own is not None and own.id == key.id:
             return
         if own is not None and key.outlives(own):
             raise Forbidden(
-                f"{what} would work longer than the one of the request, which expires at "
-                f"{_format_optional_time(own.expires_at)}"
+                f"{what} would be valid for longer than your key, which expires at "
+                f"{format_optional(own.expires_at)}"
             )
         # A full admin without its own rate limit may grant any rate.
         if self._scope.grant == UNLIMITED and (own is None or own.rate_limit is None):
             return
-        limit, wanted = self._effective_rate_limit(own), self._effective_rate_limit(key)
-        if limit is not None and (wanted is None or not limit.covers(wanted)):
+        limit, requested = self._effective_rate_limit(own), self._effective_rate_limit(key)
+        if limit is not None and (requested is None or not limit.covers(requested)):
             raise Forbidden(
-                f"{what} would have a higher limit than the one of the request, which is "
+                f"{what} would have a higher rate limit than your key, which allows "
                 f"{limit.amount:,} writes in {limit.seconds:,} s"
             )
 
     def _effective_rate_limit(self, key: ApiKey | None) -> Rate | None:
-        return self._rate if key is None or key.rate_limit is None else Rate.read(key.rate_limit)
+        return self._rate if key is None or key.rate_limit is None else Rate.parse(key.rate_limit)
 
     async def _require_another_admin(self, but: ApiKey) -> None:
         for key in await self._store.list_keys(ALL_NAMESPACES):
@@ -265,28 +258,15 @@ class KeyService(ScopedService):
             origin=origin,
         )
 
-    def _audit_entry(
-        self,
-        action: str,
-        key: ApiKey,
-        now: Millis,
-        *,
-        before: ApiKey | None = None,
-        after: bool = False,
-    ) -> AuditEntry:
-        return self._scope.audit_entry(
-            action,
-            AuditSubject(type="key", id=key.id, name=key.name),
-            at=now,
-            entry_id=self._new_id(),
-            namespace=key.grant.namespace,
-            before=None if before is None else _audit_fields(before, now),
-            after=_audit_fields(key, now) if after else None,
+    def _audit_entry(self, action: str, key: ApiKey, before: ApiKey | None = None) -> AuditEntry:
+        subject, now = AuditSubject(type="key", id=key.id, name=key.name), self._now()
+        old = None if before is None else _audit_fields(before, now)
+        return self._new_audit_entry(
+            action, subject, old, _audit_fields(key, now), namespace=key.grant.namespace
         )
 
 
 def _audit_fields(key: ApiKey, now: Millis) -> dict[str, Json]:
-    """Return a key's non-secret fields for the audit log."""
     grant = key.grant
     return {
         "prefix": key.prefix,
@@ -296,13 +276,9 @@ def _audit_fields(key: ApiKey, now: Millis) -> dict[str, Json]:
         "actions": None if grant.actions is None else [*sorted(grant.actions)],
         "rate_limit": key.rate_limit,
         "status": key.status(now).value,
-        "expires_at": _format_optional_time(key.expires_at),
-        "old_secret_until": _format_optional_time(key.old_until),
+        "expires_at": format_optional(key.expires_at),
+        "old_secret_until": format_optional(key.old_until),
     }
-
-
-def _format_optional_time(at: Millis | None) -> str | None:
-    return None if at is None else format_instant(at)
 
 
 def _contention_error(ref: str) -> Conflict:

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Annotated
 
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.access import ALL_NAMESPACES
@@ -12,7 +12,7 @@ from tocsin.domain.errors import Conflict
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.services.common.ids import Uuid7
-from tocsin.services.common.scope import ScopedService
+from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.store.port import Store
 from tocsin.store.port.replication import Membership
@@ -27,23 +27,18 @@ class MemberIn(TypedDict):
     ]
 
 
-_MEMBER = TypeAdapter(MemberIn)
-
-
-class MemberService(ScopedService):
-    """Adds and removes nodes, with audit entries."""
+class MemberService(AuditedService):
+    """Adds nodes to a replicated cluster and removes them, recording both in the audit log."""
 
     def __init__(
         self, *, store: Store, membership: Membership | None, now: Callable[[], Millis]
     ) -> None:
-        self._store = store
-        self._given = membership
-        self._now = now
-        self._new_id = Uuid7(now)
+        super().__init__(store=store, now=now, new_id=Uuid7(now))
+        self._optional_membership = membership
 
     async def admit(self, data: object) -> str:
-        """Admit a node and return its name."""
-        address = validate_input(_MEMBER, data, {(): ("address",)})["address"]
+        """Allow the node at the request's address to join the cluster, and return its name."""
+        address = validate_input(MemberIn, data)["address"]
         name = await self._membership.admit_node(address)
         await self._write_audit("node.join", name)
         return name
@@ -52,7 +47,7 @@ class MemberService(ScopedService):
         """Write an audit entry for a node that joined the cluster."""
         await self._write_audit("node.add", name, {"address": address})
 
-    async def dismiss(self, name: str) -> None:
+    async def remove(self, name: str) -> None:
         """Remove a node permanently."""
         copy = await self._membership.require_removable(name)
         # Audit first: a node that removes itself can no longer write.
@@ -61,20 +56,15 @@ class MemberService(ScopedService):
 
     @property
     def _membership(self) -> Membership:
-        if self._given is None:
+        if self._optional_membership is None:
             raise Conflict(
                 "this server is not replicated: a node joins by starting with the same database, "
                 "and leaves by stopping"
             )
-        return self._given
+        return self._optional_membership
 
     async def _write_audit(self, action: str, name: str, after: Json = None) -> None:
-        entry = self._scope.audit_entry(
-            action,
-            AuditSubject(type="node", name=name),
-            at=self._now(),
-            entry_id=self._new_id(),
-            after=after,
-            namespace=ALL_NAMESPACES,
+        entry = self._new_audit_entry(
+            action, AuditSubject(type="node", name=name), after=after, namespace=ALL_NAMESPACES
         )
         await self._store.add_audit([entry])

@@ -35,7 +35,10 @@ MIN_FETCH_INTERVAL = 2.0
 
 
 class OidcProvider:
-    """Contacts the provider on first use. Every method may raise ``ProviderUnavailable``."""
+    """A client of an OpenID Connect provider, whose metadata it fetches on first use.
+
+    Every method may raise ``ProviderUnavailable``.
+    """
 
     def __init__(
         self,
@@ -63,14 +66,14 @@ class OidcProvider:
 
     async def keys(self, *, reload: bool = False) -> KeySet:
         """Return the public signing keys."""
-        await self._load(reload=reload)
+        await self._refresh_if_stale(reload=reload)
         return self._keys
 
     async def authorization_url(self, *, state: str, nonce: str, verifier: str) -> str:
         """Return the URL where the browser signs in."""
-        await self._load()
+        await self._refresh_if_stale()
         return prepare_grant_uri(
-            self._endpoint(self._metadata, "authorization_endpoint"),
+            self._endpoint_url(self._metadata, "authorization_endpoint"),
             self.client_id,
             "code",
             self.redirect_uri,
@@ -81,9 +84,9 @@ class OidcProvider:
             code_challenge_method="S256",
         )
 
-    async def redeem(self, code: str, verifier: str) -> dict[str, Any]:
-        """Exchange a code for tokens; raises ``InvalidToken`` if it is expired or was used."""
-        await self._load()
+    async def exchange_code(self, code: str, verifier: str) -> dict[str, Any]:
+        """Exchange an authorization code for tokens; raises ``InvalidToken`` if it is stale."""
+        await self._refresh_if_stale()
         method = "client_secret_basic"
         if self._client_secret is None:
             method = "none"
@@ -93,27 +96,29 @@ class OidcProvider:
             method = "client_secret_post"
         url, headers, body = ClientAuth(self.client_id, self._client_secret, method).prepare(
             "POST",
-            self._endpoint(self._metadata, "token_endpoint"),
+            self._endpoint_url(self._metadata, "token_endpoint"),
             {"Content-Type": "application/x-www-form-urlencoded"},
             prepare_token_request(
                 "authorization_code", "", self.redirect_uri, code=code, code_verifier=verifier
             ),
         )
-        return await self._request("POST", url, headers=headers, content=body)
+        return await self._request_json("POST", url, headers=headers, content=body)
 
     async def userinfo(self, access_token: str) -> dict[str, Any]:
         """Return the claims of the UserInfo endpoint, if there is one."""
         if "userinfo_endpoint" not in self._metadata:
             return {}
-        url = self._endpoint(self._metadata, "userinfo_endpoint")
-        return await self._request("GET", url, headers={"Authorization": f"Bearer {access_token}"})
+        url = self._endpoint_url(self._metadata, "userinfo_endpoint")
+        return await self._request_json(
+            "GET", url, headers={"Authorization": f"Bearer {access_token}"}
+        )
 
-    async def _load(self, *, reload: bool = False) -> None:
+    async def _refresh_if_stale(self, *, reload: bool = False) -> None:
         age = self._monotonic() - self._fetched_at
         if age < CACHE_TTL and not reload:
             return
         if self._fetching is None or self._fetching.done():
-            self._fetching = asyncio.create_task(self._fetch())
+            self._fetching = asyncio.create_task(self._fetch_metadata_and_keys())
         usable = age < MAX_STALE and not reload
         # Once an outage is known, requests that the cache can serve do not wait.
         if not (usable and self._error):
@@ -121,16 +126,18 @@ class OidcProvider:
         if self._error and not usable:
             raise ProviderUnavailable(self._error)
 
-    async def _fetch(self) -> None:
+    async def _fetch_metadata_and_keys(self) -> None:
         await asyncio.sleep(max(0, self._attempted_at + MIN_FETCH_INTERVAL - self._monotonic()))
         try:
             url = self.issuer.rstrip("/") + "/.well-known/openid-configuration"
-            metadata = await self._request("GET", url)
+            metadata = await self._request_json("GET", url)
             if (issuer := metadata.get("issuer")) != self.issuer:
                 raise ProviderUnavailable(
                     f"the provider's issuer is {issuer!r:.200}; TOCSIN_OIDC_ISSUER must be the same"
                 )
-            keys = _import_keys(await self._request("GET", self._endpoint(metadata, "jwks_uri")))
+            keys = _import_keys(
+                await self._request_json("GET", self._endpoint_url(metadata, "jwks_uri"))
+            )
         except ProviderUnavailable as error:
             if self._error is None:
                 log.warning("oidc.unavailable", error=str(error))
@@ -140,13 +147,13 @@ class OidcProvider:
             self._fetched_at = self._monotonic()
         self._attempted_at = self._monotonic()
 
-    def _endpoint(self, metadata: dict[str, Any], name: str) -> str:
+    def _endpoint_url(self, metadata: dict[str, Any], name: str) -> str:
         url = str(metadata.get(name))
         if url.partition("://")[0] not in {"https", self.issuer.partition("://")[0]}:
             raise ProviderUnavailable(f"the provider's metadata has no https URL in {name}")
         return url
 
-    async def _request(self, method: str, url: str, **options: Any) -> dict[str, Any]:
+    async def _request_json(self, method: str, url: str, **options: Any) -> dict[str, Any]:
         body = bytearray()
         try:
             async with (

@@ -31,7 +31,7 @@ LAST_USED_INTERVAL: Millis = MINUTE
 MAX_CACHED = 10_000
 
 RECENT = 600.0
-"""Seconds after its last use in which ``by_secret_or_recent`` accepts a key without the store."""
+"""Seconds after its last use in which a cached key is accepted while the store is down."""
 
 LOOKUP_TIMEOUT = 2.0
 
@@ -49,7 +49,7 @@ class NewSession:
 
 
 class SignInService:
-    """Authenticates keys and sessions; a session lasts at most ``lifetime``."""
+    """Authenticates API keys and browser sessions. A session lasts at most ``lifetime``."""
 
     def __init__(
         self,
@@ -69,8 +69,8 @@ class SignInService:
         self._sessions: dict[str, tuple[float, Session, ApiKey | None]] = {}
         self._recent: dict[str, tuple[float, ApiKey]] = {}
         self._generation = 0
-        self._noting: set[asyncio.Task[None]] = set()
-        self._noted: dict[str, Millis] = {}
+        self._usage_writes: set[asyncio.Task[None]] = set()
+        self._last_used: dict[str, Millis] = {}
 
     def clear_cache(self) -> None:
         """Clear the caches after a key changed on this node."""
@@ -81,11 +81,11 @@ class SignInService:
         self._recent.clear()
 
     def is_cached(self, secret: str) -> bool:
-        """Whether this secret authenticated recently."""
+        """Whether an API key's secret is in the cache of recently authenticated keys."""
         return secret_hash(secret) in self._keys
 
-    async def by_secret(self, secret: str) -> ApiKey | None:
-        """Return the valid key for a secret, if any."""
+    async def authenticate_key(self, secret: str) -> ApiKey | None:
+        """Return the API key that has this secret, unless it is unknown, expired or revoked."""
         hashed = secret_hash(secret)
         cached = self._keys.get(hashed)
         if cached is None or cached[0] < self._monotonic():
@@ -109,31 +109,34 @@ class SignInService:
         self._record_use(key, now)
         return key
 
-    async def by_secret_or_recent(self, secret: str) -> ApiKey | None:
-        """Like ``by_secret``, but keep accepting a key in regular use while the store is down."""
+    async def authenticate_with_fallback(self, secret: str) -> ApiKey | None:
+        """Authenticate an API key; while the store is down, accept one that was used recently."""
         hashed, generation = secret_hash(secret), self._generation
         until, key = self._recent.get(hashed, (0.0, None))
         if key is None or until < self._monotonic() or not key.accepts(hashed, self._now()):
-            key = await self.by_secret(secret)
+            key = await self.authenticate_key(secret)
         else:
             with suppress(StoreError, TimeoutError):
-                key = await asyncio.wait_for(self.by_secret(secret), LOOKUP_TIMEOUT)
+                key = await asyncio.wait_for(self.authenticate_key(secret), LOOKUP_TIMEOUT)
         if key is not None and generation == self._generation:
             self._recent[hashed] = (self._monotonic() + RECENT, key)
         return key
 
-    async def by_ping_key(self, secret: str) -> CallerScope | None:
-        """Authenticate the API key in a ping URL, and return its scope or ``None``.
+    async def authenticate_ping(self, secret: str) -> CallerScope | None:
+        """Return the namespace and permissions of the API key in a ping URL; ``None`` if invalid.
 
         URLs end up in logs, so the key must have no permission other than ``ping``.
         """
-        key = await self.by_secret(secret)
-        if key is None or key.grant.allowed != {Action.PING}:
+        key = await self.authenticate_key(secret)
+        if key is None or key.grant.allowed_actions != {Action.PING}:
             return None
         return _scope_for_key(key, "")
 
-    async def by_token(self, token: str) -> tuple[ApiKey | None, Session] | None:
-        """Return a token's key and session if both are valid. A user's session has no key."""
+    async def authenticate_session(self, token: str) -> tuple[ApiKey | None, Session] | None:
+        """Look up a session token; return the session and its API key, or ``None`` if invalid.
+
+        A session from single sign-on has no API key.
+        """
         hashed = secret_hash(token)
         cached = self._sessions.get(hashed)
         if cached is None or cached[0] < self._monotonic():
@@ -157,9 +160,9 @@ class SignInService:
             self._record_use(key, now)
         return key, session
 
-    async def open(self, secret: str, address: str) -> NewSession | None:
-        """Start a session; ``None`` if the secret is invalid."""
-        key = await self.by_secret(secret)
+    async def create_key_session(self, secret: str, address: str) -> NewSession | None:
+        """Start a browser session for an API key; return ``None`` if the key is invalid."""
+        key = await self.authenticate_key(secret)
         if key is None:
             return None
         now, token = self._now(), new_token()
@@ -175,7 +178,7 @@ class SignInService:
         await self._store.add_session(session, audit=[entry])
         return NewSession(key=key, session=session, token=token)
 
-    async def open_for_user(
+    async def create_sso_session(
         self, user: User, *, identity: str, lifetime: Millis, address: str
     ) -> str:
         """Start a session after single sign-on, and return its token."""
@@ -193,7 +196,7 @@ class SignInService:
         await self._store.add_session(session, audit=[entry])
         return token
 
-    async def close(self, owner: ApiKey | User, session: Session, address: str) -> None:
+    async def end_session(self, owner: ApiKey | User, session: Session, address: str) -> None:
         """End a session. Other nodes may accept it for up to ``CACHE_TTL`` more seconds."""
         entry = self._audit_entry("session.delete", owner, session, address)
         await self._store.delete_session(session.hash, audit=[entry])
@@ -202,31 +205,31 @@ class SignInService:
     def _audit_entry(
         self, action: str, owner: ApiKey | User, session: Session, address: str
     ) -> AuditEntry:
-        subject = AuditSubject(type="session", id=_short_id(session), name=owner.name)
+        subject = AuditSubject(type="session", id=_session_audit_id(session), name=owner.name)
         scope = _scope_for_key(owner, address)
         return scope.audit_entry(action, subject, at=self._now(), entry_id=self._new_id())
 
     def _record_use(self, key: ApiKey, now: Millis) -> None:
         """Update ``last_used_at`` in the background, at most once a minute."""
-        last = max(key.last_used_at or 0, self._noted.get(key.id, 0))
+        last = max(key.last_used_at or 0, self._last_used.get(key.id, 0))
         if now - last < LAST_USED_INTERVAL:
             return
-        if len(self._noted) >= MAX_CACHED:
-            self._noted.clear()
-        self._noted[key.id] = now
+        if len(self._last_used) >= MAX_CACHED:
+            self._last_used.clear()
+        self._last_used[key.id] = now
         task = asyncio.get_running_loop().create_task(self._store_last_used(key.id, now))
-        self._noting.add(task)
-        task.add_done_callback(self._noting.discard)
+        self._usage_writes.add(task)
+        task.add_done_callback(self._usage_writes.discard)
 
     async def _store_last_used(self, key_id: str, at: Millis) -> None:
         try:
-            await self._store.note_key_use({key_id: at})
+            await self._store.record_key_use({key_id: at})
         except StoreError as error:
             log.debug("key.use_not_noted", error=str(error))
 
     async def flush_usage(self) -> None:
-        """Wait for pending writes of ``last_used_at``."""
-        await asyncio.gather(*self._noting)
+        """Wait for the background writes that record when API keys were last used."""
+        await asyncio.gather(*self._usage_writes)
 
 
 def csrf_token(token: str) -> str:
@@ -239,6 +242,5 @@ def _scope_for_key(owner: ApiKey | User, address: str) -> CallerScope:
     return CallerScope(namespace=grant.namespace, grant=grant, actor=owner.actor, address=address)
 
 
-def _short_id(session: Session) -> str:
-    """Return a session's id for the audit log."""
+def _session_audit_id(session: Session) -> str:
     return session.hash[:16]

@@ -1,4 +1,4 @@
-"""Errors of single sign-on. Importing them does not load its libraries."""
+"""The errors of single sign-on, kept apart so that importing them loads no OIDC library."""
 
 from tocsin.domain.errors import TocsinError
 
@@ -14,7 +14,7 @@ class InvalidToken(SsoError):
 
 
 class NoRole(SsoError):
-    """No rule matches the user's claims."""
+    """The user is authenticated, but no role rule matches their claims."""
 
     code = "no_role"
 

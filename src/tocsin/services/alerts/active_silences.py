@@ -16,15 +16,18 @@ from tocsin.store.port.documents import DocumentKind
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ActiveSilence:
-    """A silence that is in effect for some of the jobs and monitors that were asked about."""
+    """An alert silence that is in effect, with the ids of the jobs and monitors that it covers."""
 
     silence: Silence
-    until: Millis
+    active_until: Millis
     subject_ids: Sequence[str]
 
 
 class ActiveSilenceService(ScopedService):
-    """Matches silences against visible subjects, so it also serves keys limited to tags."""
+    """Finds the active silences of the jobs and monitors that the caller can see.
+
+    Unlike the list of all silences, this is also available to API keys that are limited to tags.
+    """
 
     def __init__(self, *, store: Store, now: Callable[[], Millis]) -> None:
         self._store = store
@@ -32,47 +35,47 @@ class ActiveSilenceService(ScopedService):
 
     async def count(self) -> int:
         """Count the namespace's silences that are in effect."""
-        return len(await self._load())
+        return len(await self._load_active())
 
-    async def of_subjects(
+    async def list_for_subjects(
         self, job_ids: Sequence[str], monitor_ids: Sequence[str]
     ) -> Sequence[ActiveSilence]:
         """Return the silences of jobs and monitors; unknown ids are ignored."""
         scope = self._scope
         jobs = await self._store.get_jobs(job_ids)
-        subjects = [as_subject(job) for job in jobs.values() if scope.sees(job)]
+        subjects = [as_subject(job) for job in jobs.values() if scope.can_see(job)]
         for one in monitor_ids:
             found = await self._store.find_monitor(scope.namespace, one)
             if found is not None and scope.grant.allows_tags(found.monitor.spec.tags):
                 subjects.append(as_subject(found.monitor))
-        return _match(await self._load(), subjects)
+        return _covering_silences(await self._load_active(), subjects)
 
-    async def of_incidents(
+    async def list_for_incidents(
         self, incidents: Sequence[IncidentView]
     ) -> Mapping[str, Sequence[ActiveSilence]]:
-        """Return the silences of each incident's listed subjects that are down, by incident id."""
-        active = await self._load() if any(one.state.open for one in incidents) else []
+        """Return, by incident id, the active silences of its jobs and monitors that are down."""
+        active = await self._load_active() if any(one.state.open for one in incidents) else []
         return {
-            one.state.id: _match(
+            one.state.id: _covering_silences(
                 active, [s for s in one.subjects if one.state.open and s.recovered_at is None]
             )
             for one in incidents
         }
 
-    async def _load(self) -> Sequence[tuple[Silence, Millis]]:
+    async def _load_active(self) -> Sequence[tuple[Silence, Millis]]:
         documents = await self._store.list_documents(self._scope.namespace, DocumentKind.SILENCE)
         silences = (silence_from_json(one.name, one.data) for one in documents if one.enabled)
         now = self._now()
-        return [(one, until) for one in silences if (until := one.until(now)) is not None]
+        return [(one, until) for one in silences if (until := one.active_until(now)) is not None]
 
 
-def _match(
+def _covering_silences(
     active: Sequence[tuple[Silence, Millis]], subjects: Sequence[Subject]
 ) -> Sequence[ActiveSilence]:
-    """Return the silences that cover any of the subjects, the longest first."""
+    """Return the silences that apply to any of the jobs and monitors, latest end time first."""
     found = [
-        ActiveSilence(silence=silence, until=until, subject_ids=ids)
+        ActiveSilence(silence=silence, active_until=until, subject_ids=ids)
         for silence, until in active
-        if (ids := [one.id for one in subjects if silence.scope.covers(one)])
+        if (ids := [one.id for one in subjects if silence.scope.matches(one)])
     ]
-    return sorted(found, key=lambda one: -one.until)
+    return sorted(found, key=lambda one: -one.active_until)

@@ -10,7 +10,7 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, MINUTE
 from tocsin.domain.job import Json
 from tocsin.services.alerts.documents import DocumentContent, DocumentService
-from tocsin.services.alerts.schemas import BOARD, BOARD_FIELDS, READ_ONLY
+from tocsin.services.alerts.schemas import READ_ONLY, BoardIn
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.validation import validate_input
 from tocsin.store.port.documents import Document, DocumentKind
@@ -25,15 +25,15 @@ class BoardService(DocumentService):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        fields = validate_input(BOARD, data, BOARD_FIELDS, READ_ONLY)
-        known = {
+        fields = validate_input(BoardIn, data, READ_ONLY)
+        kinds = {
             one.name: one.data.get("kind")
             for one in await self._store.list_documents(self._scope.namespace, DocumentKind.CHANNEL)
         }
         channel = fields["channel"]
-        if known.get(channel) != "slack":
-            slack = ", ".join(sorted(one for one, kind in known.items() if kind == "slack"))
-            message = f"is not a channel of kind slack; available: {slack or 'none yet'}"
+        if kinds.get(channel) != "slack":
+            slack = ", ".join(sorted(one for one, kind in kinds.items() if kind == "slack"))
+            message = f"must be a channel of kind slack; available: {slack or 'none yet'}"
             raise InvalidInput.of("channel", message, "unknown_channel")
         every = fields.get("every")
         content: dict[str, Json] = {
@@ -53,23 +53,27 @@ class BoardService(DocumentService):
             raise InvalidInput.of("window", str(error)) from None
         return DocumentContent(data=content, enabled=fields.get("enabled") is not False)
 
-    async def error_of(self, board: Document) -> str | None:
+    async def last_error(self, board: Document) -> str | None:
         """Return the error of the board's last update, if it failed."""
-        return (await self._store.get_fact(error_key(board)) or None) if board.enabled else None
+        return (
+            (await self._store.get_metadata(last_error_key(board)) or None)
+            if board.enabled
+            else None
+        )
 
 
-def error_key(board: Document) -> str:
-    """Return the key under which a board's last error is stored."""
+def last_error_key(board: Document) -> str:
+    """Return the store metadata key under which a board's last error is saved."""
     return f"board_error/{board.namespace}/{board.name}/{board.created_at}"
 
 
 def parse_board(data: Mapping[str, Json], url: str | None) -> Board:
-    """Build a board from its stored data; raises ``ValueError`` for an invalid window."""
+    """Build a Slack board from stored data; raises ``ValueError`` if its hours are invalid."""
     days = data["days"]
     assert isinstance(days, list)  # noqa: S101  # validated when stored
     return Board(
         title=str(data["title"]),
-        window=DailyWindow.read(
+        window=DailyWindow.parse(
             str(data["window"]), timezone=str(data["timezone"]), days=[str(day) for day in days]
         ),
         every=parse_duration(str(data["every"])),

@@ -12,8 +12,8 @@ from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.services.alerts.documents import DocumentContent, DocumentService
-from tocsin.services.alerts.schemas import CHANNEL, CHANNEL_FIELDS, READ_ONLY
-from tocsin.services.common.validation import validate_input
+from tocsin.services.alerts.schemas import READ_ONLY, ChannelIn
+from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.secrets.encryption import Cipher, DecryptionError
 from tocsin.store.port import Store
 from tocsin.store.port.alerts import Delivery
@@ -34,20 +34,20 @@ class ChannelKind(Protocol):
         """The kind's identifier in the API and in files."""
 
     @property
-    def unavailable(self) -> str | None:
+    def unavailable_reason(self) -> str | None:
         """The reason why this server cannot use the kind, or ``None`` if it can."""
 
     @property
-    def secrets(self) -> frozenset[str]:
+    def secret_names(self) -> frozenset[str]:
         """The names of the settings that are always encrypted and never shown."""
 
-    def credentials(self, settings: Mapping[str, Json]) -> frozenset[str]:
+    def credential_names(self, settings: Mapping[str, Json]) -> frozenset[str]:
         """Return the names of the settings whose values contain credentials."""
 
-    def addresses(self, settings: Mapping[str, Json]) -> Mapping[str, str]:
+    def destination_settings(self, settings: Mapping[str, Json]) -> Mapping[str, str]:
         """Return the settings that determine where credentials are sent."""
 
-    def check(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
+    def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
         """Validate the settings and return all problems."""
 
 
@@ -88,25 +88,27 @@ class ChannelService(DocumentService):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        fields = validate_input(CHANNEL, data, CHANNEL_FIELDS, READ_ONLY)
+        fields = validate_input(ChannelIn, data, READ_ONLY)
         kind = self._kinds.get(fields["kind"])
         if kind is None:
-            known = ", ".join(self._kinds)
-            raise InvalidInput.of("kind", f"is not one of {known}", "not_one_of")
-        if kind.unavailable is not None:
-            raise InvalidInput.of("kind", kind.unavailable, "unavailable")
+            choices = ", ".join(self._kinds)
+            raise InvalidInput.of("kind", f"must be one of {choices}", "not_one_of")
+        if kind.unavailable_reason is not None:
+            raise InvalidInput.of("kind", kind.unavailable_reason, "unavailable")
         same_kind = before if before and before.data.get("kind") == kind.name else None
         stored = decrypted_settings(same_kind, self._cipher) if same_kind else {}
         settings = _restore_credentials(kind, fields.get("settings") or {}, stored)
-        problems = kind.check(settings)
+        problems = kind.validate(settings)
         if problems:
-            raise InvalidInput(problems).under("settings")
+            raise InvalidInput(problems).with_prefix("settings")
         # A token in a URL is encrypted too, unless that would turn an unchanged save into a change.
         unchanged = same_kind is not None and _plain_settings(same_kind) == _mask_settings(
-            settings, kind.secrets
+            settings, kind.secret_names
         )
         encrypted = (
-            kind.secrets if unchanged or self._cipher is None else kind.credentials(settings)
+            kind.secret_names
+            if unchanged or self._cipher is None
+            else kind.credential_names(settings)
         )
         secret = {field: value for field, value in settings.items() if field in encrypted}
         default = fields.get("default")
@@ -124,16 +126,16 @@ class ChannelService(DocumentService):
         )
 
     def redacted(self, channel: Document) -> Document:
-        """Hide the credentials that are stored unencrypted, such as a token in a URL."""
+        """Return a copy of a channel with all credentials masked, including those inside URLs."""
         kind, settings = self._kinds.get(str(channel.data["kind"])), _plain_settings(channel)
-        hidden = _mask_settings(settings, kind.credentials(settings) if kind else ())
+        hidden = _mask_settings(settings, kind.credential_names(settings) if kind else ())
         return replace(channel, data={**channel.data, "settings": hidden})
 
     @override
     def audit_fields(self, document: Document) -> Json:
         return super().audit_fields(self.redacted(document))
 
-    async def test(self, name: str) -> str | None:
+    async def send_test(self, name: str) -> str | None:
         """Send a test message and return the error, or ``None`` on success."""
         channel = await self.get(name)
         now = self._now()
@@ -163,7 +165,7 @@ class ChannelService(DocumentService):
             channel.namespace, name, limit=limit, before=before
         )
 
-    async def states(self, channels: Sequence[Document]) -> Mapping[str, ChannelState]:
+    async def delivery_states(self, channels: Sequence[Document]) -> Mapping[str, ChannelState]:
         """Return the delivery state of channels of one namespace, by name."""
         if not channels:
             return {}
@@ -175,7 +177,7 @@ class ChannelService(DocumentService):
             for name in names
         }
 
-    async def rekey(self) -> int:
+    async def reencrypt_all(self) -> int:
         """Re-encrypt all channel credentials with the current master key, and return the count.
 
         Credentials that no available key decrypts are left unchanged.
@@ -219,12 +221,12 @@ def decrypt_credentials(document: Document, cipher: Cipher | None) -> dict[str, 
     if document.sealed is None or cipher is None:
         return {}
     try:
-        opened = cipher.decrypt(
+        decrypted = cipher.decrypt(
             document.sealed, _encryption_context(document.namespace, document.name)
         )
     except DecryptionError:
         return {}
-    found: dict[str, Json] = orjson.loads(opened)
+    found: dict[str, Json] = orjson.loads(decrypted)
     return found
 
 
@@ -250,19 +252,19 @@ def _restore_credentials(
     Raises ``InvalidInput`` if none is stored or the destination address changed. Otherwise an
     editor could read a credential by pointing the channel at their own server.
     """
-    kept = [field for field, value in requested.items() if value == HIDDEN]
-    settings = {**requested, **{field: stored.get(field, HIDDEN) for field in kept}}
-    before, after = kind.addresses(stored), kind.addresses(settings)
+    masked = [field for field, value in requested.items() if value == HIDDEN]
+    settings = {**requested, **{field: stored.get(field, HIDDEN) for field in masked}}
+    before, after = kind.destination_settings(stored), kind.destination_settings(settings)
     changed = " and ".join(field for field in after if after[field] != before[field])
-    problems = []
-    for field in kept:
+    problems: list[FieldProblem] = []
+    for field in masked:
         if settings[field] == HIDDEN:
             message = f"has no stored value that {HIDDEN} could keep; enter the credential"
         elif changed and settings[field]:
             message = f"must be entered again because {changed} changed"
         else:
             continue
-        problems.append(FieldProblem(field=f"settings.{field}", message=message, code="required"))
+        add_problem(problems, f"settings.{field}", message, "required")
     if problems:
         raise InvalidInput(problems)
     return settings

@@ -1,24 +1,19 @@
 """The base service for named configuration: rules, silences, channels, boards and owners."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFound
-from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
-from tocsin.services.common.ids import is_name
-from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.versions import VersionCondition, require_version
-from tocsin.store.port import Store
+from tocsin.services.common.scope import AuditedService
+from tocsin.services.common.validation import require_name, require_object
+from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.store.port.documents import Document, DocumentKind
 
 MAX_DOCUMENTS = 1_000
 """Maximum number of documents per kind and namespace."""
-
-MAX_ATTEMPTS = 10
-"""Maximum number of attempts to save a document during concurrent edits."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -30,17 +25,10 @@ class DocumentContent:
     sealed: str | None = None
 
 
-class DocumentService(ScopedService, ABC):
+class DocumentService(AuditedService, ABC):
     """Base service that lists, saves and deletes one kind of configuration, such as rules."""
 
     kind: DocumentKind
-
-    def __init__(
-        self, *, store: Store, now: Callable[[], Millis], new_id: Callable[[], str]
-    ) -> None:
-        self._store = store
-        self._now = now
-        self._new_id = new_id
 
     @abstractmethod
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
@@ -63,13 +51,12 @@ class DocumentService(ScopedService, ABC):
         Raises ``InvalidInput`` for invalid data or a taken name, and ``CapacityExceeded`` at the
         document limit.
         """
-        if not isinstance(data, dict):
-            raise InvalidInput.of("", "is not an object", "type")
+        data = require_object(data)
         name = data.get("name")
         if name is None:
             raise InvalidInput.of("name", "is required", "required")
         if not isinstance(name, str):
-            raise InvalidInput.of("name", "is not text", "type")
+            raise InvalidInput.of("name", "must be a string", "type")
         document, _ = await self.put(name, data, dry_run=dry_run, only_new=True)
         return document
 
@@ -87,24 +74,20 @@ class DocumentService(ScopedService, ABC):
         ``dry_run`` returns the same result without storing it. Raises ``InvalidInput`` for invalid
         data, ``Conflict`` if ``match`` fails, and ``CapacityExceeded`` at the document limit.
         """
-        if not is_name(name):
-            message = (
-                "must be up to 100 of a-z, 0-9, '.', '_' and '-', and start with a letter or digit"
-            )
-            raise InvalidInput.of("name", message, "pattern")
+        require_name(name, "name")
         if isinstance(data, dict) and data.get("name") not in (None, name):
             message = f"differs from the name in the path; send {name!r} or leave it out"
             raise InvalidInput.of("name", message, "conflict")
         for _ in range(MAX_ATTEMPTS):
-            known = {document.name: document for document in await self.list()}
-            before = known.get(name)
+            existing = {document.name: document for document in await self.list()}
+            before = existing.get(name)
             require_version(match, name, None if before is None else before.version)
             if before is not None and only_new:
                 message = f"a {self.kind} named {name!r} already exists; choose another name"
                 raise InvalidInput.of("name", message, "name_taken")
-            if before is None and len(known) >= MAX_DOCUMENTS:
+            if before is None and len(existing) >= MAX_DOCUMENTS:
                 raise CapacityExceeded(
-                    f"there are {MAX_DOCUMENTS:,} already; delete some", limit=f"{self.kind}s"
+                    f"the limit of {MAX_DOCUMENTS:,} is reached; delete some", limit=f"{self.kind}s"
                 )
             content = await self.validate(name, data, before)
             now = self._now()
@@ -123,10 +106,13 @@ class DocumentService(ScopedService, ABC):
                 before, version=after.version, updated_at=now
             )
             if same and before is not None:
-                if self.kind is DocumentKind.CHANNEL and not dry_run:
+                if dry_run:
+                    return before, False
+                if self.kind is DocumentKind.CHANNEL:
                     # Storing a channel retries its failed notifications. The cause may have been
                     # fixed elsewhere, for example by inviting the Slack app.
                     await self._store.put_document(before, if_version=before.version)
+                await self._after_save()
                 return before, False
             if dry_run:
                 return after, before is None
@@ -137,8 +123,12 @@ class DocumentService(ScopedService, ABC):
                 audit=[self._audit_entry(action, before, after)],
             )
             if stored:
+                await self._after_save()
                 return after, before is None
         raise Conflict(f"{name!r} is being edited concurrently; try again")
+
+    async def _after_save(self) -> None:
+        """Do nothing by default. Subclasses override this to act after each save request."""
 
     async def delete(self, name: str) -> None:
         """Delete a configuration document by name; raises ``NotFound`` if there is none."""
@@ -158,11 +148,9 @@ class DocumentService(ScopedService, ABC):
     ) -> AuditEntry:
         one = after or before
         assert one is not None  # noqa: S101  # there is at least one side
-        return self._scope.audit_entry(
+        return self._new_audit_entry(
             f"{self.kind}.{action}",
             AuditSubject(type=str(self.kind), name=one.name),
-            at=self._now(),
-            entry_id=self._new_id(),
-            before=None if before is None else self.audit_fields(before),
-            after=None if after is None else self.audit_fields(after),
+            None if before is None else self.audit_fields(before),
+            None if after is None else self.audit_fields(after),
         )

@@ -7,12 +7,12 @@ from functools import partial
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind
 from tocsin.domain.alerts.lifecycle import acknowledge_incident, close_manually
 from tocsin.domain.alerts.state import IncidentState
-from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.audit import AuditSubject
 from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
-from tocsin.services.common.scope import ScopedService
-from tocsin.store.port import ExecutionQuery, Store
+from tocsin.services.common.scope import AuditedService
+from tocsin.store.port import ExecutionQuery
 from tocsin.store.port.alerts import Delivery, IncidentQuery, IncidentView
 from tocsin.store.port.documents import DocumentKind
 
@@ -30,21 +30,14 @@ class AlertingStatus:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SubjectHistory:
-    """What preceded the failure of a job or monitor."""
+    """When a failing job or monitor last succeeded, and when it was last edited."""
 
     last_success_at: Millis | None
     updated_at: Millis
 
 
-class IncidentService(ScopedService):
+class IncidentService(AuditedService):
     """Lists, acknowledges and closes incidents."""
-
-    def __init__(
-        self, *, store: Store, now: Callable[[], Millis], new_id: Callable[[], str]
-    ) -> None:
-        self._store = store
-        self._now = now
-        self._new_id = new_id
 
     async def list(
         self,
@@ -72,17 +65,17 @@ class IncidentService(ScopedService):
         """Return an incident by id or number; raises ``NotFound`` if the caller cannot see one."""
         found = await self._store.find_incident(self._scope.namespace, ref.lower())
         if found is None or (visible := await self._filter_to_scope(found)) is None:
-            raise NotFound(f"there is no incident {ref[:100]!r}, by id or by number")
+            raise NotFound(f"there is no incident {ref[:100]!r}")
         return visible
 
-    async def with_all_subjects(self, ref: str) -> tuple[IncidentState, Sequence[Subject]]:
+    async def get_with_all_subjects(self, ref: str) -> tuple[IncidentState, Sequence[Subject]]:
         """Return an incident with every job and monitor that the caller may see."""
         state = (await self.get(ref)).state
         subjects = await self._store.incident_subjects(state.id)
         return state, [one for one in subjects if self._scope.grant.allows_tags(one.tags)]
 
-    async def histories(self, incident: IncidentView) -> Mapping[str, SubjectHistory]:
-        """Return the last success and edit of each listed subject that is down, by its id."""
+    async def subject_histories(self, incident: IncidentView) -> Mapping[str, SubjectHistory]:
+        """Return when each failing job or monitor of an incident last succeeded and was edited."""
         namespace = self._scope.namespace
         down = [one for one in incident.subjects if one.recovered_at is None]
         jobs = await self._store.get_jobs([one.id for one in down if one.kind is SubjectKind.JOB])
@@ -101,10 +94,10 @@ class IncidentService(ScopedService):
                 found[job.id] = SubjectHistory(
                     last_success_at=last[0].finished_at if last else None, updated_at=job.updated_at
                 )
-            elif watched := await self._store.find_monitor(namespace, subject.id):
+            elif monitor := await self._store.find_monitor(namespace, subject.id):
                 found[subject.id] = SubjectHistory(
-                    last_success_at=watched.watch.succeeded_at,
-                    updated_at=watched.monitor.updated_at,
+                    last_success_at=monitor.state.succeeded_at,
+                    updated_at=monitor.monitor.updated_at,
                 )
         return found
 
@@ -112,20 +105,20 @@ class IncidentService(ScopedService):
         """Count all open incidents of the namespace, regardless of the caller's tags."""
         return await self._store.count_open_incidents(self._scope.namespace)
 
-    async def undeliverable(self) -> Sequence[int]:
-        """Return the numbers of the visible open incidents without a working channel."""
+    async def list_undeliverable(self) -> Sequence[int]:
+        """Return the numbers of the open incidents whose alerts no channel can deliver."""
         incidents = await self._store.undeliverable_incidents(self._scope.namespace)
         return [
             number
             for key, number in incidents.items()
-            if self._scope.sees_all_jobs or await self._load_filtered_by_tags(key)
+            if self._scope.sees_all_jobs or await self._find_visible_incident(key)
         ]
 
     async def alerting_status(self) -> AlertingStatus:
         """Return the undeliverable incidents and failing channels that the caller may see."""
         namespace = self._scope.namespace
         limited = self._scope.any_tags is not None
-        numbers = await self.undeliverable()
+        numbers = await self.list_undeliverable()
         channels = await self._store.list_documents(namespace, DocumentKind.CHANNEL)
         failing = {} if limited else await self._store.failing_channels(namespace)
         return AlertingStatus(
@@ -141,13 +134,15 @@ class IncidentService(ScopedService):
     async def acknowledge(self, ref: str) -> IncidentView:
         """Acknowledge an incident, which suspends reminders and escalations for a day."""
         by = self._scope.actor.name
-        return await self._change(ref, partial(acknowledge_incident, by=by), "incident.acknowledge")
+        return await self._apply_change(
+            ref, partial(acknowledge_incident, by=by), "incident.acknowledge"
+        )
 
     async def close(self, ref: str) -> IncidentView:
         """Close an incident manually. The next failure opens a new one."""
-        return await self._change(ref, close_manually, "incident.close")
+        return await self._apply_change(ref, close_manually, "incident.close")
 
-    async def _change(
+    async def _apply_change(
         self, ref: str, change: Callable[[IncidentState, Millis], IncidentState], action: str
     ) -> IncidentView:
         found = await self.get(ref)
@@ -163,30 +158,23 @@ class IncidentService(ScopedService):
 
         if not found.state.open:
             raise Conflict(f"incident {found.state.number} is already closed")
+        subject = AuditSubject(type="incident", id=found.state.id, name=str(found.state.number))
         after = await self._store.change_incident(
-            found.state.id, decide, audit=[self._audit_entry(action, found.state, now)]
+            found.state.id, decide, audit=[self._new_audit_entry(action, subject)]
         )
         if after is None or (visible := await self._filter_to_scope(after)) is None:
             raise NotFound(f"there is no incident {ref[:100]!r} any more")
         return visible
 
-    def _audit_entry(self, action: str, state: IncidentState, now: Millis) -> AuditEntry:
-        return self._scope.audit_entry(
-            action,
-            AuditSubject(type="incident", id=state.id, name=str(state.number)),
-            at=now,
-            entry_id=self._new_id(),
-        )
-
     async def _filter_to_scope(self, incident: IncidentView) -> IncidentView | None:
-        """Remove the jobs and monitors that the caller may not see; ``None`` if none remain."""
+        """Limit an incident to the jobs and monitors that the caller may see; ``None`` if none."""
         return (
             incident
             if self._scope.any_tags is None
-            else await self._load_filtered_by_tags(incident.state.id)
+            else await self._find_visible_incident(incident.state.id)
         )
 
-    async def _load_filtered_by_tags(self, incident_id: str) -> IncidentView | None:
+    async def _find_visible_incident(self, incident_id: str) -> IncidentView | None:
         tags = self._scope.any_tags
         query = IncidentQuery(
             namespace=self._scope.namespace, incident_id=incident_id, any_tags=tags, limit=1

@@ -2,12 +2,12 @@
 
 from typing import Annotated, Any, Final, Literal, Required, TypeAlias
 
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.services.common.schemas import Duration, OptionalInstant
+from tocsin.services.common.schemas import Duration, OptionalInstant, Tag
 from tocsin.services.common.validation import STRICT
-from tocsin.services.jobs.schemas import NAME_PATTERN, TAG_PATTERN, ScheduleIn
+from tocsin.services.jobs.schemas import NAME_PATTERN, ScheduleIn
 
 SeverityName: TypeAlias = Literal["info", "warning", "critical"]
 AlertTypeName: TypeAlias = Literal[
@@ -16,7 +16,7 @@ AlertTypeName: TypeAlias = Literal[
 Names: TypeAlias = list[Annotated[str, Field(min_length=1, max_length=100)]]
 
 
-class Named(TypedDict, total=False):
+class NameField(TypedDict, total=False):
     """The name of a channel, rule, silence or board."""
 
     name: Annotated[
@@ -35,8 +35,7 @@ class ScopeIn(TypedDict, total=False):
     kinds: Annotated[list[Literal["job", "monitor"]] | None, Field(max_length=2)]
     names: Annotated[Names | None, Field(max_length=100, description="`*` matches any characters.")]
     tags: Annotated[
-        list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
-        Field(max_length=20, description="Matches any of these tags."),
+        list[Tag] | None, Field(max_length=20, description="Matches any of these tags.")
     ]
 
 
@@ -49,7 +48,7 @@ class EscalationIn(TypedDict):
 
 
 @with_config(STRICT)
-class RuleIn(Named, total=False):
+class RuleIn(NameField, total=False):
     """An alert rule. The first matching rule applies."""
 
     when: ScopeIn | None
@@ -92,7 +91,7 @@ class RuleIn(Named, total=False):
 
 
 @with_config(STRICT)
-class SilenceIn(Named, total=False):
+class SilenceIn(NameField, total=False):
     """Suppresses alerts once (`starts_at`, `ends_at`) or on a schedule."""
 
     when: ScopeIn | None
@@ -111,7 +110,7 @@ class SilenceIn(Named, total=False):
 
 
 @with_config(STRICT)
-class ChannelIn(Named, total=False):
+class ChannelIn(NameField, total=False):
     """An alert destination."""
 
     kind: Required[Annotated[str, Field(min_length=1, max_length=50, examples=["slack"])]]
@@ -133,7 +132,7 @@ class ChannelIn(Named, total=False):
 
 
 @with_config(STRICT)
-class BoardIn(Named, total=False):
+class BoardIn(NameField, total=False):
     """A table of monitors that is kept up to date in a Slack channel."""
 
     channel: Required[
@@ -147,7 +146,7 @@ class BoardIn(Named, total=False):
         Field(max_length=7, description="Active days, `mon` to `sun`; by default all."),
     ]
     tags: Annotated[
-        list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
+        list[Tag] | None,
         Field(max_length=20, description="Only monitors with one of these; by default all."),
     ]
     every: Annotated[Duration, Field(description="Maximum time between updates; by default 1 h.")]
@@ -178,35 +177,9 @@ class OwnerIn(TypedDict):
     ]
 
 
-RULE: Final[TypeAdapter[RuleIn]] = TypeAdapter(RuleIn)
-SILENCE: Final[TypeAdapter[SilenceIn]] = TypeAdapter(SilenceIn)
-CHANNEL: Final[TypeAdapter[ChannelIn]] = TypeAdapter(ChannelIn)
-BOARD: Final[TypeAdapter[BoardIn]] = TypeAdapter(BoardIn)
-OWNER: Final[TypeAdapter[OwnerIn]] = TypeAdapter(OwnerIn)
-
 READ_ONLY: Final = frozenset(
     {
         "name", "version", "created_at", "updated_at", "error", "last_delivery", "active", "until",
         "next_at",
     }
 )  # fmt: skip
-
-_SCOPE: Final[dict[tuple[str, ...], tuple[str, ...]]] = {("when",): tuple(ScopeIn.__annotations__)}
-RULE_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(RuleIn.__annotations__),
-    ("escalate",): tuple(EscalationIn.__annotations__),
-    **_SCOPE,
-}
-SILENCE_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(SilenceIn.__annotations__),
-    **_SCOPE,
-}
-CHANNEL_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(ChannelIn.__annotations__),
-}
-OWNER_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(OwnerIn.__annotations__),
-}
-BOARD_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(BoardIn.__annotations__),
-}

@@ -26,7 +26,7 @@ class AlertStatsService:
         self._store = store
         self._now = now
 
-    async def current(self) -> AlertStats:
+    async def count_for_metrics(self) -> AlertStats:
         """Return the current numbers of monitors, open incidents and failing channels."""
         return AlertStats(
             monitors=await self._store.count_monitors(None, self._now()),

@@ -1,10 +1,12 @@
 """Validation of duration fields."""
 
+from collections.abc import Mapping
 from functools import lru_cache
 
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import Millis
+from tocsin.services.common.validation import add_problem
 
 
 def read_duration(
@@ -12,30 +14,33 @@ def read_duration(
 ) -> Millis | None:
     """Parse a duration within bounds; if invalid, append to ``problems`` and return ``None``."""
     if not isinstance(value, str | int | float):
-        problems.append(
-            FieldProblem(
-                field=field,
-                message="is not a duration such as 30s, or a number of seconds",
-                code="type",
-            )
+        add_problem(
+            problems, field, "must be a duration such as 30s, or a number of seconds", "type"
         )
         return None
     try:
         duration = _parse_cached(value)
     except ValueError as error:
-        problems.append(FieldProblem(field=field, message=str(error)))
+        add_problem(problems, field, str(error))
         return None
     if not low <= duration <= high:
-        problems.append(
-            FieldProblem(
-                field=field,
-                message=f"{format_duration(duration)} is not in {format_duration(low)} to "
-                f"{format_duration(high)}",
-                code="out_of_range",
-            )
+        add_problem(
+            problems,
+            field,
+            f"{format_duration(duration)} is out of range; use "
+            f"{format_duration(low)} to {format_duration(high)}",
+            "out_of_range",
         )
         return None
     return duration
+
+
+def read_optional_duration(
+    fields: Mapping[str, object], path: str, low: Millis, high: Millis, problems: list[FieldProblem]
+) -> Millis | None:
+    """Parse an optional duration field; return ``None`` if it is missing or invalid."""
+    value = fields.get(path.rpartition(".")[2])
+    return None if value is None else read_duration(value, path, low, high, problems)
 
 
 def require_duration(value: object, field: str, low: Millis, high: Millis) -> Millis:

@@ -24,7 +24,7 @@ class IdempotencyKey:
     fingerprint: str
 
     @classmethod
-    def of(
+    def for_request(
         cls, namespace: str, operation: str, key: str | None, data: object
     ) -> "IdempotencyKey | None":
         """Combine an idempotency key with a hash of the request body; ``None`` if there is no key.
@@ -36,17 +36,17 @@ class IdempotencyKey:
             return None
         if not _KEY.fullmatch(key):
             raise InvalidInput.of(
-                "Idempotency-Key", "is not 1 to 255 visible ASCII characters", "pattern"
+                "Idempotency-Key", "must be 1 to 255 visible ASCII characters", "pattern"
             )
         try:
             written = orjson.dumps(data, option=orjson.OPT_SORT_KEYS)
         except orjson.JSONEncodeError:
-            raise InvalidInput.of("", "is nested too deep", "too_deep") from None
+            raise InvalidInput.of("", "is nested too deeply", "too_deep") from None
         digest = hashlib.blake2b(written, digest_size=16).hexdigest()
         return cls(namespace=namespace, operation=operation, key=key, fingerprint=digest)
 
-    def request(self, result: Json, now: Millis) -> IdempotentRequest:
-        """Build the stored record for replaying the response."""
+    def to_record(self, result: Json, now: Millis) -> IdempotentRequest:
+        """Build the record that is stored so that a repeated request gets the same result."""
         return IdempotentRequest(
             namespace=self.namespace,
             operation=self.operation,
@@ -56,15 +56,15 @@ class IdempotencyKey:
             created_at=now,
         )
 
-    def ids(self, stored: IdempotentRequest) -> list[str]:
+    def created_ids(self, stored: IdempotentRequest) -> list[str]:
         """Return the ids of the resources that the first request with this key created.
 
         Raises ``Conflict`` (``idempotency_key_reused``) if that request had a different body.
         """
         if stored.fingerprint != self.fingerprint:
             raise Conflict(
-                f"the Idempotency-Key {self.key!r} was used with another body within the last "
-                "24 hours; take a new key for a new request",
+                f"the Idempotency-Key {self.key!r} was used with another body within the last 24 "
+                "hours; use a new key for a new request",
                 code="idempotency_key_reused",
             )
         return [str(one) for one in stored.result] if isinstance(stored.result, list) else []

@@ -31,7 +31,7 @@ class Uuid7:
         self._time = -1
         self._middle = 0
         """The counter's upper 12 bits."""
-        self._head = ""
+        self._prefix = ""
         """The formatted time, version and upper counter bits."""
         self._low = 0
         """The counter's lower 62 bits."""
@@ -53,7 +53,7 @@ class Uuid7:
                 low = self._carry_overflow(low)
             self._low = low
         text = f"{low + _VARIANT:016x}"
-        return f"{self._head}{text[:4]}-{text[4:]}"
+        return f"{self._prefix}{text[:4]}-{text[4:]}"
 
     def _reseed_counter(self, time: Millis) -> None:
         """Reset the id counter to a random value for a new millisecond."""
@@ -63,7 +63,7 @@ class Uuid7:
             96 - _TAIL_BITS + 1
         )
         self._middle, self._low = tail >> _LOW_BITS, tail & _LOW
-        self._write_head()
+        self._format_prefix()
 
     def _carry_overflow(self, low: int) -> int:
         """Carry a counter overflow into the id's upper bits, and return the new lower bits."""
@@ -71,12 +71,12 @@ class Uuid7:
             self._reseed_counter(self._time + 1)
             return self._low
         self._middle += 1
-        self._write_head()
+        self._format_prefix()
         return low & _LOW
 
-    def _write_head(self) -> None:
+    def _format_prefix(self) -> None:
         time = f"{self._time:012x}"
-        self._head = f"{time[:8]}-{time[8:]}-7{self._middle:03x}-"
+        self._prefix = f"{time[:8]}-{time[8:]}-7{self._middle:03x}-"
 
     def _random_bits(self) -> int:
         """Return 32 random bits from a buffer, to avoid a GIL-releasing system call per id."""

@@ -2,16 +2,17 @@
 
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import Millis, parse_instant
+from tocsin.services.common.validation import add_problem
 
 
 def read_instant(value: object, field: str, problems: list[FieldProblem]) -> Millis | None:
     """Parse an RFC 3339 timestamp; if invalid, append to ``problems`` and return ``None``."""
     try:
         if not isinstance(value, str):
-            raise ValueError("is not text such as 2026-12-24T18:00:00Z")  # noqa: TRY004
+            raise ValueError("must be a string such as 2026-12-24T18:00:00Z")  # noqa: TRY004
         return parse_instant(value)
     except ValueError as error:
-        problems.append(FieldProblem(field=field, message=str(error)))
+        add_problem(problems, field, str(error))
         return None
 
 

@@ -19,9 +19,9 @@ from tocsin.domain.redaction import mask_sensitive
 from tocsin.domain.targets.registry import target_class
 
 MAX_AUDIT_BYTES = 16_384
-"""Bytes per side of an entry; a larger body or metadata is logged by size."""
+"""Bytes of an audit entry's old or new value; a larger body or metadata is logged by size."""
 
-_WORDS = (
+_SENSITIVE_MARKERS = (
     *("auth", "token", "secret", "pass", "api", "access", "private", "credential"),
     *("cookie", "session", "signature", '"key"', '"pwd"', '"sig"', "key=", "pwd=", "sig="),
     *("body_text", "body_base64", "\\"),
@@ -32,11 +32,12 @@ _WORDS = (
 def masked_spec(spec: JobSpec, written: str | None) -> Json:
     """Return a job definition as JSON with secrets masked.
 
-    The already serialized ``written`` is reused if nothing needs masking: ten times as fast.
+    ``written`` is the definition's serialized JSON, if available. It is reused if nothing needs
+    masking, which is ten times as fast.
     """
     if spec.target.redacts_by_name_only and written is not None and len(written) <= MAX_AUDIT_BYTES:
         lower = written.lower()
-        for word in _WORDS:
+        for word in _SENSITIVE_MARKERS:
             if word in lower:
                 break
         else:

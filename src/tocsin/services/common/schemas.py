@@ -2,7 +2,7 @@
 
 from typing import Annotated, Final, TypeAlias
 
-from pydantic import SkipValidation, WithJsonSchema
+from pydantic import Field, SkipValidation, WithJsonSchema
 
 DURATION_SCHEMA: Final = {
     "anyOf": [{"type": "string", "maxLength": 64}, {"type": "number", "minimum": 0}],
@@ -21,3 +21,8 @@ OptionalInstant: TypeAlias = Annotated[
     WithJsonSchema({"anyOf": [INSTANT_SCHEMA, {"type": "null"}]}),
 ]
 """RFC 3339, read by `instants.read_instant`."""
+
+
+# Printable, no comma (lists of tags are written with commas), no space at either end.
+TAG_PATTERN: Final = r"^[^\x00-\x20\x7f,](?:[^\x00-\x1f\x7f,]*[^\x00-\x20\x7f,])?$"
+Tag: TypeAlias = Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]

@@ -1,6 +1,6 @@
 """The caller's scope in a service: namespace, visible jobs, and the actor for the audit log."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Self
 
 from tocsin.domain.access import DEFAULT_NAMESPACE, UNLIMITED, Action, Grant
@@ -12,10 +12,11 @@ from tocsin.domain.key import ApiKey
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.value import Value
+from tocsin.store.port import Store
 
 
 class CallerScope(Value, frozen=True, kw_only=True):
-    """A caller's namespace, permissions and identity; by default the system's."""
+    """A caller's namespace, permissions and identity. The default is the server itself."""
 
     namespace: str = DEFAULT_NAMESPACE
     grant: Grant = UNLIMITED
@@ -27,7 +28,7 @@ class CallerScope(Value, frozen=True, kw_only=True):
 
     @property
     def any_tags(self) -> tuple[str, ...] | None:
-        """The tags of which a job needs at least one to be visible; ``None`` if unrestricted."""
+        """The caller sees only jobs with at least one of these tags; ``None`` means all jobs."""
         return None if self.grant.tags is None else tuple(sorted(self.grant.tags))
 
     @property
@@ -35,7 +36,7 @@ class CallerScope(Value, frozen=True, kw_only=True):
         """Whether all jobs of the namespace are visible."""
         return self.grant.tags is None
 
-    def sees(self, job: Job) -> bool:
+    def can_see(self, job: Job) -> bool:
         """Whether the caller can see a job."""
         return job.namespace == self.namespace and self.grant.allows_tags(job.spec.tags)
 
@@ -48,7 +49,7 @@ class CallerScope(Value, frozen=True, kw_only=True):
             )
 
     def require_target(self, target: Target) -> None:
-        """Raise ``Forbidden`` if the caller may not create, change or delete a job with it."""
+        """Raise ``Forbidden`` if the caller may not manage jobs that have this target."""
         if isinstance(target, CommandTarget) and not self.grant.allows(Action.COMMAND):
             raise Forbidden(
                 "creating, changing or deleting a command job needs the permission command; use "
@@ -86,8 +87,38 @@ class ScopedService:
     _scope: CallerScope = CallerScope()
 
     def with_scope(self, scope: CallerScope) -> Self:
-        """Return a copy bound to a caller's scope."""
+        """Return a copy of the service that uses a caller's namespace and permissions."""
         bound = object.__new__(type(self))
         bound.__dict__.update(self.__dict__)
         bound._scope = scope
         return bound
+
+
+class AuditedService(ScopedService):
+    """Base class for services that record their changes in the audit log."""
+
+    def __init__(
+        self, *, store: Store, now: Callable[[], Millis], new_id: Callable[[], str]
+    ) -> None:
+        self._store = store
+        self._now = now
+        self._new_id = new_id
+
+    def _new_audit_entry(
+        self,
+        action: str,
+        subject: AuditSubject,
+        before: Json = None,
+        after: Json = None,
+        *,
+        namespace: str | None = None,
+    ) -> AuditEntry:
+        return self._scope.audit_entry(
+            action,
+            subject,
+            at=self._now(),
+            entry_id=self._new_id(),
+            before=before,
+            after=after,
+            namespace=namespace,
+        )

@@ -11,19 +11,19 @@ class SlotLimiter:
     Without authentication only the total limit applies.
     """
 
-    def __init__(self, *, whole: int, each: int) -> None:
-        self._whole = whole
-        self._each = each
+    def __init__(self, *, total: int, per_key: int) -> None:
+        self._whole = total
+        self._each = per_key
         self._taken: Counter[str | None] = Counter()
 
     @property
-    def taken(self) -> int:
-        """The number of slots in use."""
+    def in_use(self) -> int:
+        """The number of operations that are currently running."""
         return self._taken.total()
 
     def limit_reached(self, holder: str | None) -> str | None:
-        """Return a description of the limit that denies this API key a slot, or ``None``."""
-        if self.taken >= self._whole:
+        """Describe the limit that stops an API key from starting another operation, if any."""
+        if self.in_use >= self._whole:
             return f"{self._whole} on this node"
         if holder is not None and self._taken[holder] >= self._each:
             return f"{self._each} with this key on this node"
@@ -31,7 +31,7 @@ class SlotLimiter:
 
     @contextmanager
     def reserve(self, holder: str | None) -> Iterator[None]:
-        """Hold a slot during a ``with`` block. Check ``limit_reached`` first."""
+        """Count an operation as running during a ``with`` block. Check ``limit_reached`` first."""
         self._taken[holder] += 1
         try:
             yield

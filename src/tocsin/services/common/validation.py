@@ -1,12 +1,15 @@
 """Schema validation of parsed JSON, with readable errors."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from difflib import get_close_matches
-from typing import Any, Final, TypeVar
+from functools import cache
+from typing import Any, Final, TypeVar, get_args
 
 from pydantic import ConfigDict, TypeAdapter, ValidationError
+from typing_extensions import get_type_hints, is_typeddict
 
 from tocsin.domain.errors import FieldProblem, InvalidInput
+from tocsin.services.common.ids import is_name
 
 STRICT: Final = ConfigDict(extra="forbid", strict=True)
 """Rejects unknown fields and disables type coercion."""
@@ -16,67 +19,84 @@ MAX_PROBLEMS = 100
 
 T = TypeVar("T")
 
-KnownFields = Mapping[tuple[str, ...], Sequence[str]]
-"""Valid field names by path, for suggestions."""
 
 _TYPES = {
-    "string_type": "is not text",
-    "int_type": "is not a whole number",
-    "int_from_float": "is not a whole number",
-    "int_parsing": "is not a whole number",
-    "float_type": "is not a number",
-    "bool_type": "is not true or false",
-    "dict_type": "is not an object",
-    "list_type": "is not a list",
-    "is_instance_of": "is of the wrong type",
+    "string_type": "must be a string",
+    "int_type": "must be a whole number",
+    "int_from_float": "must be a whole number",
+    "int_parsing": "must be a whole number",
+    "float_type": "must be a number",
+    "bool_type": "must be true or false",
+    "dict_type": "must be an object",
+    "list_type": "must be a list",
+    "is_instance_of": "has the wrong type",
 }
 _PATTERNS = {
-    "name": "must be up to 100 of a-z, 0-9, '.', '_' and '-', and start with a letter or digit",
-    "credential": "is not the name of a credential: up to 100 of a-z, 0-9, '.', '_' and '-'",
+    "name": "must start with a letter or digit and have at most 100 characters: a-z, 0-9, . _ -",
+    "credential": "must be a credential name of at most 100 characters: a-z, 0-9, . _ -",
     "tags": "must be visible characters, without commas or surrounding spaces",
-    "method": "is not an HTTP method such as POST: up to 20 letters and dashes",
+    "method": "must be an HTTP method such as POST: up to 20 letters and dashes",
 }
 
 
-def validate_input(
-    adapter: TypeAdapter[T],
-    data: object,
-    known: KnownFields,
-    read_only: frozenset[str] = frozenset(),
-) -> T:
-    """Validate data against a schema; raises ``InvalidInput`` with all problems."""
+_adapter: Callable[[Any], TypeAdapter[Any]] = cache(TypeAdapter)
+_field_types: Callable[[Any], Mapping[str, Any]] = cache(get_type_hints)
+
+
+def add_problem(
+    problems: list[FieldProblem], field: str, message: str, code: str = "invalid"
+) -> None:
+    """Append a field's validation error to the errors that one response will list."""
+    problems.append(FieldProblem(field=field, message=message, code=code))
+
+
+def require_object(data: object) -> dict[str, Any]:
+    """Return a request body; raises ``InvalidInput`` unless it is a JSON object."""
+    if not isinstance(data, dict):
+        raise InvalidInput.of("", _TYPES["dict_type"], "type")
+    return data
+
+
+def require_name(text: str, field: str) -> None:
+    """Raise ``InvalidInput`` unless the text is a valid resource name."""
+    if not is_name(text):
+        raise InvalidInput.of(field, _PATTERNS["name"], "pattern")
+
+
+def validate_input(schema: type[T], data: object, read_only: frozenset[str] = frozenset()) -> T:
+    """Validate data against a ``TypedDict``; raises ``InvalidInput`` with all problems."""
     try:
-        return adapter.validator.validate_python(data)  # type: ignore[no-any-return]  # of T
+        return _adapter(schema).validator.validate_python(data)  # type: ignore[no-any-return]
     except ValidationError as error:
-        raise InvalidInput(to_field_problems(error, known, read_only)) from None
+        found = error.errors(include_url=False, include_input=False)[:MAX_PROBLEMS]
+        raise InvalidInput([to_field_problem(one, schema, read_only) for one in found]) from None
 
 
 def validate_partial(
-    adapter: TypeAdapter[T],
+    schema: type[T],
     data: object,
-    known: KnownFields,
     read_only: frozenset[str] = frozenset(),
     *,
     fallbacks: Mapping[tuple[str, ...], object],
 ) -> tuple[T, list[FieldProblem]]:
     """Validate data against a schema; return the valid part and the errors for the rest.
 
-    This lets further checks run, so that one response lists every error. ``fallbacks`` has
-    substitutes for invalid required fields and list entries (``"*"``). Raises ``InvalidInput`` if
-    nothing usable remains.
+    This lets further checks run, so that one response lists every error. An invalid required field
+    or list entry is replaced by its value in ``fallbacks``, where ``"*"`` matches any list index.
+    Raises ``InvalidInput`` if nothing usable remains.
     """
     try:
-        return adapter.validator.validate_python(data), []
+        return _adapter(schema).validator.validate_python(data), []
     except ValidationError as error:
         found = error.errors(include_url=False, include_input=False)
-        problems = to_field_problems(error, known, read_only)
+    problems = [to_field_problem(one, schema, read_only) for one in found[:MAX_PROBLEMS]]
     if not isinstance(data, dict) or len(found) > MAX_PROBLEMS:
         raise InvalidInput(problems)
     rest = _copy_nested(data, depth=3)
     for one in found:
         _remove_invalid(rest, [part for part in one["loc"] if part != "[key]"], fallbacks)
     try:
-        return adapter.validator.validate_python(rest), problems
+        return _adapter(schema).validator.validate_python(rest), problems
     except ValidationError:
         raise InvalidInput(problems) from None
 
@@ -92,9 +112,9 @@ def _remove_invalid(
 ) -> None:
     for part in path[:-1]:
         value = value[part]
-    place = tuple("*" if isinstance(part, int) else part for part in path)
-    if place in fallbacks:
-        value[path[-1]] = fallbacks[place]
+    field_path = tuple("*" if isinstance(part, int) else part for part in path)
+    if field_path in fallbacks:
+        value[path[-1]] = fallbacks[field_path]
     else:
         value.pop(path[-1], None)
 
@@ -102,28 +122,16 @@ def _remove_invalid(
 def drop_redundant_problems(
     problems: Sequence[FieldProblem], found: Sequence[FieldProblem]
 ) -> list[FieldProblem]:
-    """Return ``found`` without errors on fields, or parents of fields, already in ``problems``."""
-    places = set()
+    """Return the errors in ``found``, except for fields that ``problems`` already covers."""
+    paths = set()
     for problem in problems:
         parts = problem.field.split(".")
-        places |= {".".join(parts[: size + 1]) for size in range(len(parts))}
-    return [one for one in found if one.field not in places]
-
-
-def to_field_problems(
-    error: ValidationError,
-    known: KnownFields,
-    read_only: frozenset[str] = frozenset(),
-) -> list[FieldProblem]:
-    """Convert up to ``MAX_PROBLEMS`` pydantic errors to field problems."""
-    found = error.errors(include_url=False, include_input=False)[:MAX_PROBLEMS]
-    return [to_field_problem(one, known, read_only) for one in found]
+        paths |= {".".join(parts[: size + 1]) for size in range(len(parts))}
+    return [one for one in found if one.field not in paths]
 
 
 def to_field_problem(
-    error: Mapping[str, Any],
-    known: KnownFields,
-    read_only: frozenset[str] = frozenset(),
+    error: Mapping[str, Any], schema: object = None, read_only: frozenset[str] = frozenset()
 ) -> FieldProblem:
     """Convert a pydantic error (``ErrorDetails``) to a ``FieldProblem``."""
     kind: str = error["type"]
@@ -136,34 +144,36 @@ def to_field_problem(
         case "missing":
             message, code = "is required", "required"
         case "extra_forbidden":
-            message, code = describe_unknown_field(path, known, read_only)
+            message, code = _describe_unknown_field(path, schema, read_only)
         case "string_type" | "string_too_short" if _is_status_rule_path(path):
-            message = 'is not text such as "2xx", "404" or "500-504"'
+            message = 'must be a string such as "2xx", "404" or "500-504"'
             code = "type" if kind == "string_type" else "too_short"
         case _ if kind in _TYPES:
             message, code = _TYPES[kind], "type"
         case "string_too_long":
-            message, code = f"is longer than {context['max_length']:,} characters", "too_long"
+            message, code = f"must be at most {context['max_length']:,} characters", "too_long"
         case "string_too_short":
-            least = context["min_length"]
-            message = "is empty" if least == 1 else f"is shorter than {least} characters"
+            minimum = context["min_length"]
+            message = (
+                "must not be empty" if minimum == 1 else f"must be at least {minimum} characters"
+            )
             code = "too_short"
         case "too_long":
-            message, code = f"has more than {context['max_length']:,} entries", "too_long"
+            message, code = f"must have at most {context['max_length']:,} entries", "too_long"
         case "too_short":
-            message, code = "is empty", "too_short"
+            message, code = "must not be empty", "too_short"
         case "string_pattern_mismatch":
             names = [part for part in path if not part.isdigit()]
             message = _PATTERNS.get(names[-1] if names else "", "has an invalid format")
             code = "pattern"
         case "literal_error" | "enum":
-            message, code = f"is not one of {context['expected']}", "not_one_of"
+            message, code = f"must be one of {context['expected']}", "not_one_of"
         case "greater_than_equal":
-            message, code = f"is less than {context['ge']}", "out_of_range"
+            message, code = f"must be at least {context['ge']}", "out_of_range"
         case "less_than_equal":
-            message, code = f"is more than {context['le']}", "out_of_range"
+            message, code = f"must be at most {context['le']}", "out_of_range"
         case "finite_number":
-            message, code = "is not a finite number", "out_of_range"
+            message, code = "must be a finite number", "out_of_range"
         case _:
             message = fallback[:1].lower() + fallback[1:]
     return FieldProblem(field=".".join(path), message=message, code=code)
@@ -173,17 +183,26 @@ def _is_status_rule_path(path: Sequence[str]) -> bool:
     return path[-1].isdigit() and (path[-2:-1] == ["success"] or path[-3:-1] == ["retry", "on"])
 
 
-def describe_unknown_field(
-    path: Sequence[str], known: KnownFields, read_only: frozenset[str]
+def _describe_unknown_field(
+    path: Sequence[str], schema: object, read_only: frozenset[str]
 ) -> tuple[str, str]:
     """Return the message and code for an unknown field."""
-    name, place = path[-1], tuple(part for part in path[:-1] if not part.isdigit())
-    if not place and name in read_only:
-        return "is set by Tocsin; leave it out", "read_only"
-    fields = known.get(place, ())
+    name, field_path = path[-1], tuple(part for part in path[:-1] if not part.isdigit())
+    if not field_path and name in read_only:
+        return "is read-only; remove it", "read_only"
+    for part in field_path:
+        schema = _nested_schema(_field_types(schema).get(part)) if schema else None
+    fields = list(_field_types(schema)) if schema else []
     near = get_close_matches(name.lower(), fields, n=1)
     if near:
-        return f"is not a field; did you mean {near[0]}?", "unknown_field"
+        return f"is an unknown field; did you mean {near[0]}?", "unknown_field"
     if fields:
-        return f"is not a field; known are {', '.join(fields)}", "unknown_field"
-    return "is not a field", "unknown_field"
+        return f"is an unknown field; valid fields are {', '.join(fields)}", "unknown_field"
+    return "is an unknown field", "unknown_field"
+
+
+def _nested_schema(hint: object) -> object:
+    """Return the ``TypedDict`` in a field type such as ``list[LinkIn] | None``, if there is one."""
+    if is_typeddict(hint):
+        return hint
+    return next(filter(None, map(_nested_schema, get_args(hint))), None)

@@ -4,6 +4,9 @@ from dataclasses import dataclass
 
 from tocsin.domain.errors import Conflict
 
+MAX_ATTEMPTS = 10
+"""Maximum number of attempts to save a resource during concurrent edits."""
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class VersionCondition:
@@ -18,7 +21,10 @@ class VersionCondition:
 
 
 def require_version(match: VersionCondition | None, name: str, version: int | None) -> None:
-    """Raise ``Conflict`` unless the condition holds; ``version`` is ``None`` for a missing one."""
+    """Raise ``Conflict`` unless a resource's version satisfies the ``If-Match`` condition.
+
+    ``version`` is ``None`` if the resource does not exist.
+    """
     if match is None or (version is not None and match.matches(version)):
         return
     reason = (

@@ -29,15 +29,15 @@ class CredentialCatalog:
         return self._namespaces.get(namespace, {}).get(name)
 
     async def require(self, namespace: str, use: CredentialUse) -> Credential:
-        """Return the credential for a target; raises ``InvalidInput`` and ``StoreError``."""
-        if use.problem(self.get(namespace, use.name)):
+        """Return the credential that a job's target names; raises ``InvalidInput`` if unusable."""
+        if use.find_problem(self.get(namespace, use.name)):
             await self.load(namespace)  # It may have been saved on another node a moment ago.
-            if problem := use.problem(self.get(namespace, use.name)):
+            if problem := use.find_problem(self.get(namespace, use.name)):
                 raise InvalidInput.of("target.credential", *problem)
         return self._namespaces[namespace][use.name]
 
     async def load(self, namespace: str) -> None:
-        """Read a namespace from the store. Concurrent callers share a query."""
+        """Read a namespace's credentials from the store. Concurrent callers share one query."""
         self._requests += 1
         request = self._requests
         async with self._lock:
@@ -50,12 +50,12 @@ class CredentialCatalog:
                 self._loaded_at[namespace] = began
 
     def is_stale(self, pending: PendingWork, _now: Millis) -> bool:
-        """Whether a document has changed since the last refresh."""
+        """Whether stored configuration has changed since the credentials were last reloaded."""
         self._polled = pending.documents
         return bool(self._namespaces) and self._polled != self._refreshed
 
     async def refresh(self) -> None:
-        """Reload the cached namespaces."""
+        """Reload the credentials of all cached namespaces."""
         polled = self._polled
         for namespace in list(self._namespaces):
             await self.load(namespace)

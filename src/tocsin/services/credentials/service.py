@@ -12,7 +12,6 @@ from tocsin.domain.extras import MissingExtra
 from tocsin.domain.instant import Millis
 from tocsin.domain.placeholder import SECRET
 from tocsin.services.alerts.documents import DocumentContent, DocumentService
-from tocsin.services.common.versions import VersionCondition
 from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.credentials.validation import read_credential
 from tocsin.services.jobs.targets.base import HostCheck
@@ -50,10 +49,10 @@ class CredentialService(DocumentService):
         if credential.node_identity and changed and not self._scope.grant.allows(Action.ADMIN):
             raise Forbidden("only an admin may create or change a credential with node_identity")
         await self._vault.refresh()
-        await self.check(self._scope.namespace, credential)
+        await self.check_usable(self._scope.namespace, credential)
         return DocumentContent(data=fields)
 
-    async def check(self, namespace: str, credential: Credential) -> Millis | None:
+    async def check_usable(self, namespace: str, credential: Credential) -> Millis | None:
         """Raise ``InvalidInput`` if a credential is unusable; return its certificate's expiry."""
         from tocsin.services.credentials.keys import check_keys
 
@@ -61,9 +60,9 @@ class CredentialService(DocumentService):
             credential.require_library()
         except MissingExtra as error:
             raise InvalidInput.of("type", str(error), error.code) from None
-        if problem := self._catalog.grants.problem(namespace, credential):
+        if problem := self._catalog.grants.find_problem(namespace, credential):
             raise InvalidInput.of("node_identity", problem, "not_granted")
-        await self._vault.require(namespace, credential)
+        await self._vault.require_secrets(namespace, credential)
         values = {}
         for _, name in credential.secret_refs():
             if (secret := self._vault.get(namespace, name)) is None:
@@ -72,24 +71,14 @@ class CredentialService(DocumentService):
         return await asyncio.to_thread(check_keys, credential.with_secrets(values))
 
     @override
-    async def put(
-        self,
-        name: str,
-        data: object,
-        *,
-        dry_run: bool = False,
-        only_new: bool = False,
-        match: VersionCondition | None = None,
-    ) -> tuple[Document, bool]:
-        result = await super().put(name, data, dry_run=dry_run, only_new=only_new, match=match)
+    async def _after_save(self) -> None:
         await self._catalog.refresh()
-        return result
 
     @override
     async def delete(self, name: str) -> None:
         """Delete a credential; raises ``Conflict`` while a job that can still fire uses it."""
         await self.get(name)
-        if users := await self._store.credential_users(self._scope.namespace, name, limit=5):
+        if users := await self._store.jobs_using_credential(self._scope.namespace, name, limit=5):
             raise Conflict(
                 f"jobs use the credential {name}, such as {', '.join(users)}; change them first",
                 code="credential_in_use",

@@ -2,11 +2,8 @@
 
 import re
 from collections.abc import Iterator, Mapping
-from functools import cache
 from typing import Any
 from urllib.parse import urlsplit
-
-from pydantic import TypeAdapter
 
 from tocsin.domain.credentials import SECRET_FIELDS, TEMPLATE_FIELDS
 from tocsin.domain.errors import FieldProblem, InvalidInput
@@ -51,15 +48,10 @@ _Problems = Iterator[tuple[str, str, str]]
 """Field, message and code."""
 
 
-@cache
-def _adapter() -> TypeAdapter[CredentialIn]:
-    return TypeAdapter(CredentialIn)
-
-
 def read_credential(data: object, check_host: HostCheck | None = None) -> dict[str, Any]:
-    """Return the non-empty fields of a request; raises ``InvalidInput``."""
-    given = validate_input(_adapter(), data, {(): tuple(CredentialIn.__annotations__)}, _READ_ONLY)
-    fields = {name: value for name, value in given.items() if value and name != "name"}
+    """Validate a credential's definition and return its non-empty fields."""
+    validated = validate_input(CredentialIn, data, _READ_ONLY)
+    fields = {name: value for name, value in validated.items() if value and name != "name"}
     found = [*_check_presence(fields), *_check_values(fields), *_check_urls(fields, check_host)]
     if found:
         raise InvalidInput(
@@ -99,7 +91,7 @@ def _check_values(fields: Mapping[str, Any]) -> _Problems:
     for name in sorted(_OWN_PARAMETERS.intersection(fields.get("parameters", ()))):
         yield f"parameters.{name}", "is set from the credential's fields; remove it", "reserved"
     if "role_arn" in fields and not _ROLE.fullmatch(fields["role_arn"]):
-        yield "role_arn", "is not an ARN such as arn:aws:iam::123456789012:role/NAME", "pattern"
+        yield "role_arn", "must be an ARN such as arn:aws:iam::123456789012:role/NAME", "pattern"
 
 
 def _is_reference(text: str) -> bool:
@@ -118,6 +110,6 @@ def _check_urls(fields: Mapping[str, Any], check_host: HostCheck | None) -> _Pro
         name = f"origins.{index}"
         if url_problems(origin, None) or "?" in origin or urlsplit(origin).path not in {"", "/"}:
             example = "https://api.example.com, without path or wildcard"
-            yield name, f"is not an origin such as {example}", "invalid_url"
+            yield name, f"must be an origin such as {example}", "invalid_url"
         elif needs_tls and urlsplit(origin).scheme != "https":
             yield name, "must be https:// in a credential with certificates", "conflict"

@@ -1,25 +1,25 @@
-"""Reports from the workers of deferred attempts."""
+"""Handle reports on deferred attempts, whose work continues after the target has responded."""
 
 import hmac
 from collections.abc import Callable
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain import deferred
-from tocsin.domain.deferred import DeferredRun, Result
+from tocsin.domain.deferred import DeferredRun, WorkerResult
 from tocsin.domain.errors import NotFound, StoreUnavailable
 from tocsin.domain.instant import Millis
 from tocsin.domain.report_token import ReportToken
 from tocsin.domain.secrets import SecretUnavailable
-from tocsin.services.executions.masking import ReportMasker
+from tocsin.services.executions.masking import ReportMasker, decrypt_tokens, report_cipher
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import Store
 
 
 class DeferredService:
-    """Applies heartbeats, output and results to deferred attempts.
+    """Records the heartbeats, output and results of work that continues after a 202 response.
 
-    It has no caller scope. Methods raise ``NotFound`` for an unknown attempt or a wrong token.
+    A token authorizes each report; an unknown attempt or a wrong token raises ``NotFound``.
     """
 
     def __init__(
@@ -38,7 +38,7 @@ class DeferredService:
         self._cipher = cipher
 
     async def heartbeat(self, token: str) -> DeferredRun:
-        """Record that the target is alive."""
+        """Record that the worker of a deferred attempt is still running."""
         found, _ = await self._authorize(token)
         return await self.update(found.execution.id, found.attempt.number, deferred.heartbeat)
 
@@ -49,18 +49,18 @@ class DeferredService:
         that were sent before are ignored, and a gap is shown as omitted output.
         """
         found, secret = await self._authorize(token)
-        masker = await self.masker(found, secret)
+        masker = await self.build_masker(found, secret)
         return await self.update(
             found.execution.id,
             found.attempt.number,
             lambda run, now: masker.append(deferred.heartbeat(run, now), data, offset),
         )
 
-    async def finish(self, token: str, result: Result) -> DeferredRun:
-        """Store the target's result. Only the first one counts."""
+    async def finish(self, token: str, result: WorkerResult) -> DeferredRun:
+        """Store the result of a deferred attempt. Any later result is ignored."""
         found, secret = await self._authorize(token)
-        masker = await self.masker(found, secret)
-        masked = masker.result(result)
+        masker = await self.build_masker(found, secret)
+        masked = masker.mask_result(result)
         return await self.update(
             found.execution.id,
             found.attempt.number,
@@ -70,7 +70,7 @@ class DeferredService:
     async def update(
         self, execution_id: str, number: int, decide: Callable[[DeferredRun, Millis], DeferredRun]
     ) -> DeferredRun:
-        """Apply a pure transition to a locked run, and publish the change."""
+        """Lock a deferred run, store the state that ``decide`` returns, and publish the change."""
         now = self._now()
         done = await self._store.update_run(
             execution_id, number, lambda run: decide(run, now), now=now
@@ -90,15 +90,21 @@ class DeferredService:
                 return run, token.secret
         raise unknown_run_error()
 
-    async def masker(self, run: DeferredRun, secret: str | None = None) -> ReportMasker:
-        """Return a masker for the secrets that a run's worker received."""
+    async def build_masker(self, run: DeferredRun, secret: str | None = None) -> ReportMasker:
+        """Return a ``ReportMasker`` that hides the secrets which were sent to a run's worker."""
         namespace, names = run.attempt.namespace, run.attempt.secrets
         try:
             await self._vault.ensure_loaded(namespace, names)
         except SecretUnavailable:
             raise StoreUnavailable("a secret to be masked is unavailable; try again") from None
-        values = [value for name in names for value in self._vault.valid_values(namespace, name)]
-        return ReportMasker(values, secret, self._cipher)
+        values = [
+            value for name in names for value in self._vault.unexpired_values(namespace, name)
+        ]
+        cipher = self._cipher
+        if secret is not None and run.attempt.encrypted_tokens:
+            values += decrypt_tokens(run.attempt.encrypted_tokens, secret)
+            cipher = report_cipher(secret)
+        return ReportMasker(values, secret, cipher)
 
 
 def unknown_run_error() -> NotFound:

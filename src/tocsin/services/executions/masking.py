@@ -1,22 +1,43 @@
-"""Masking secrets in the reports of deferred attempts, also across pieces of output."""
+"""Mask secrets in the output and results that workers report, even if split between chunks."""
 
 import codecs
-from collections.abc import Sequence
+import hashlib
+import json
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Any
 
 from msgspec.structs import replace
 
-from tocsin.domain.deferred import DeferredRun, Result, with_attempt
+from tocsin.domain.deferred import DeferredRun, WorkerResult, update_attempt
 from tocsin.domain.output import NewOutput
 from tocsin.domain.secret_mask import Mask
-from tocsin.services.secrets.encryption import Cipher, DecryptionError
+from tocsin.services.secrets.encryption import KEY_BYTES, Cipher, DecryptionError
+
+
+def report_cipher(report_secret: str) -> Cipher:
+    """Return a cipher whose key comes from the secret part of a report URL.
+
+    Every report contains that secret, so any node can decrypt while it handles a report, even
+    without a master key. The store holds only a hash from which the key cannot be derived.
+    """
+    return Cipher([hashlib.blake2b(report_secret.encode(), digest_size=KEY_BYTES).digest()])
+
+
+def encrypt_tokens(tokens: Collection[str], report_secret: str) -> str:
+    """Encrypt the access tokens sent to a target, so that its reports can be masked later."""
+    return report_cipher(report_secret).encrypt(json.dumps(list(tokens)), "tokens")
+
+
+def decrypt_tokens(encrypted: str, report_secret: str) -> list[str]:
+    """Decrypt the output of ``encrypt_tokens``."""
+    return list(json.loads(report_cipher(report_secret).decrypt(encrypted, "tokens")))
 
 
 class ReportMasker:
-    """Masks the output and the result of one attempt.
+    """Masks secrets in the output and the result of one attempt.
 
-    The end of a piece of output is held back, encrypted, if the next piece may complete a secret.
+    If a chunk ends with the start of a secret, that part is stored encrypted until the next chunk.
     """
 
     def __init__(self, secrets: Sequence[str], token: str | None, cipher: Cipher | None) -> None:
@@ -26,7 +47,7 @@ class ReportMasker:
         self._cipher = cipher
 
     def append(self, run: DeferredRun, data: bytes, offset: int | None) -> DeferredRun:
-        """Add the bytes at ``offset`` to a run's output, except those that it already has."""
+        """Mask a chunk and append it to a run's output, skipping bytes received before."""
         expected = run.attempt.output_offset
         start = expected if offset is None else offset
         data = data[max(0, expected - start) :]
@@ -36,42 +57,46 @@ class ReportMasker:
         if skipped:
             run = self.flush(run)
         decoder = codecs.getincrementaldecoder("utf-8")("replace")
-        text = self._mask(decoder.decode(self._held(run) + data))
-        ready = len(text) - self._secrets.partial_length(text)
-        run = with_attempt(
+        text = self._mask(decoder.decode(self._decrypt_held_output(run) + data))
+        ready = len(text) - self._secrets.partial_secret_length(text)
+        run = update_attempt(
             run,
             output_offset=expected + skipped + len(data),
-            held_output=self._seal(run, text[ready:].encode() + decoder.getstate()[0]),
+            held_output=self._encrypt_held_output(
+                run, text[ready:].encode() + decoder.getstate()[0]
+            ),
         )
         if ready or skipped:
             run = replace(run, output=(*run.output, NewOutput(text=text[:ready], skipped=skipped)))
         return self.flush(run) if run.attempt.reported else run
 
     def flush(self, run: DeferredRun) -> DeferredRun:
-        """Add the output that was held back, because nothing will complete it."""
+        """Append the output that was withheld because it might have been the start of a secret."""
         if not run.attempt.held_output:
             return run
-        text = self._mask(self._held(run).decode(errors="replace"), truncated=True)
-        run = with_attempt(run, held_output="")
+        text = self._mask(self._decrypt_held_output(run).decode(errors="replace"), truncated=True)
+        run = update_attempt(run, held_output="")
         return replace(run, output=(*run.output, NewOutput(text=text)))
 
-    def result(self, result: Result) -> Result:
+    def mask_result(self, result: WorkerResult) -> WorkerResult:
         """Mask the error and the details of a result."""
         return replace(
-            result, error=self._mask.json(result.error), details=self.details(result.details)
+            result,
+            error=self._mask.mask_json(result.error),
+            details=self.mask_details(result.details),
         )
 
-    def details(self, details: dict[str, Any] | None) -> dict[str, Any] | None:
+    def mask_details(self, details: dict[str, Any] | None) -> dict[str, Any] | None:
         """Mask the strings in a worker's details."""
-        masked: dict[str, Any] | None = self._mask.json(details)
+        masked: dict[str, Any] | None = self._mask.mask_json(details)
         return masked
 
-    def _seal(self, run: DeferredRun, data: bytes) -> str:
+    def _encrypt_held_output(self, run: DeferredRun, data: bytes) -> str:
         if not data or self._cipher is None:  # Without a master key there are no secrets.
             return data.hex()
         return self._cipher.encrypt(data.hex(), run.execution.id)
 
-    def _held(self, run: DeferredRun) -> bytes:
+    def _decrypt_held_output(self, run: DeferredRun) -> bytes:
         held = run.attempt.held_output
         with suppress(DecryptionError, ValueError):  # The master key has changed.
             if held and self._cipher is not None:

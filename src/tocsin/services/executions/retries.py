@@ -1,24 +1,24 @@
 """Bulk retry of failed executions."""
 
-import asyncio
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
-from itertools import groupby
-from typing import Annotated, Final, Required
+from dataclasses import replace
+from typing import Annotated, Required
 
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput, NotFound
+from tocsin.domain.alerts.retries import RetryCandidate, select_retries
+from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.execution import ErrorKind, Execution, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import DeliveryMode, Job, JobStatus
+from tocsin.domain.job import Job, JobStatus
+from tocsin.services.common.durations import read_duration
 from tocsin.services.common.instants import read_instant
-from tocsin.services.common.schemas import OptionalInstant
+from tocsin.services.common.schemas import Duration, OptionalInstant, Tag
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.services.executions.service import ExecutionService, retry_operation_name
-from tocsin.services.jobs.schemas import TAG_PATTERN
+from tocsin.services.executions.retry_scheduler import MAX_INTERVAL, BulkRetryResult, RetryScheduler
+from tocsin.services.executions.service import ExecutionService
 from tocsin.services.jobs.service import JobService
 from tocsin.store.port import ExecutionQuery, Store
 
@@ -27,9 +27,6 @@ MAX_RETRIED = 1_000
 
 MAX_SCANNED = 5_000
 """Maximum failed executions scanned, including those already retried."""
-
-CONCURRENCY = 16
-"""Jobs whose executions are added at the same time."""
 
 
 @with_config(STRICT)
@@ -42,80 +39,67 @@ class RetriesIn(TypedDict, total=False):
         str | None, Field(min_length=1, max_length=100, description="Id or name of a job.")
     ]
     tags: Annotated[
-        list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
-        Field(max_length=20, description="The job must have all of these tags."),
+        list[Tag] | None, Field(max_length=20, description="The job must have all of these tags.")
     ]
     error_kind: Annotated[str | None, Field(max_length=20, description="Of the last attempt.")]
+    interval: Annotated[
+        Duration, Field(description="Time between two retries, up to 1m; by default none.")
+    ]
     dry_run: Annotated[bool | None, Field(description="Only count them.")]
-
-
-RETRIES: Final[TypeAdapter[RetriesIn]] = TypeAdapter(RetriesIn)
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class BulkRetryResult:
-    """The numbers of executions that a bulk retry found, started and skipped."""
-
-    found: int
-    """Failed executions that were not run again yet."""
-    more: bool
-    """Whether more executions may match."""
-    jobs: int
-    at_most_once: int
-    """Executions of at-most-once jobs."""
-    started: int = 0
-    left_out: int = 0
-    """Retries skipped by the overlap policy."""
 
 
 class RetryService(ScopedService):
     """Retries failed executions in bulk, each at most once."""
 
-    def __init__(self, *, store: Store, executions: ExecutionService, jobs: JobService) -> None:
+    def __init__(
+        self,
+        *,
+        store: Store,
+        executions: ExecutionService,
+        jobs: JobService,
+        scheduler: RetryScheduler,
+    ) -> None:
         self._store = store
         self._executions = executions
         self._jobs = jobs
+        self._scheduler = scheduler
 
     async def retry(self, data: object) -> BulkRetryResult:
         """Retry the failed executions that match a filter, oldest first; a dry run only counts.
 
-        Executions that it retried in the last 24 hours are skipped, so repeating a request is safe.
+        Runs with a successful or unfinished retry are skipped, so repeating a request is safe.
         Raises ``InvalidInput`` for an invalid filter, and ``NotFound`` for an unknown job.
         """
-        given = validate_input(RETRIES, data, {(): tuple(RetriesIn.__annotations__)})
-        query = await self._build_query(given)
-        found, more, jobs = await self._find(query)
-        retries = BulkRetryResult(
-            found=len(found),
-            more=more,
-            jobs=len({one.job_id for one in found}),
-            at_most_once=sum(
-                jobs[one.job_id].spec.delivery is DeliveryMode.AT_MOST_ONCE for one in found
-            ),
-        )
-        if given.get("dry_run"):
-            return retries
-        states = await self._run(found)
-        left_out = sum(state is State.SKIPPED for state in states)
-        return replace(retries, started=len(states) - left_out, left_out=left_out)
-
-    async def _build_query(self, given: RetriesIn) -> ExecutionQuery:
+        fields = validate_input(RetriesIn, data)
         problems: list[FieldProblem] = []
+        raw = fields.get("interval")
+        interval = (
+            None if raw is None else read_duration(raw, "interval", 0, MAX_INTERVAL, problems)
+        )
+        query = await self._build_query(fields, problems)
+        found, more, jobs = await self._find_retryable(query)
+        return await self._scheduler.with_scope(self._scope).schedule(
+            found, jobs, more=more, interval=interval, dry_run=bool(fields.get("dry_run"))
+        )
+
+    async def _build_query(self, fields: RetriesIn, problems: list[FieldProblem]) -> ExecutionQuery:
         instants: dict[str, Millis | None] = {}
-        for field, value in (("since", given["since"]), ("until", given.get("until"))):
+        for field, value in (("since", fields["since"]), ("until", fields.get("until"))):
             instants[field] = None if value is None else read_instant(value, field, problems)
-        if given["since"] is None:
+        if fields["since"] is None:
             problems.append(FieldProblem(field="since", message="is required", code="required"))
-        kind = given.get("error_kind")
+        kind = fields.get("error_kind")
         if kind is not None and kind not in set(ErrorKind):
-            message = f"is not one of {', '.join(ErrorKind)}"
+            message = f"must be one of {', '.join(ErrorKind)}"
             problems.append(FieldProblem(field="error_kind", message=message, code="not_one_of"))
         if problems:
             raise InvalidInput(problems)
-        ref = given.get("job")
+        ref = fields.get("job")
         return ExecutionQuery(
-            job_id=None if ref is None else await self._jobs.with_scope(self._scope).resolve(ref),
-            tags=tuple(given.get("tags") or ()),
+            job_id=None
+            if ref is None
+            else await self._jobs.with_scope(self._scope).resolve_id(ref),
+            tags=tuple(fields.get("tags") or ()),
             states=(State.FAILED,),
             error_kind=None if kind is None else ErrorKind(kind),
             since=instants["since"],
@@ -124,12 +108,12 @@ class RetryService(ScopedService):
             limit=MAX_RETRIED,
         )
 
-    async def _find(
+    async def _find_retryable(
         self, query: ExecutionQuery
-    ) -> tuple[Sequence[Execution], bool, Mapping[str, Job]]:
-        """Return the executions to retry, whether more exist, and their jobs."""
+    ) -> tuple[Sequence[RetryCandidate], bool, Mapping[str, Job]]:
+        """Return the executions to retry, a flag that is true if more remain, and their jobs."""
         executions = self._executions.with_scope(self._scope)
-        found: list[Execution] = []
+        found: dict[str, RetryCandidate] = {}
         jobs: dict[str, Job] = {}
         seen = 0
         cursor = None
@@ -139,40 +123,27 @@ class RetryService(ScopedService):
             jobs |= await self._store.get_jobs(
                 list({one.job_id for one in page.items} - jobs.keys())
             )
-            done = await self._store.operations_with_requests(
-                self._scope.namespace, [retry_operation_name(one.id) for one in page.items]
-            )
-            found += [
-                one
-                for one in page.items
-                if retry_operation_name(one.id) not in done and is_runnable(jobs.get(one.job_id))
-            ]
+            failed = [one for one in page.items if is_runnable(jobs.get(one.job_id))]
+            found |= {one.id: one for one in await self._select_unretried(failed)}
             cursor = page.next
             if cursor is None or len(found) > MAX_RETRIED:
                 break
-        return found[:MAX_RETRIED], cursor is not None or len(found) > MAX_RETRIED, jobs
+        more = cursor is not None or len(found) > MAX_RETRIED
+        return list(found.values())[:MAX_RETRIED], more, jobs
 
-    async def _run(self, found: Sequence[Execution]) -> Sequence[State]:
-        """Retry the executions, in order within each job."""
-        executions = self._executions.with_scope(self._scope)
-        slots = asyncio.Semaphore(CONCURRENCY)
-
-        async def run(some: Sequence[Execution]) -> Sequence[State]:
-            states = []
-            async with slots:
-                for one in some:
-                    # Keyed by its id, so concurrent requests share one retry.
-                    try:
-                        requested = await executions.retry(one.id, key=one.id)
-                    except (NotFound, Conflict):
-                        continue  # its job was deleted or cancelled meanwhile
-                    if not requested.replayed:
-                        states.append(requested.execution.state)
-            return states
-
-        by_job = groupby(sorted(found, key=lambda one: one.job_id), key=lambda one: one.job_id)
-        done = await asyncio.gather(*(run(list(some)) for _, some in by_job))
-        return [state for states in done for state in states]
+    async def _select_unretried(self, failed: Sequence[Execution]) -> Sequence[RetryCandidate]:
+        """Return the latest execution of each failed run that has no successful or active retry."""
+        periods: dict[str, tuple[Millis, Millis]] = {}
+        for one in failed:
+            ended = one.finished_at or one.fire_time
+            first, last = periods.get(one.job_id, (ended, ended))
+            periods[one.job_id] = min(first, ended), max(last, ended)
+        ids = {one.id for one in failed}
+        candidates = [
+            one._replace(matches=one.id in ids)
+            for one in await self._store.retry_candidates(periods)
+        ]
+        return select_retries(candidates, latest_only=False)
 
 
 def is_runnable(job: Job | None) -> bool:

@@ -15,15 +15,20 @@ from tocsin.domain.execution import (
     execution_id,
 )
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus, Json, Overlap
+from tocsin.domain.job import Job, JobStatus, Json
 from tocsin.domain.output import OutputChunk
-from tocsin.domain.planning import LiveCounts, OverlapDecision, apply_overlap_policy
+from tocsin.domain.planning import (
+    LiveCounts,
+    OverlapDecision,
+    apply_overlap_policy,
+    queue_on_overlap,
+)
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
-from tocsin.services.common.scope import ScopedService
+from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import validate_input
-from tocsin.services.jobs.schemas import TRIGGER, TRIGGER_FIELDS
+from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.services.jobs.targets.base import Problems
 from tocsin.services.jobs.targets.http import check_json_body
 from tocsin.store.port import (
@@ -53,8 +58,8 @@ class RequestedExecution:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class RetrySlot:
-    """The place of a retry in a paced series."""
+class RetryTiming:
+    """When one execution of a bulk retry is scheduled, so that the retries do not start at once."""
 
     fire_time: Millis
     due: Millis
@@ -62,7 +67,7 @@ class RetrySlot:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class JobState:
-    """A job's current status."""
+    """A job with its unfinished executions, its last success and its last failure."""
 
     view: JobView
     live: Page[Execution]
@@ -80,7 +85,7 @@ class OutputPage:
     more: bool
 
 
-class ExecutionService(ScopedService):
+class ExecutionService(AuditedService):
     """Triggers, lists, retries and cancels executions."""
 
     def __init__(
@@ -91,10 +96,8 @@ class ExecutionService(ScopedService):
         now: Callable[[], Millis],
         new_id: Callable[[], str],
     ) -> None:
-        self._store = store
+        super().__init__(store=store, now=now, new_id=new_id)
         self._bus = bus
-        self._now = now
-        self._new_id = new_id
 
     # --- reading
 
@@ -110,14 +113,14 @@ class ExecutionService(ScopedService):
         return execution
 
     async def pool_wait(self, execution: Execution) -> PoolWait | None:
-        """Return what an execution waits for, without holders that the caller may not see."""
+        """Return why an execution is waiting for its concurrency pool, or ``None`` if it is not."""
         if not execution.waits_for_pool:
             return None
         wait = await self._store.pool_wait(execution.id, now=self._now())
         if wait is None or self._scope.sees_all_jobs:
             return wait
         jobs = await self._store.get_jobs([one.job_id for one in wait.holders])
-        visible = {job.id for job in jobs.values() if self._scope.sees(job)}
+        visible = {job.id for job in jobs.values() if self._scope.can_see(job)}
         return replace(wait, holders=[one for one in wait.holders if one.job_id in visible])
 
     async def _is_visible(self, execution: Execution) -> bool:
@@ -126,7 +129,7 @@ class ExecutionService(ScopedService):
         if self._scope.sees_all_jobs:
             return True
         job = (await self._store.get_jobs([execution.job_id])).get(execution.job_id)
-        return job is not None and self._scope.sees(job)
+        return job is not None and self._scope.can_see(job)
 
     async def page(self, query: ExecutionQuery) -> Page[Execution]:
         """List a page of executions, limited to the caller's scope."""
@@ -134,7 +137,7 @@ class ExecutionService(ScopedService):
             replace(query, namespace=self._scope.namespace, any_tags=self._scope.any_tags)
         )
 
-    async def state_of(self, ref: str) -> JobState:
+    async def get_job_state(self, ref: str) -> JobState:
         """Return a job with its live and latest executions; raises ``NotFound`` if unknown."""
         view = await self._get_job(ref)
         live = await self._list_for_job(view, (State.PENDING, State.CLAIMED), LIVE_SHOWN)
@@ -156,8 +159,8 @@ class ExecutionService(ScopedService):
             )
         )
 
-    async def open_attempt(self, execution: Execution) -> DeferredAttempt | None:
-        """Return the deferred attempt that is in progress for an execution from ``get``."""
+    async def get_running_attempt(self, execution: Execution) -> DeferredAttempt | None:
+        """Return an execution's deferred attempt that is still in progress, if there is one."""
         if not execution.deferred:
             return None
         run = await self._store.get_run(execution.id, len(execution.attempts) + 1)
@@ -172,7 +175,7 @@ class ExecutionService(ScopedService):
             execution=execution, chunks=chunks[:OUTPUT_PAGE], more=len(chunks) > OUTPUT_PAGE
         )
 
-    # --- asking for one
+    # --- triggering, retrying and cancelling
 
     async def trigger(
         self, ref: str, data: object, *, key: str | None = None
@@ -187,25 +190,25 @@ class ExecutionService(ScopedService):
         if body is not None and isinstance(view.job.spec.target, CommandTarget):
             message = "is not accepted by a command job; trigger it without a body"
             raise InvalidInput.of("body", message, "conflict")
-        keyed = IdempotencyKey.of(self._scope.namespace, f"jobs.trigger:{view.job.id}", key, data)
+        keyed = IdempotencyKey.for_request(
+            self._scope.namespace, f"jobs.trigger:{view.job.id}", key, data
+        )
         now = self._now()
         salt = self._new_id() if key is None else key
         execution = _manual_execution(view.job, TriggerKind.MANUAL, salt, now, body=body)
-        entry = self._scope.audit_entry(
+        entry = self._new_audit_entry(
             "job.trigger",
             AuditSubject(type="job", id=view.job.id, name=view.job.name),
-            at=now,
-            entry_id=self._new_id(),
             after={"execution": execution.id},
         )
         return await self._store_execution(execution, keyed, now, entry)
 
     async def retry(
-        self, ref: str, *, key: str | None = None, slot: RetrySlot | None = None
+        self, ref: str, *, key: str | None = None, slot: RetryTiming | None = None
     ) -> RequestedExecution:
         """Create a new execution that repeats a finished execution with the same input.
 
-        With a ``slot`` it starts later, and queues if the job does not allow overlap.
+        With a ``slot``, it starts later, and queues if the job does not allow overlap.
 
         Raises ``NotFound`` if the execution or its job no longer exists, and ``Conflict`` if the
         execution is unfinished (``not_final``) or the job is cancelled.
@@ -213,12 +216,14 @@ class ExecutionService(ScopedService):
         before = await self.get(ref)
         if before.live:
             raise Conflict(
-                f"execution {before.id} is {before.state.value} and will run; "
-                "only one that has ended can be retried",
+                f"execution {before.id} is {before.state.value}; only a finished execution can be "
+                "retried",
                 code="not_final",
             )
         view = await self._get_job(before.job_id)
-        keyed = IdempotencyKey.of(self._scope.namespace, retry_operation_name(before.id), key, None)
+        keyed = IdempotencyKey.for_request(
+            self._scope.namespace, f"executions.retry:{before.id}", key, None
+        )
         now = self._now()
         salt = self._new_id() if key is None else key
         fire_time = now if slot is None else slot.fire_time
@@ -226,7 +231,7 @@ class ExecutionService(ScopedService):
             view.job, TriggerKind.RETRY, salt, fire_time, body=before.input, retry_of=before
         )
         entry = self._audit_entry(
-            "execution.retry", before, now, {"state": before.state}, {"execution": execution.id}
+            "execution.retry", before, {"state": before.state}, {"execution": execution.id}
         )
         if slot is None:
             return await self._store_execution(execution, keyed, now, entry)
@@ -243,7 +248,7 @@ class ExecutionService(ScopedService):
         """
         before, now = await self.get(ref), self._now()
         entry = self._audit_entry(
-            "execution.cancel", before, now, {"state": before.state}, {"state": State.CANCELLED}
+            "execution.cancel", before, {"state": before.state}, {"state": State.CANCELLED}
         )
         ended = await self._store.cancel_executions(
             reason=Reason.REQUESTED, now=now, execution_id=before.id, force=force, audit=[entry]
@@ -260,15 +265,13 @@ class ExecutionService(ScopedService):
         return after
 
     def _audit_entry(
-        self, action: str, execution: Execution, now: Millis, before: Json, after: Json
+        self, action: str, execution: Execution, before: Json, after: Json
     ) -> AuditEntry:
-        return self._scope.audit_entry(
+        return self._new_audit_entry(
             action,
             AuditSubject(type="execution", id=execution.id, name=execution.job_name),
-            at=now,
-            entry_id=self._new_id(),
-            before=before,
-            after=after,
+            before,
+            after,
         )
 
     async def _store_execution(
@@ -279,7 +282,7 @@ class ExecutionService(ScopedService):
         entry: AuditEntry,
         admit: AdmissionCheck | None = None,
     ) -> RequestedExecution:
-        request = None if keyed is None else keyed.request([execution.id], now)
+        request = None if keyed is None else keyed.to_record([execution.id], now)
         try:
             added = await self._store.add_execution(
                 execution, admit=admit or _decide_overlap, now=now, request=request, audit=[entry]
@@ -292,26 +295,23 @@ class ExecutionService(ScopedService):
             ) from None
         if isinstance(added, IdempotentRequest):
             assert keyed is not None  # noqa: S101  # a stored request is only found by its key
-            return RequestedExecution(execution=await self.get(keyed.ids(added)[0]), replayed=True)
+            return RequestedExecution(
+                execution=await self.get(keyed.created_ids(added)[0]), replayed=True
+            )
         stored, replaced = added
         self._bus.publish(ExecutionsChanged(executions=[*replaced, stored]))
         return RequestedExecution(execution=stored)
 
     async def _get_job(self, ref: str) -> JobView:
-        known = parse_id_or_name(ref)
+        normalized = parse_id_or_name(ref)
         view = None
-        if known is not None:
-            view = await self._store.get_job(self._scope.namespace, known, now=self._now())
-        if view is None or not self._scope.sees(view.job):
-            raise NotFound(f"there is no job {ref[:100]!r}, by id or by name")
+        if normalized is not None:
+            view = await self._store.get_job(self._scope.namespace, normalized, now=self._now())
+        if view is None or not self._scope.can_see(view.job):
+            raise NotFound(f"there is no job {ref[:100]!r}")
         if view.job.status is JobStatus.DELETED:
             raise NotFound(f"job {view.job.name!r} was deleted; only its history remains")
         return view
-
-
-def retry_operation_name(execution_id: str) -> str:
-    """Return the operation name under which an execution's retry stores its idempotency key."""
-    return f"executions.retry:{execution_id}"
 
 
 def _manual_execution(
@@ -335,9 +335,9 @@ def _manual_execution(
         state=State.PENDING,
         available_at=now,
         lane=job.spec.lane,
-        exact=job.spec.exact,
+        exact=job.spec.claim_when_due,
         retry_of=None if retry_of is None else retry_of.id,
-        original_fire_time=None if retry_of is None else retry_of.period,
+        original_fire_time=None if retry_of is None else retry_of.logical_time,
         input=body,
     )
 
@@ -347,13 +347,11 @@ def _decide_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
 
 
 def _queue_on_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
-    # With "skip" or "replace", only one retry of a series would run.
-    allowed = job.spec.overlap is Overlap.ALLOW
-    return apply_overlap_policy(Overlap.ALLOW if allowed else Overlap.QUEUE, live)
+    return queue_on_overlap(job.spec.overlap, live)
 
 
 def _read_trigger(data: object) -> Json:
-    body: Json = validate_input(TRIGGER, data, TRIGGER_FIELDS).get("body")
+    body: Json = validate_input(TriggerIn, data).get("body")
     problems: Problems = []
     if body is not None:
         check_json_body(body, "body", problems)

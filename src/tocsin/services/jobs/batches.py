@@ -23,15 +23,11 @@ from tocsin.domain.lifecycle import AT_GRACE
 from tocsin.domain.placeholder import find_templates
 from tocsin.domain.planning import Timer
 from tocsin.domain.schedule import At, Schedule
+from tocsin.domain.schedule.parsing import parse_schedule_cached
 from tocsin.domain.targets.base import Target, lane_for_key
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.common.ids import is_name
-from tocsin.services.jobs.definitions import (
-    JobDefaults,
-    read_definition,
-    read_metadata,
-    read_schedule,
-)
+from tocsin.services.jobs.definitions import JobDefaults, read_definition, read_metadata
 from tocsin.services.jobs.frequency import require_min_interval
 from tocsin.services.jobs.schemas import MAX_DESCRIPTION, TargetIn
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults
@@ -55,7 +51,7 @@ _Scheduled: TypeAlias = tuple[Schedule, Mapping[str, Any], Millis]
 """A schedule, its JSON and its first fire time."""
 
 
-class BulkReader:
+class BulkJobParser:
     """Validates definitions and builds new jobs that have the same creation time."""
 
     def __init__(
@@ -71,8 +67,8 @@ class BulkReader:
         self._schedules: dict[bytes, _Scheduled] = {}
         self._lanes: dict[str, int] = {}
 
-    def renew(self, now: Millis, namespace: str | None = None) -> None:
-        """Set the creation time, and optionally the namespace, for the jobs read next."""
+    def reset(self, now: Millis, namespace: str | None = None) -> None:
+        """Set the creation time, and optionally the namespace, of the jobs parsed from now on."""
         self._namespace = namespace or self._namespace
         self._now = now
         self._schedules.clear()
@@ -80,7 +76,7 @@ class BulkReader:
     def read(self, data: object) -> NewJob:
         """Build a new job; raises ``InvalidInput`` with every problem found."""
         try:
-            if type(data) is dict and (new := self._from_template(data.copy())):
+            if type(data) is dict and (new := self._job_from_template(data.copy())):
                 return new
         except (LookupError, TypeError, ValueError, RecursionError, InvalidInput):
             pass  # The full validation reports it.
@@ -89,7 +85,7 @@ class BulkReader:
             definition, job_id=self._new_id(), namespace=self._namespace, now=self._now
         )
 
-    def _from_template(self, data: dict[str, Any]) -> NewJob | None:
+    def _job_from_template(self, data: dict[str, Any]) -> NewJob | None:
         name, description = data.pop("name", None), data.pop("description", "")
         when, call, metadata = data.pop("schedule"), data.pop("target"), data.pop("metadata", {})
         if not (
@@ -103,10 +99,10 @@ class BulkReader:
             return None
         key = orjson.dumps(data)
         spec, encoded = self._templates.get(key) or self._add_template(key, data, when)
-        schedule, schedule_json, fire_at = self._schedule(when, spec.misfire.grace)
+        schedule, schedule_json, fire_at = self._parse_schedule(when, spec.misfire.grace)
         problems: Problems = []
         lane = self._lane_for_url(call["url"])
-        target, target_json = self._target(call.copy(), problems)
+        target, target_json = self._parse_target(call.copy(), problems)
         metadata = read_metadata(metadata, problems)
         if problems:
             return None
@@ -118,7 +114,9 @@ class BulkReader:
         encoded["description"], encoded["metadata"] = description, metadata
         job_id = self._new_id()
         due_at = schedule.due(fire_at, job_id) if schedule.jitter else fire_at
-        timer = Timer(job_id=job_id, fire_at=fire_at, due_at=due_at, lane=lane, exact=spec.exact)
+        timer = Timer(
+            job_id=job_id, fire_at=fire_at, due_at=due_at, lane=lane, exact=spec.claim_when_due
+        )
         return lifecycle.new_job(
             name, spec, encoded, timer, namespace=self._namespace, now=self._now
         )
@@ -130,7 +128,7 @@ class BulkReader:
         spec = read_definition(data, defaults=self._defaults, now=self._now).spec
         return _store_in_cache(self._templates, key, (spec, spec_to_json(spec)))
 
-    def _schedule(self, data: dict[str, Any], grace: Millis | None) -> _Scheduled:
+    def _parse_schedule(self, data: dict[str, Any], grace: Millis | None) -> _Scheduled:
         grace = AT_GRACE if grace is None else grace
         if len(data) == 1 and type(at := data.get("at")) is str and len(at) <= 40:
             once = _parse_one_off(at)
@@ -139,7 +137,7 @@ class BulkReader:
         key = orjson.dumps((data, grace))
         if found := self._schedules.get(key):
             return found
-        schedule = read_schedule(data, now=self._now, at_grace=grace, previous=None)
+        schedule = parse_schedule_cached(data, now=self._now, at_grace=grace, previous=None)
         require_min_interval(schedule, self._defaults.min_interval)
         fire_at = lifecycle.first_fire(schedule, grace, now=self._now)
         return _store_in_cache(self._schedules, key, (schedule, schedule.to_json(), fire_at))
@@ -156,13 +154,17 @@ class BulkReader:
             raise InvalidInput(problems)
         return _store_in_cache(self._lanes, url, lane_for_key(HttpTarget(url=url).concurrency_key))
 
-    def _target(self, data: dict[str, Any], problems: Problems) -> tuple[Target, dict[str, Any]]:
+    def _parse_target(
+        self, data: dict[str, Any], problems: Problems
+    ) -> tuple[Target, dict[str, Any]]:
         """Build an HTTP target and its JSON, reusing cached fields other than URL and body."""
         own = {"url": data.pop("url")}
         if (body := data.get("body")) is not None:
             own["body"], data["body"] = body, True
             text = orjson.dumps(body)
-            if len(text) > MAX_BODY or text.count(b"{") + text.count(b"[") > MAX_DEPTH:
+            if len(text) > MAX_DEPTH and (
+                len(text) > MAX_BODY or text.count(b"{") + text.count(b"[") > MAX_DEPTH
+            ):
                 check_json_body(body, "target.body", problems)
             if b"{{" in text:
                 find_templates(body)

@@ -12,23 +12,23 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.domain.secrets import SIGNING
 from tocsin.domain.value import Value
-from tocsin.services.common.group_commit import GroupCommit
+from tocsin.group_commit import GroupCommit
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.masking import masked_spec
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.upgrades import field_needing_upgrade, require_upgraded
+from tocsin.services.common.upgrades import field_needing_upgrade, require_upgraded_nodes
 from tocsin.services.common.validation import MAX_PROBLEMS
 from tocsin.services.credentials.catalog import CredentialCatalog
-from tocsin.services.jobs.batches import BulkReader
+from tocsin.services.jobs.batches import BulkJobParser
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.pools.service import load_pool_names, require_pool
 from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import (
     CreateOutcome,
     IdempotentRequest,
+    JobBatch,
     JobView,
     NewJob,
-    NewJobs,
     Node,
     StorageLimits,
     Store,
@@ -66,7 +66,7 @@ AUDITED_IDS = 1_000
 """Maximum job ids in a batch's audit entry; the count is always recorded."""
 
 
-class JobCreation(ScopedService):
+class JobCreator(ScopedService):
     """Validates and stores new jobs, and announces them on the event bus."""
 
     def __init__(
@@ -86,24 +86,26 @@ class JobCreation(ScopedService):
         self._bus = bus
         self._now = now
         self._new_id = new_id
-        self._commit = job_group_commit(store, limits)
+        self._commit = make_job_writer(store, limits)
         self._checking = asyncio.Lock()
         self._defaults = defaults
         self._max_batch = max_batch
         self._vault = vault
         self._ensure_signing = ensure_signing
-        self._singles = self.reader(0)
+        self._singles = self.new_parser(0)
         """Lets single requests share a validation cache too."""
 
     async def create(self, data: object, key: str | None) -> SavedJob:
         """Store a new job; see ``JobService.create``."""
-        keyed = IdempotencyKey.of(self._scope.namespace, "jobs.create", key, data)
+        keyed = IdempotencyKey.for_request(self._scope.namespace, "jobs.create", key, data)
         now = self._now()
         try:
             new = await self._validate_one(data, now)
         except InvalidInput as error:
             return SavedJob(
-                view=(await self._replay_or_raise(keyed, error))[0], created=False, replayed=True
+                view=(await self._replay_jobs_or_raise(keyed, error))[0],
+                created=False,
+                replayed=True,
             )
         try:
             replayed = await self._store_jobs([new], keyed, now, self._audit_entry(new, now))
@@ -115,49 +117,50 @@ class JobCreation(ScopedService):
 
     async def create_batch(self, data: object, key: str | None) -> SavedBatch:
         """Store new jobs, all or none; see ``JobService.create_batch``."""
-        items = self.items(data)
-        keyed = IdempotencyKey.of(self._scope.namespace, "jobs.create_batch", key, data)
+        items = self.read_batch_items(data)
+        keyed = IdempotencyKey.for_request(self._scope.namespace, "jobs.create_batch", key, data)
         now = self._now()
         # Validate one batch at a time, so that validation overlaps the previous write.
         async with self._checking:
-            fresh, problems = await self._validate_batch(items, now)
+            new_jobs, problems = await self._validate_batch(items, now)
         if problems:
             refused = InvalidInput(problems[:MAX_PROBLEMS], "no job was created; see errors")
-            return SavedBatch(replayed=await self._replay_or_raise(keyed, refused))
-        replayed = await self._store_jobs(fresh, keyed, now, self._batch_audit_entry(fresh, now))
-        return SavedBatch(fresh=fresh, replayed=replayed)
+            return SavedBatch(replayed=await self._replay_jobs_or_raise(keyed, refused))
+        replayed = await self._store_jobs(
+            new_jobs, keyed, now, self._batch_audit_entry(new_jobs, now)
+        )
+        return SavedBatch(fresh=new_jobs, replayed=replayed)
 
     async def _validate_batch(
         self, items: Sequence[object], now: Millis
     ) -> tuple[list[NewJob], list[FieldProblem]]:
-        """Validate a batch; return the new jobs and the problems."""
-        reader = self.reader(now)
-        fresh: list[NewJob] = []
+        reader = self.new_parser(now)
+        new_jobs: list[NewJob] = []
         problems: list[FieldProblem] = []
         for start in range(0, len(items), BATCH_SLICE):
-            checked = await self.check(reader, items[start : start + BATCH_SLICE])
+            checked = await self.validate_many(reader, items[start : start + BATCH_SLICE])
             for index, one in enumerate(checked, start):
                 if isinstance(one, NewJob):
-                    fresh.append(one)
+                    new_jobs.append(one)
                 elif isinstance(one, InvalidInput):
-                    problems.extend(one.under(f"jobs.{index}").problems)
+                    problems.extend(one.with_prefix(f"jobs.{index}").problems)
                 else:
                     raise one
             if len(problems) >= MAX_PROBLEMS:
                 break
             await asyncio.sleep(0)
-        return fresh, problems
+        return new_jobs, problems
 
-    # --- for whoever has many jobs, and wants to hear of each of them
+    # --- streams, in which each job succeeds or fails on its own
 
-    def reader(self, now: Millis) -> BulkReader:
-        """Create a ``BulkReader`` that validates job definitions for the caller's namespace."""
-        return BulkReader(
+    def new_parser(self, now: Millis) -> BulkJobParser:
+        """Create a ``BulkJobParser`` that validates job definitions for the caller's namespace."""
+        return BulkJobParser(
             defaults=self._defaults, now=now, namespace=self._scope.namespace, new_id=self._new_id
         )
 
-    async def check(
-        self, reader: BulkReader, items: Sequence[object]
+    async def validate_many(
+        self, reader: BulkJobParser, items: Sequence[object]
     ) -> list[NewJob | InvalidInput | Forbidden]:
         """Validate up to ``BATCH_SLICE`` definitions; return a new job or an error for each."""
         checked: list[NewJob | InvalidInput | Forbidden] = []
@@ -168,18 +171,19 @@ class JobCreation(ScopedService):
         for item in items:
             try:
                 one = reader.read(item)
+                spec = one.job.spec
                 if not whole:
-                    self._scope.require_tag(one.job.spec.tags)
-                self._scope.require_target(one.job.spec.target)
-                if field := field_needing_upgrade(one.job.spec):
+                    self._scope.require_tag(spec.tags)
+                self._scope.require_target(spec.target)
+                if field := field_needing_upgrade(spec):
                     nodes = nodes or await self._store.nodes()
-                    require_upgraded(nodes, field, self._now())
-                if use := one.job.spec.target.credential_use():
+                    require_upgraded_nodes(nodes, field, self._now())
+                if use := spec.target.credential_use():
                     credentials = credentials or CredentialCatalog(self._store)
                     await credentials.require(self._scope.namespace, use)
                 if self._vault is not None and (one.written is None or "secret" in one.written):
-                    await self._vault.require(self._scope.namespace, one.job.spec.target)
-                if (pool := one.job.spec.pool) is not None:
+                    await self._vault.require_secrets(self._scope.namespace, spec.target)
+                if (pool := spec.pool) is not None:
                     if pools is None:
                         pools = await load_pool_names(self._store, self._scope.namespace)
                     require_pool(pool, pools)
@@ -189,7 +193,7 @@ class JobCreation(ScopedService):
                 checked.append(one)
         return checked
 
-    async def store_together(self, new_jobs: Sequence[NewJob], now: Millis) -> None:
+    async def store_atomically(self, new_jobs: Sequence[NewJob], now: Millis) -> None:
         """Store new jobs in one transaction, and record all their ids in the audit log."""
         parts = range(0, len(new_jobs), AUDITED_IDS)
         entries = [
@@ -198,7 +202,7 @@ class JobCreation(ScopedService):
         await self._store_jobs(new_jobs, None, now, *entries)
 
     async def store_each(
-        self, fresh: Sequence[tuple[NewJob, IdempotencyKey | None]], now: Millis
+        self, new_jobs: Sequence[tuple[NewJob, IdempotencyKey | None]], now: Millis
     ) -> list[JobView | Exception | None]:
         """Store jobs so that each succeeds or fails on its own.
 
@@ -213,7 +217,7 @@ class JobCreation(ScopedService):
             return None if taken is None else taken[0]
 
         found = await asyncio.gather(
-            *(store(one, keyed) for one, keyed in fresh), return_exceptions=True
+            *(store(one, keyed) for one, keyed in new_jobs), return_exceptions=True
         )
         outcomes: list[JobView | Exception | None] = []
         for outcome in found:
@@ -222,11 +226,11 @@ class JobCreation(ScopedService):
             outcomes.append(outcome)
         return outcomes
 
-    async def replay_or(self, keyed: IdempotencyKey, error: InvalidInput) -> JobView:
+    async def replay_job_or_raise(self, keyed: IdempotencyKey, error: InvalidInput) -> JobView:
         """Return the job created earlier with this idempotency key, or else raise ``error``."""
-        return (await self._replay_or_raise(keyed, error))[0]
+        return (await self._replay_jobs_or_raise(keyed, error))[0]
 
-    async def create_named(self, name: str, data: object) -> SavedJob | None:
+    async def create_with_name(self, name: str, data: object) -> SavedJob | None:
         """Store a new job under a name; return ``None`` if another job already has the name."""
         if isinstance(data, dict) and data.get("name") is None:
             data = {**data, "name": name}
@@ -240,7 +244,7 @@ class JobCreation(ScopedService):
             return None
         return SavedJob(view=new.view, created=True)
 
-    def items(self, data: object) -> Sequence[object]:
+    def read_batch_items(self, data: object) -> Sequence[object]:
         """Extract the list from ``{"jobs": [...]}``; raises ``InvalidInput`` if it is invalid."""
         items = data.get("jobs") if isinstance(data, dict) else None
         if not isinstance(data, dict) or not isinstance(items, list):
@@ -248,7 +252,9 @@ class JobCreation(ScopedService):
         unknown = [name for name in data if name != "jobs"]
         if unknown:
             raise InvalidInput.of(
-                unknown[0][:100], "is not a field; known is jobs", "unknown_field"
+                unknown[0][:100],
+                "is an unknown field; the only valid field is jobs",
+                "unknown_field",
             )
         if not items:
             raise InvalidInput.of("jobs", "is empty", "too_short")
@@ -261,8 +267,8 @@ class JobCreation(ScopedService):
         return items
 
     async def _validate_one(self, data: object, now: Millis) -> NewJob:
-        self._singles.renew(now, self._scope.namespace)
-        (checked,) = await self.check(self._singles, [data])
+        self._singles.reset(now, self._scope.namespace)
+        (checked,) = await self.validate_many(self._singles, [data])
         if not isinstance(checked, NewJob):
             raise checked
         return checked
@@ -277,7 +283,7 @@ class JobCreation(ScopedService):
         )
 
     def _batch_audit_entry(self, new_jobs: Sequence[NewJob], now: Millis) -> AuditEntry:
-        """Build a single audit entry for a batch, for speed."""
+        """Build one audit entry for a whole batch of jobs, which is faster than one per job."""
         ids: list[Json] = [new.job.id for new in new_jobs[:AUDITED_IDS]]
         return self._scope.audit_entry(
             "jobs.create",
@@ -288,8 +294,7 @@ class JobCreation(ScopedService):
         )
 
     async def _ensure_signing_key(self) -> None:
-        """Create the namespace's signing key if it is missing."""
-        if self._ensure_signing is None or self._vault is None or not self._vault.usable:
+        if self._ensure_signing is None or self._vault is None or not self._vault.has_master_key:
             return
         if not self._vault.has(self._scope.namespace, SIGNING):
             await self._ensure_signing(self._scope.namespace)
@@ -303,9 +308,9 @@ class JobCreation(ScopedService):
     ) -> Sequence[JobView] | None:
         """Store new jobs; if the idempotency key was already used, return the original jobs."""
         await self._ensure_signing_key()
-        request = None if keyed is None else keyed.request([new.job.id for new in new_jobs], now)
-        taken = await self._commit.store(
-            NewJobs(jobs=new_jobs, request=request, audit=audit_entries)
+        request = None if keyed is None else keyed.to_record([new.job.id for new in new_jobs], now)
+        taken = await self._commit.submit(
+            JobBatch(jobs=new_jobs, request=request, audit=audit_entries)
         )
         if taken is not None and keyed is not None:
             return await self._load_original_jobs(keyed, taken)
@@ -318,16 +323,16 @@ class JobCreation(ScopedService):
         """Load the jobs that an earlier request with the same idempotency key created."""
         now = self._now()
         views = []
-        for job_id in keyed.ids(taken):
+        for job_id in keyed.created_ids(taken):
             view = await self._store.get_job(self._scope.namespace, job_id, now=now)
-            if view is None or not self._scope.sees(view.job):
+            if view is None or not self._scope.can_see(view.job):
                 raise NotFound(
                     f"the job {job_id}, which this Idempotency-Key created, was deleted since"
                 )
             views.append(view)
         return views
 
-    async def _replay_or_raise(
+    async def _replay_jobs_or_raise(
         self, keyed: IdempotencyKey | None, error: InvalidInput
     ) -> Sequence[JobView]:
         """Return the jobs created earlier with this idempotency key, or else raise ``error``.
@@ -350,7 +355,7 @@ class JobCreation(ScopedService):
 
 
 def name_mismatch_error() -> InvalidInput:
-    """Build the error for different names in the path and the body."""
+    """Build the error for a request whose URL and body give different job names."""
     return InvalidInput.of(
         "name", "differs from the name in the path; rename with PATCH, or PUT by id", "conflict"
     )
@@ -370,12 +375,12 @@ def _strip_batch_prefix(error: InvalidInput) -> InvalidInput:
     )
 
 
-def job_group_commit(
+def make_job_writer(
     store: Store, limits: StorageLimits
-) -> GroupCommit[NewJobs, IdempotentRequest | None]:
+) -> GroupCommit[JobBatch, IdempotentRequest | None]:
     """Create a writer that combines concurrent job creations into shared transactions."""
 
-    async def write(sets: Sequence[NewJobs]) -> Sequence[CreateOutcome]:
+    async def write(sets: Sequence[JobBatch]) -> Sequence[CreateOutcome]:
         return await store.create_job_batches(sets, limits=limits)
 
-    return GroupCommit(write, most=MAX_JOBS_PER_COMMIT, size=lambda new: len(new.jobs))
+    return GroupCommit(write, max_size=MAX_JOBS_PER_COMMIT, size=lambda new: len(new.jobs))

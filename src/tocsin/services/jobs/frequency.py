@@ -5,22 +5,22 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.schedule import Schedule
 
-SHORTEST: Millis = SECOND
+LOWEST_MIN_INTERVAL: Millis = SECOND
 """The lower bound of the minimum interval setting."""
 
 
 def require_min_interval(
-    schedule: Schedule, least: Millis, previous: Schedule | None = None
+    schedule: Schedule, minimum: Millis, previous: Schedule | None = None
 ) -> None:
-    """Raise ``InvalidInput`` if a changed schedule fires less than ``least`` ms apart."""
-    if least <= SHORTEST or schedule == previous:
+    """Raise ``InvalidInput`` if a changed schedule fires less than ``minimum`` ms apart."""
+    if minimum <= LOWEST_MIN_INTERVAL or schedule == previous:
         return
     gap = schedule.shortest_gap()
-    if gap is None or gap >= least:
+    if gap is None or gap >= minimum:
         return
     raise InvalidInput.of(
         schedule.kind_name,
-        f"fires as often as every {format_duration(gap)}; the minimum interval is "
-        f"{format_duration(least)} (TOCSIN_MIN_INTERVAL)",
+        f"runs as often as every {format_duration(gap)}; the minimum interval is "
+        f"{format_duration(minimum)} (TOCSIN_MIN_INTERVAL)",
         "too_often",
     )

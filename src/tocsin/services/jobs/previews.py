@@ -7,9 +7,9 @@ from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import Millis, parse_instant
 from tocsin.domain.lifecycle import AT_GRACE
 from tocsin.domain.schedule import LocalFire, Schedule, parse_schedule
-from tocsin.services.common.validation import validate_input
+from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.jobs.frequency import require_min_interval
-from tocsin.services.jobs.schemas import PREVIEW, PREVIEW_FIELDS
+from tocsin.services.jobs.schemas import PreviewIn
 
 DEFAULT_COUNT = 10
 MAX_COUNT = 100
@@ -30,43 +30,43 @@ def preview(schedule: Schedule, *, after: Millis, count: int) -> Preview:
     return Preview(schedule=schedule, fires=schedule.preview_local(after, count))
 
 
-def preview_unsaved(data: object, *, now: Callable[[], Millis], least: Millis) -> Preview:
+def preview_unsaved(data: object, *, now: Callable[[], Millis], minimum: Millis) -> Preview:
     """Preview the schedule in a ``PreviewIn`` request; raises ``InvalidInput`` if it is invalid.
 
-    A schedule that fires less than ``least`` ms apart is previewed with a warning, since existing
+    A schedule that fires less than ``minimum`` ms apart is previewed with a warning, since existing
     jobs may still use it. A past ``at`` is valid if the request's ``after`` is earlier.
     """
-    request = validate_input(PREVIEW, data, PREVIEW_FIELDS)
+    request = validate_input(PreviewIn, data)
     problems: list[FieldProblem] = []
     instant = now()
     after = instant
     text: object = request.get("after")
     if text is not None:
         if not isinstance(text, str):
-            problems.append(FieldProblem(field="after", message="is not text", code="type"))
+            add_problem(problems, "after", "must be a string", "type")
         else:
             try:
                 after = parse_instant(text)
             except ValueError as error:
-                problems.append(FieldProblem(field="after", message=str(error)))
+                add_problem(problems, "after", str(error))
     schedule = None
     try:
         schedule = parse_schedule(
             request["schedule"], now=instant, at_grace=max(AT_GRACE, instant - after)
         )
     except InvalidInput as error:
-        problems.extend(error.under("schedule").problems)
+        problems.extend(error.with_prefix("schedule").problems)
     if problems or schedule is None:
         raise InvalidInput(problems)
     return replace(
         preview(schedule, after=after, count=request.get("count") or DEFAULT_COUNT),
-        problems=_min_interval_problems(schedule, least),
+        problems=_min_interval_problems(schedule, minimum),
     )
 
 
-def _min_interval_problems(schedule: Schedule, least: Millis) -> Sequence[FieldProblem]:
+def _min_interval_problems(schedule: Schedule, minimum: Millis) -> Sequence[FieldProblem]:
     try:
-        require_min_interval(schedule, least)
+        require_min_interval(schedule, minimum)
     except InvalidInput as error:
-        return error.under("schedule").problems
+        return error.with_prefix("schedule").problems
     return ()

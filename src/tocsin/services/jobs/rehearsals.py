@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from typing import Annotated, Any, Final, Required
 
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.errors import FieldProblem, InvalidInput
@@ -14,10 +14,11 @@ from tocsin.domain.rehearsal import BURST_THRESHOLD, ProposedChange, Rehearsal, 
 from tocsin.domain.rehearsal.local_time import years_after
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.schemas import OptionalInstant
-from tocsin.services.common.validation import STRICT, validate_input
+from tocsin.services.common.validation import STRICT, require_object, validate_input
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
+from tocsin.services.stats.service import execution_duration
 from tocsin.services.stats.timeline import TimelineService
 
 MAX_JOBS: Final = 1_000
@@ -48,7 +49,9 @@ class RehearsalIn(_RehearsalOptions, total=False):
     jobs: Required[Annotated[list[JobIn], Field(min_length=1, max_length=MAX_JOBS)]]
 
 
-_TIMES: Final[TypeAdapter[_RehearsalOptions]] = TypeAdapter(_RehearsalOptions)
+@with_config(STRICT)
+class _RehearsalRequest(_RehearsalOptions, total=False):
+    jobs: Any  # Validated like a batch.
 
 
 class RehearsalService:
@@ -65,10 +68,9 @@ class RehearsalService:
 
         Raises ``InvalidInput`` for an invalid request, or the error that saving a job would raise.
         """
-        if not isinstance(data, dict):
-            raise InvalidInput.of("", "is not an object", "type")
-        since, until, crowd = self._read(data)
-        items = jobs.items({"jobs": data.get("jobs")})
+        data = require_object(data)
+        since, until, crowd = self._parse_options(data)
+        items = jobs.read_batch_items({"jobs": data.get("jobs")})
         if len(items) > MAX_JOBS:
             raise InvalidInput.of(
                 "jobs", f"has {len(items):,} entries; {MAX_JOBS:,} can be rehearsed", "too_long"
@@ -88,18 +90,19 @@ class RehearsalService:
             )
 
     async def rehearse_current(self, timeline: TimelineService) -> tuple[Rehearsal, int]:
-        """Simulate a year of the existing jobs; also return how many exceeded the job limit."""
+        """Simulate a year of the existing jobs; also return how many jobs were left out."""
         async with self._lock:
-            survey, since = await timeline.survey(), self._now()
+            scheduled, since = await timeline.scheduled_jobs(), self._now()
             same = [
-                ProposedChange(before=job, after=job) for job, at in survey.jobs if at is not None
+                ProposedChange(before=job, after=job)
+                for job, at in scheduled.jobs
+                if at is not None
             ]
             found = await asyncio.to_thread(rehearse, same, (), since, years_after(since, 1))
-        return found, survey.total - len(same) if len(same) == len(survey.jobs) else 0
+        return found, scheduled.total - len(same) if len(same) == len(scheduled.jobs) else 0
 
-    def _read(self, data: dict[str, Any]) -> tuple[Millis, Millis, int | None]:
-        times = {name: value for name, value in data.items() if name != "jobs"}
-        request = validate_input(_TIMES, times, {(): tuple(RehearsalIn.__annotations__)})
+    def _parse_options(self, data: dict[str, Any]) -> tuple[Millis, Millis, int | None]:
+        request = validate_input(_RehearsalRequest, data)
         problems: list[FieldProblem] = []
         since: Millis | None = self._now()
         if (text := request.get("since")) is not None:
@@ -111,7 +114,7 @@ class RehearsalService:
             raise InvalidInput(problems)
         if not since < until <= min(since + MAX_PERIOD, MAX_INSTANT - MAX_PERIOD):
             raise InvalidInput.of(
-                "until", "has to come after `since`, by 366 days at most", "out_of_range"
+                "until", "must be after `since`, by at most 366 days", "out_of_range"
             )
         return since, until, request.get("crowd")
 
@@ -120,18 +123,18 @@ async def _build_proposed_changes(
     jobs: JobService, items: Sequence[object]
 ) -> Sequence[ProposedChange]:
     names = [item["name"] for item in items if isinstance(item, dict) and "name" in item]
-    known = await jobs.find_by_refs([name for name in names if isinstance(name, str)])
-    outcomes = await JobUpserter(jobs).compare(items)
+    existing = await jobs.find_by_refs([name for name in names if isinstance(name, str)])
+    outcomes = await JobUpserter(jobs).dry_run(items)
     problems: list[FieldProblem] = []
     for index, outcome in enumerate(outcomes):
         if isinstance(outcome, InvalidInput):
-            problems += outcome.under(f"jobs.{index}").problems
+            problems += outcome.with_prefix(f"jobs.{index}").problems
         elif isinstance(outcome, Exception):
             raise outcome
     if problems:
         raise InvalidInput(problems)
     return [
-        ProposedChange(before=known.get(str(name)), after=outcome.job)
+        ProposedChange(before=existing.get(str(name)), after=outcome.job)
         for name, outcome in zip(names, outcomes, strict=True)
         if isinstance(outcome, UpsertedJob)
     ]
@@ -144,8 +147,7 @@ async def _last_durations(jobs: JobService, changes: Sequence[ProposedChange]) -
         if one.before is not None and one.after is not None:
             last = (await jobs.get(one.before.id)).last_execution
             if last is not None and last.attempts:
-                first, end = last.attempts[0], last.attempts[-1]
-                found[one.after.name] = round(end.started_at + end.duration_ms - first.started_at)
+                found[one.after.name] = round(execution_duration(last))
     return found
 
 
@@ -157,6 +159,6 @@ async def _jobs_on_same_hosts(
     hosts = {one.after.spec.target.host for one in changes if one.after is not None} - {None}
     found: dict[str, Job] = {}
     for host in sorted(map(str, hosts))[:MAX_HOSTS]:
-        survey = await timeline.survey(host)
-        found |= {job.id: job for job, _ in survey.jobs if job.status is JobStatus.ACTIVE}
+        scheduled = await timeline.scheduled_jobs(host)
+        found |= {job.id: job for job, _ in scheduled.jobs if job.status is JobStatus.ACTIVE}
     return [job for job_id, job in found.items() if job_id not in ids]

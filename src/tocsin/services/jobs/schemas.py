@@ -5,7 +5,7 @@ Further rules are in ``definitions`` and ``targets``. A null field counts as omi
 
 from typing import Annotated, Any, Final, Literal, Required, TypeAlias
 
-from pydantic import Field, TypeAdapter, WithJsonSchema, with_config
+from pydantic import Field, WithJsonSchema, with_config
 from typing_extensions import TypedDict
 
 from tocsin.services.common.schemas import (
@@ -13,9 +13,9 @@ from tocsin.services.common.schemas import (
     INSTANT_SCHEMA,
     Duration,
     OptionalInstant,
+    Tag,
 )
 from tocsin.services.common.validation import STRICT
-from tocsin.services.jobs.targets.http_schema import AuthIn, SigningIn
 from tocsin.services.jobs.targets.registry import SCHEMAS
 
 MAX_METADATA: Final = 16_384
@@ -24,11 +24,9 @@ MAX_METADATA: Final = 16_384
 MAX_METADATA_DEPTH: Final = 16
 
 MAX_DESCRIPTION: Final = 2_000
-"""Characters."""
+"""The maximum length of a description, in characters."""
 
 NAME_PATTERN: Final = "^[a-z0-9][a-z0-9._-]{0,99}$"
-# Printable, no comma (lists of tags are written with commas), no space at either end.
-TAG_PATTERN: Final = r"^[^\x00-\x20\x7f,](?:[^\x00-\x1f\x7f,]*[^\x00-\x20\x7f,])?$"
 
 
 OverlapName: TypeAlias = Literal["allow", "skip", "queue", "replace"]
@@ -197,10 +195,7 @@ class JobIn(TypedDict, total=False):
             description="Which status codes are a success: `2xx`, `404`, `200-204`.",
         ),
     ]
-    tags: Annotated[
-        list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
-        Field(max_length=20),
-    ]
+    tags: Annotated[list[Tag] | None, Field(max_length=20)]
     metadata: Annotated[
         dict[str, Any] | None,
         Field(description="Custom data: up to 16 KiB of JSON, 16 levels."),
@@ -254,10 +249,6 @@ class BatchIn(TypedDict):
     jobs: list[JobIn]
 
 
-JOB: Final[TypeAdapter[JobIn]] = TypeAdapter(JobIn)
-TRIGGER: Final[TypeAdapter[TriggerIn]] = TypeAdapter(TriggerIn)
-PREVIEW: Final[TypeAdapter[PreviewIn]] = TypeAdapter(PreviewIn)
-
 READ_ONLY: Final = frozenset(
     {
         "id",
@@ -273,15 +264,6 @@ READ_ONLY: Final = frozenset(
 )
 """Job fields that only responses may contain."""
 
-FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(JobIn.__annotations__),
-    ("target",): tuple(TargetIn.__annotations__),
-    ("target", "auth"): tuple(AuthIn.__annotations__),
-    ("target", "signing"): tuple(SigningIn.__annotations__),
-    ("retry",): tuple(RetryIn.__annotations__),
-    ("misfire",): tuple(MisfireIn.__annotations__),
-}
-"""A job's valid field names by path."""
 
 FALLBACK_VALUES: Final[dict[tuple[str, ...], object]] = {
     ("schedule",): {"every": "1d"},
@@ -291,10 +273,3 @@ FALLBACK_VALUES: Final[dict[tuple[str, ...], object]] = {
     ("tags", "*"): "-",
 }
 """Substitutes for invalid required values, so that validation can continue."""
-
-TRIGGER_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(TriggerIn.__annotations__),
-}
-PREVIEW_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(PreviewIn.__annotations__),
-}

@@ -15,13 +15,14 @@ from tocsin.domain.job import Job, JobStatus, Json, same_spec
 from tocsin.domain.lifecycle import JobChange, JobDefinition
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.masking import masked_definition, masked_diff
-from tocsin.services.common.scope import CallerScope, ScopedService
-from tocsin.services.common.upgrades import field_needing_upgrade, require_upgraded
+from tocsin.services.common.scope import AuditedService, CallerScope
+from tocsin.services.common.upgrades import field_needing_upgrade, require_upgraded_nodes
+from tocsin.services.common.validation import require_object
 from tocsin.services.common.versions import VersionCondition
 from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.jobs.creation import (
     EnsureSigning,
-    JobCreation,
+    JobCreator,
     SavedBatch,
     SavedJob,
     name_mismatch_error,
@@ -41,12 +42,12 @@ MAX_PLAN_AHEAD: Millis = MINUTE
 was ahead, and must not keep an edited job waiting."""
 
 MAX_PATCH_DEPTH = 72
-"""How deep a patch may be nested: a body's depth and what is around it."""
+"""The maximum nesting of a patch: that of a request body, plus the objects around it."""
 
 Decider: TypeAlias = Callable[[JobView, Millis], Awaitable[JobChange | None]]
 
 
-class JobService(ScopedService):
+class JobService(AuditedService):
     """Creates, finds and changes jobs, validating their JSON definitions."""
 
     def __init__(
@@ -62,14 +63,12 @@ class JobService(ScopedService):
         vault: Vault | None = None,
         ensure_signing: EnsureSigning | None = None,
     ) -> None:
-        self._store = store
+        super().__init__(store=store, now=now, new_id=new_id)
         self._bus = bus
-        self._now = now
-        self._new_id = new_id
         self._limits = limits
         self._defaults = defaults
         self._vault = vault
-        self._creation = JobCreation(
+        self._creation = JobCreator(
             store=store,
             bus=bus,
             now=now,
@@ -87,7 +86,7 @@ class JobService(ScopedService):
         return self._defaults.min_interval
 
     def with_scope(self, scope: CallerScope) -> Self:
-        """Return a copy bound to a caller's scope."""
+        """Return a copy of the service that uses a caller's namespace and permissions."""
         bound = super().with_scope(scope)
         bound._creation = self._creation.with_scope(scope)
         return bound
@@ -101,7 +100,7 @@ class JobService(ScopedService):
             raise _job_not_found(ref)
         return view
 
-    async def resolve(self, ref: str) -> str:
+    async def resolve_id(self, ref: str) -> str:
         """Resolve a job's id or name to its id; raises ``NotFound`` if it is unknown.
 
         Deleted jobs are found by id only.
@@ -121,7 +120,7 @@ class JobService(ScopedService):
         return {
             ref: job
             for ref, job in found.items()
-            if self._scope.sees(job) and job.status is not JobStatus.DELETED
+            if self._scope.can_see(job) and job.status is not JobStatus.DELETED
         }
 
     async def page(self, query: JobQuery) -> Page[JobView]:
@@ -133,7 +132,7 @@ class JobService(ScopedService):
     async def find_by_ids(self, ids: Sequence[str]) -> dict[str, Job]:
         """Find visible jobs by id, including deleted ones."""
         found = await self._store.get_jobs(ids)
-        return {job.id: job for job in found.values() if self._scope.sees(job)}
+        return {job.id: job for job in found.values() if self._scope.can_see(job)}
 
     # --- creating
 
@@ -152,9 +151,9 @@ class JobService(ScopedService):
         """
         return await self._creation.create_batch(data, key)
 
-    def items(self, data: object) -> Sequence[object]:
+    def read_batch_items(self, data: object) -> Sequence[object]:
         """Extract the list from ``{"jobs": [...]}``; raises ``InvalidInput`` if it is invalid."""
-        return self._creation.items(data)
+        return self._creation.read_batch_items(data)
 
     def stream(self, *, key: str | None = None) -> JobStream:
         """Return a ``JobStream``, which creates many jobs that succeed or fail independently."""
@@ -173,9 +172,9 @@ class JobService(ScopedService):
     ) -> SavedJob:
         """Create a job by name, or replace its definition if that differs.
 
-        ``wake`` reactivates an ended job whose schedule still fires. Raises ``InvalidInput`` for
-        invalid data, ``NotFound`` for an unknown id, ``Conflict`` if ``match`` or ``only_new`` is
-        not met, and ``CapacityExceeded`` at a storage limit.
+        With ``wake``, an ended job becomes active again if it has future fire times. Raises
+        ``InvalidInput`` for invalid data, ``NotFound`` for an unknown id, ``Conflict`` if the
+        condition ``match`` or ``only_new`` fails, and ``CapacityExceeded`` at a storage limit.
         """
         for _ in range(TRIES):
             view = await self._find(ref)
@@ -188,16 +187,16 @@ class JobService(ScopedService):
                         "without If-Match it is created",
                         code="version_mismatch",
                     )
-                saved = await self._creation.create_named(ref, data)
+                saved = await self._creation.create_with_name(ref, data)
                 if saved is not None:
                     return saved
                 await self.require_unused_name(ref)
                 continue
             if only_new:
-                raise Conflict(f"a job {ref!r} exists already", code="already_exists")
+                raise Conflict(f"a job {ref!r} already exists", code="already_exists")
             _require_version(view, match)
             after = await self._store_change(
-                view, await self._replace(view, ref, data, wake), "job.update"
+                view, await self._plan_replacement(view, ref, data, wake), "job.update"
             )
             if after is not None:
                 return SavedJob(view=after, created=False)
@@ -211,13 +210,15 @@ class JobService(ScopedService):
         same = same_spec(definition.spec, job.spec) and definition.name in {None, job.name}
         return None if same else definition
 
-    async def would_replace(self, ref: str, data: object) -> tuple[Job, Job]:
+    async def preview_replacement(self, ref: str, data: object) -> tuple[Job, Job]:
         """Return a job before and after ``put``, without storing it; raises what ``put`` would."""
         view = await self.get(ref)
-        change = await self._replace(view, ref, data, wake=True)
+        change = await self._plan_replacement(view, ref, data, wake=True)
         return view.job, view.job if change is None else change.job
 
-    async def _replace(self, view: JobView, ref: str, data: object, wake: bool) -> JobChange | None:
+    async def _plan_replacement(
+        self, view: JobView, ref: str, data: object, wake: bool
+    ) -> JobChange | None:
         definition = await self.validate_replacement(view.job, ref, data)
         if definition is None:
             return None
@@ -227,18 +228,17 @@ class JobService(ScopedService):
         self, ref: str, data: object, *, match: VersionCondition | None = None
     ) -> JobView:
         """Change a part of a definition by a JSON merge patch (see ``merge_patch``)."""
-        if not isinstance(data, dict):
-            raise InvalidInput.of("", "is not an object", "type")
-        if nesting_depth(data, MAX_PATCH_DEPTH) > MAX_PATCH_DEPTH:
-            raise InvalidInput.of("", "is nested too deep", "too_deep")
+        patch = require_object(data)
+        if nesting_depth(patch, MAX_PATCH_DEPTH) > MAX_PATCH_DEPTH:
+            raise InvalidInput.of("", "is nested too deeply", "too_deep")
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
             before: dict[str, Any] = {"name": view.job.name, **spec_to_json(view.job.spec)}
-            definition = await self._validate_edit(view.job, merge_patch(before, data), now)
-            wake = data.get("schedule") is not None
+            definition = await self._validate_edit(view.job, merge_patch(before, patch), now)
+            wake = patch.get("schedule") is not None
             return await self._plan_edit(view, definition, now, wake=wake)
 
-        return await self._change(ref, match, decide, "job.update")
+        return await self._change_with_retry(ref, match, decide, "job.update")
 
     async def pause(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
         """Pause a job and cancel its waiting executions."""
@@ -246,16 +246,16 @@ class JobService(ScopedService):
         async def decide(view: JobView, now: Millis) -> JobChange | None:
             return lifecycle.plan_pause(view, now=now)
 
-        return await self._change(ref, match, decide, "job.pause")
+        return await self._change_with_retry(ref, match, decide, "job.pause")
 
     async def resume(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
         """Resume a paused job from its next future fire time."""
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
-            last = await self._store.last_planned(view.job.id, until=now + MAX_PLAN_AHEAD)
+            last = await self._store.last_planned_fire(view.job.id, until=now + MAX_PLAN_AHEAD)
             return lifecycle.plan_resume(view, now=now, last_planned=last)
 
-        return await self._change(ref, match, decide, "job.resume")
+        return await self._change_with_retry(ref, match, decide, "job.resume")
 
     async def cancel(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
         """Cancel a job and its live executions; idempotent."""
@@ -263,7 +263,7 @@ class JobService(ScopedService):
         async def decide(view: JobView, now: Millis) -> JobChange | None:
             return lifecycle.plan_cancel(view, now=now)
 
-        view = await self._change(ref, match, decide, "job.cancel")
+        view = await self._change_with_retry(ref, match, decide, "job.cancel")
         ended = await self._store.cancel_executions(
             reason=Reason.REQUESTED, now=self._now(), job_id=view.job.id
         )
@@ -278,11 +278,11 @@ class JobService(ScopedService):
             self._scope.require_target(view.job.spec.target)
             return lifecycle.plan_delete(view, now=now)
 
-        await self._change(ref, match, decide, "job.delete")
+        await self._change_with_retry(ref, match, decide, "job.delete")
 
-    # --- the loop around a change
+    # --- storing changes
 
-    async def _change(
+    async def _change_with_retry(
         self, ref: str, match: VersionCondition | None, decide: Decider, action: str
     ) -> JobView:
         for _ in range(TRIES):
@@ -320,32 +320,27 @@ class JobService(ScopedService):
             cancel_waiting=change.cancel_waiting,
             closing=change.closing,
             now=now,
-            audit=[self._audit_entry(view.job, change.job, action, now)],
+            audit=[self._audit_entry(view.job, change.job, action)],
         )
         if ended is None or stored is None:
             return None
         self._publish_change(stored, ended)
         return lifecycle.view_after_change(view, stored, ended)
 
-    def _audit_entry(self, old: Job, new: Job, action: str, now: Millis) -> AuditEntry:
+    def _audit_entry(self, old: Job, new: Job, action: str) -> AuditEntry:
         before: Json
         after: Json
         if new.status is JobStatus.DELETED:
-            before, after = masked_definition(_audit_fields(old)), None
+            before, after = masked_definition(job_fields(old)), None
         else:
-            before, after = masked_diff(_audit_fields(old), _audit_fields(new))
-        return self._scope.audit_entry(
-            action,
-            AuditSubject(type="job", id=new.id, name=new.name),
-            at=now,
-            entry_id=self._new_id(),
-            before=before,
-            after=after,
+            before, after = masked_diff(job_fields(old), job_fields(new))
+        return self._new_audit_entry(
+            action, AuditSubject(type="job", id=new.id, name=new.name), before, after
         )
 
     def _publish_change(self, change: JobChange, ended: Sequence[Execution]) -> None:
         due_at = None if change.timer is None else change.timer.due_at
-        self._bus.publish(JobsChanged(change=change.word, jobs=[change.job], due_at=due_at))
+        self._bus.publish(JobsChanged(change=change.event, jobs=[change.job], due_at=due_at))
         if ended:
             self._bus.publish(ExecutionsChanged(executions=ended))
 
@@ -355,7 +350,7 @@ class JobService(ScopedService):
         self._scope.require_tag(definition.spec.tags)
         self._scope.require_target(view.job.spec.target)
         self._scope.require_target(definition.spec.target)
-        last = await self._store.last_planned(view.job.id, until=now + MAX_PLAN_AHEAD)
+        last = await self._store.last_planned_fire(view.job.id, until=now + MAX_PLAN_AHEAD)
         return lifecycle.plan_edit(view, definition, now=now, last_planned=last, wake=wake)
 
     async def _validate_edit(self, job: Job, data: object, now: Millis) -> JobDefinition:
@@ -370,9 +365,9 @@ class JobService(ScopedService):
         if (field := field_needing_upgrade(definition.spec)) and field != field_needing_upgrade(
             job.spec
         ):
-            require_upgraded(await self._store.nodes(), field, now)
+            require_upgraded_nodes(await self._store.nodes(), field, now)
         if self._vault is not None and definition.spec.target != job.spec.target:
-            await self._vault.require(job.namespace, definition.spec.target)
+            await self._vault.require_secrets(job.namespace, definition.spec.target)
         use = definition.spec.target.credential_use()
         if use is not None and use != job.spec.target.credential_use():
             await CredentialCatalog(self._store).require(job.namespace, use)
@@ -385,25 +380,25 @@ class JobService(ScopedService):
         return None if view is None or view.job.status is JobStatus.DELETED else view
 
     async def _find_including_deleted(self, ref: str) -> JobView | None:
-        known = parse_id_or_name(ref)
-        if known is None:
+        normalized = parse_id_or_name(ref)
+        if normalized is None:
             return None
-        view = await self._store.get_job(self._scope.namespace, known, now=self._now())
-        return view if view is not None and self._scope.sees(view.job) else None
+        view = await self._store.get_job(self._scope.namespace, normalized, now=self._now())
+        return view if view is not None and self._scope.can_see(view.job) else None
 
     async def require_unused_name(self, name: str) -> None:
         """Raise ``InvalidInput`` if the name belongs to a job that the caller cannot see."""
         if self._scope.sees_all_jobs:
             return
         view = await self._store.get_job(self._scope.namespace, name, now=self._now())
-        if view is not None and not self._scope.sees(view.job):
+        if view is not None and not self._scope.can_see(view.job):
             raise InvalidInput.of(
-                "name", f"the name {name!r} is taken by another job", "name_taken"
+                "name", f"the name {name!r} is already used by another job", "name_taken"
             )
 
 
-def _audit_fields(job: Job) -> dict[str, Any]:
-    """Return a job's fields for the audit log."""
+def job_fields(job: Job) -> dict[str, Any]:
+    """Return a job's name, status and definition as JSON, for comparing versions of the job."""
     return {"name": job.name, "status": job.status.value, **spec_to_json(job.spec)}
 
 
@@ -413,13 +408,13 @@ def _require_version(view: JobView, match: VersionCondition | None) -> None:
 
 
 def _job_not_found(ref: str) -> NotFound:
-    return NotFound(f"there is no job {ref[:100]!r}, by id or by name")
+    return NotFound(f"there is no job {ref[:100]!r}")
 
 
 def _version_mismatch(ref: str, version: int) -> Conflict:
     return Conflict(
-        f"job {ref[:100]!r} is at version {version}, which is not what If-Match asks for; "
-        "read it again and repeat the change",
+        f"job {ref[:100]!r} is at version {version}, which does not match If-Match; read it again "
+        "and retry",
         code="version_mismatch",
     )
 

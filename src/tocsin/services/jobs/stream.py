@@ -18,8 +18,8 @@ from tocsin.domain.errors import (
 from tocsin.domain.instant import Millis
 from tocsin.domain.value import Value
 from tocsin.services.common.idempotency import IdempotencyKey
-from tocsin.services.jobs.batches import BulkReader
-from tocsin.services.jobs.creation import JobCreation
+from tocsin.services.jobs.batches import BulkJobParser
+from tocsin.services.jobs.creation import JobCreator
 from tocsin.store.port import JobView, NewJob
 
 CLOCK_REFRESH: Millis = 500
@@ -45,7 +45,7 @@ Outcome: TypeAlias = NewJob | ReplayedJob | Exception
 
 
 class StreamLine(Value, frozen=True, kw_only=True):
-    """One definition of a stream, with its validation result."""
+    """One line of a streamed job import, with the result of validating its job definition."""
 
     number: int
     checked: JobOrError
@@ -61,7 +61,7 @@ class JobStream:
 
     def __init__(
         self,
-        creation: JobCreation,
+        creation: JobCreator,
         *,
         namespace: str,
         now: Callable[[], Millis],
@@ -71,24 +71,24 @@ class JobStream:
         if key is not None and len(key) > MAX_KEY_LENGTH:
             raise InvalidInput.of(
                 "Idempotency-Key",
-                f"is longer than {MAX_KEY_LENGTH} characters, for a stream",
+                f"must be at most {MAX_KEY_LENGTH} characters, for a stream",
                 "too_long",
             )
-        IdempotencyKey.of(namespace, OPERATION, key, None)
+        IdempotencyKey.for_request(namespace, OPERATION, key, None)
         self._creation = creation
         self._namespace = namespace
         self._now = now
         self._key = key
         self._read_at = now()
-        self._reader: BulkReader = creation.reader(self._read_at)
+        self._reader: BulkJobParser = creation.new_parser(self._read_at)
 
-    async def check(self, numbered: Sequence[tuple[int, object]]) -> list[StreamLine]:
+    async def validate(self, numbered: Sequence[tuple[int, object]]) -> list[StreamLine]:
         """Validate job definitions, each given with its line number in the stream."""
         now = self._now()
         if now - self._read_at >= CLOCK_REFRESH:
             self._read_at = now
-            self._reader.renew(now)
-        checked = await self._creation.check(self._reader, [data for _, data in numbered])
+            self._reader.reset(now)
+        checked = await self._creation.validate_many(self._reader, [data for _, data in numbered])
         key = self._key
         if key is None:
             return [
@@ -107,21 +107,21 @@ class JobStream:
         now = self._now()
         if self._key is None:
             fresh = [line.checked for line in lines if isinstance(line.checked, NewJob)]
-            refused = await self._store_atomically(fresh, now)
-            if refused is None:
+            failure = await self._store_atomically(fresh, now)
+            if failure is None:
                 return [line.checked for line in lines]
-            if isinstance(refused, StoreError):
+            if isinstance(failure, StoreError):
                 return [
-                    refused if isinstance(line.checked, NewJob) else line.checked for line in lines
+                    failure if isinstance(line.checked, NewJob) else line.checked for line in lines
                 ]
         return await self._store_each(lines, now)
 
     async def _store_atomically(self, fresh: Sequence[NewJob], now: Millis) -> Exception | None:
-        """Store jobs atomically and return any error."""
+        """Store jobs in one transaction; return the error instead of raising it."""
         if not fresh:
             return None
         try:
-            await self._creation.store_together(fresh, now)
+            await self._creation.store_atomically(fresh, now)
         except (InvalidInput, Conflict, CapacityExceeded, StoreError) as error:
             return error
         return None
@@ -148,12 +148,14 @@ class JobStream:
 
     async def _replay_or_return_error(self, keyed: IdempotencyKey, error: InvalidInput) -> Outcome:
         try:
-            return ReplayedJob(view=await self._creation.replay_or(keyed, error))
-        except (InvalidInput, NotFound, Conflict, StoreError) as refused:
-            return refused
+            return ReplayedJob(view=await self._creation.replay_job_or_raise(keyed, error))
+        except (InvalidInput, NotFound, Conflict, StoreError) as failure:
+            return failure
 
     def _with_idempotency_key(self, line: StreamLine, data: object, key: str) -> StreamLine:
         try:
-            return replace(line, keyed=IdempotencyKey.of(self._namespace, OPERATION, key, data))
+            return replace(
+                line, keyed=IdempotencyKey.for_request(self._namespace, OPERATION, key, data)
+            )
         except InvalidInput as error:  # nested too deep to be compared
             return replace(line, checked=error)

@@ -1,4 +1,4 @@
-"""Test calls of unsaved job definitions, and reconstruction of the requests that jobs sent."""
+"""Test calls (trials) of unsaved job definitions, and reconstruction of the requests of jobs."""
 
 import asyncio
 import uuid
@@ -6,17 +6,17 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.audit import AuditSubject
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import Conflict
 from tocsin.domain.execution import Attempt, Execution, State, TriggerKind, execution_id
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.targets.command import CommandTarget
-from tocsin.services.common.facts import SAMPLED_UNTIL
 from tocsin.services.common.masking import masked_spec
-from tocsin.services.common.scope import ScopedService
+from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.slots import SlotLimiter
+from tocsin.services.common.store_metadata import SAMPLED_UNTIL
 from tocsin.services.jobs.creation import EnsureSigning
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.store.port import Claim, Store
@@ -60,7 +60,7 @@ class TrialCaller(Protocol):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Trial:
-    """The result of a trial call, which is not stored."""
+    """The request and the result of a test call. Neither is stored."""
 
     request: RedactedRequest | None
     attempt: Attempt
@@ -75,17 +75,17 @@ class SentRequest:
     """Whether the job still has the version that the execution was planned with."""
 
 
-class TrialService(ScopedService):
-    """Makes trial calls, whose results are not stored or counted.
+class TrialService(AuditedService):
+    """Makes test calls to the targets of unsaved jobs, without storing or counting the results.
 
-    They are audited, because they use real secrets.
+    Test calls are recorded in the audit log, because they use real secrets.
     """
 
     def __init__(
         self,
         *,
         call: TrialCaller,
-        show: RequestRenderer,
+        render: RequestRenderer,
         now: Callable[[], Millis],
         defaults: JobDefaults,
         store: Store,
@@ -93,16 +93,14 @@ class TrialService(ScopedService):
         ensure_signing: EnsureSigning,
     ) -> None:
         self._call = call
-        self._show = show
-        self._now = now
+        self._show = render
         self._defaults = defaults
-        self._store = store
-        self._new_id = new_id
+        super().__init__(store=store, now=now, new_id=new_id)
         self._ensure_signing = ensure_signing
         # Shared by all scoped copies.
-        self._slots = SlotLimiter(whole=MAX_TRIALS, each=MAX_TRIALS_PER_KEY)
+        self._slots = SlotLimiter(total=MAX_TRIALS, per_key=MAX_TRIALS_PER_KEY)
 
-    async def trial(self, data: object) -> Trial:
+    async def call_once(self, data: object) -> Trial:
         """Call the target of an unsaved job definition once.
 
         Raises ``InvalidInput`` for an invalid definition, ``Conflict`` if too many trials are
@@ -150,10 +148,12 @@ class TrialService(ScopedService):
             state=State.CLAIMED,
             available_at=now,
             lane=job.spec.lane,
-            exact=job.spec.exact,
+            exact=job.spec.claim_when_due,
         )
         with self._slots.reserve(holder):
-            await self._store.add_audit([self._audit_entry(job)])
+            subject = AuditSubject(type="job", name=job.name)
+            entry = self._new_audit_entry("job.try", subject, after=masked_spec(job.spec, None))
+            await self._store.add_audit([entry])
             # Sign the call even if the namespace has no jobs yet.
             await self._ensure_signing(job.namespace)
             try:
@@ -173,19 +173,10 @@ class TrialService(ScopedService):
             )
         return Trial(request=self._show(job, execution, 1, attempt.started_at), attempt=attempt)
 
-    def _audit_entry(self, job: Job) -> AuditEntry:
-        return self._scope.audit_entry(
-            "job.try",
-            AuditSubject(type="job", name=job.name),
-            at=job.created_at,
-            entry_id=self._new_id(),
-            after=masked_spec(job.spec, None),
-        )
-
     async def reconstruct_request(self, job: Job, execution: Execution) -> SentRequest:
-        """Reconstruct the HTTP request of an execution's last attempt, or of its upcoming first."""
+        """Rebuild the HTTP request that an execution last sent, or will send if it has not run."""
         last = execution.attempts[-1] if execution.attempts else None
-        upgraded = int(await self._store.get_fact(SAMPLED_UNTIL) or 0)
+        upgraded = int(await self._store.get_metadata(SAMPLED_UNTIL) or 0)
         return SentRequest(
             request=self._show(
                 job,

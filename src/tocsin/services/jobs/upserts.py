@@ -4,20 +4,20 @@ import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
+from operator import itemgetter
 from typing import Annotated, Any, Required, TypeAlias
 
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.codec import spec_to_json
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.job import Job, same_json
 from tocsin.services.common.ids import looks_like_uuid
-from tocsin.services.common.validation import STRICT
+from tocsin.services.common.validation import STRICT, require_object
 from tocsin.services.common.versions import VersionCondition
 from tocsin.services.jobs.creation import BATCH_SLICE
 from tocsin.services.jobs.schemas import JobIn
-from tocsin.services.jobs.service import JobService
+from tocsin.services.jobs.service import JobService, job_fields
 from tocsin.services.jobs.stream import StreamLine
 from tocsin.store.port import NewJob
 
@@ -32,7 +32,7 @@ _OPAQUE_FIELDS = frozenset({"target.body", "target.headers", "metadata"})
 class JobPutIn(JobIn, total=False):
     """A job to create or replace by its name."""
 
-    name: Required[str]  # type: ignore[misc]  # what a new job may lack, this one needs
+    name: Required[str]  # type: ignore[misc]  # optional in JobIn, required here
     if_version: Annotated[
         int | None,
         Field(ge=0, description="Only if the job has this version; 0: only if it does not exist."),
@@ -78,7 +78,7 @@ class JobUpserter:
     def __init__(self, jobs: JobService) -> None:
         self._jobs = jobs
 
-    async def compare(self, items: Sequence[object]) -> Sequence[Outcome]:
+    async def dry_run(self, items: Sequence[object]) -> Sequence[Outcome]:
         """Dry run: return which jobs would be created or changed, and store nothing."""
         return await self._process_items(items, store=False)
 
@@ -90,7 +90,7 @@ class JobUpserter:
         return await self._process_items(items, store=True)
 
     async def _process_items(self, items: Sequence[object], *, store: bool) -> Sequence[Outcome]:
-        known = await self._jobs.find_by_refs(
+        existing = await self._jobs.find_by_refs(
             [name for name in map(_item_name, items) if name is not None]
         )
         outcomes: dict[int, Outcome] = {}
@@ -103,14 +103,14 @@ class JobUpserter:
             if name in seen:
                 raise InvalidInput.of("name", f"{name[:100]!r} is given twice", "duplicate")
             seen.add(name)
-            before = known.get(name)
+            before = existing.get(name)
             if before is None and version is None and not looks_like_uuid(name):
                 if not store:
                     await self._jobs.require_unused_name(name)
                 new.append((index, data))
                 return None
             if store:
-                return await self._put(name, data, before, version)
+                return await self._put_one(name, data, before, version)
             return await self._preview_upsert(name, data, before)
 
         for start in range(0, len(items), CONCURRENCY):
@@ -123,7 +123,7 @@ class JobUpserter:
                     outcomes[index] = outcome
                 elif outcome is not None:
                     raise outcome
-        outcomes |= await self._create(sorted(new, key=_item_index), store=store)
+        outcomes |= await self._create_new_jobs(sorted(new, key=itemgetter(0)), store=store)
         return [outcomes[index] for index in range(len(items))]
 
     async def _preview_upsert(
@@ -131,12 +131,12 @@ class JobUpserter:
     ) -> UpsertedJob:
         if before is not None and await self._is_unchanged(before, name, data):
             return UpsertedJob(result=Result.UNCHANGED, job=before)
-        return _replacement_result(*await self._jobs.would_replace(name, data))
+        return _replacement_result(*await self._jobs.preview_replacement(name, data))
 
     async def _is_unchanged(self, job: Job, name: str, data: dict[str, Any]) -> bool:
         return await self._jobs.validate_replacement(job, name, data) is None
 
-    async def _put(
+    async def _put_one(
         self, name: str, data: dict[str, Any], before: Job | None, version: int | None
     ) -> UpsertedJob:
         if version is None and before is not None and await self._is_unchanged(before, name, data):
@@ -147,14 +147,14 @@ class JobUpserter:
             return UpsertedJob(result=Result.CREATED, job=saved.view.job)
         return _replacement_result(before, saved.view.job)
 
-    async def _create(
+    async def _create_new_jobs(
         self, numbered: Sequence[tuple[int, dict[str, Any]]], *, store: bool
     ) -> dict[int, Outcome]:
-        """Create jobs in one transaction; fall back to single upserts if a name was just taken."""
+        """Create jobs in one transaction, or one by one if another request took a job's name."""
         stream = self._jobs.stream()
         lines: list[StreamLine] = []
         for start in range(0, len(numbered), BATCH_SLICE):
-            lines += await stream.check(numbered[start : start + BATCH_SLICE])
+            lines += await stream.validate(numbered[start : start + BATCH_SLICE])
             await asyncio.sleep(0)
         stored = await stream.store(lines) if store else [line.checked for line in lines]
         outcomes: dict[int, Outcome] = {}
@@ -163,19 +163,15 @@ class JobUpserter:
                 outcomes[index] = UpsertedJob(result=Result.CREATED, job=outcome.job)
             elif isinstance(outcome, InvalidInput) and outcome.is_name_taken:
                 try:
-                    outcomes[index] = await self._put(data["name"], data, None, None)
+                    outcomes[index] = await self._put_one(data["name"], data, None, None)
                 except _ITEM_ERRORS as error:
                     outcomes[index] = error
             elif isinstance(outcome, _ITEM_ERRORS):
                 outcomes[index] = outcome
             else:
-                assert isinstance(outcome, Exception)  # noqa: S101  # without a key none is older
+                assert isinstance(outcome, Exception)  # noqa: S101  # no key, so no replay
                 raise outcome
         return outcomes
-
-
-def _item_index(numbered: tuple[int, dict[str, Any]]) -> int:
-    return numbered[0]
 
 
 def _item_name(item: object) -> str | None:
@@ -185,19 +181,18 @@ def _item_name(item: object) -> str | None:
 
 def _read_item(item: object, *, conditions: bool) -> tuple[str, dict[str, Any], int | None]:
     """Return a batch item's job name, definition and required version."""
-    if not isinstance(item, dict):
-        raise InvalidInput.of("", "is not an object", "type")
+    item = require_object(item)
     name = item.get("name")
     if name is None:
-        raise InvalidInput.of("name", "is required: it says which job is meant", "required")
+        raise InvalidInput.of("name", "is required to identify the job", "required")
     if not isinstance(name, str):
-        raise InvalidInput.of("name", "is not text", "type")
+        raise InvalidInput.of("name", "must be a string", "type")
     if not conditions or "if_version" not in item:
         return name, item, None
     data = dict(item)
     version = data.pop("if_version")
     if version is not None and (type(version) is not int or version < 0):
-        raise InvalidInput.of("if_version", "is not a version: a whole number from 0", "type")
+        raise InvalidInput.of("if_version", "must be a whole number from 0", "type")
     return name, data, version
 
 
@@ -209,7 +204,7 @@ def _replacement_result(old: Job, new: Job) -> UpsertedJob:
 
 
 def _changed_fields(old: Job, new: Job) -> tuple[str, ...]:
-    before, after = dict(_flatten_fields(_job_fields(old))), dict(_flatten_fields(_job_fields(new)))
+    before, after = dict(_flatten_fields(job_fields(old))), dict(_flatten_fields(job_fields(new)))
     return tuple(
         name
         for name in sorted(before.keys() | after.keys())
@@ -217,14 +212,10 @@ def _changed_fields(old: Job, new: Job) -> tuple[str, ...]:
     )
 
 
-def _job_fields(job: Job) -> dict[str, Any]:
-    return {"name": job.name, "status": job.status.value, **spec_to_json(job.spec)}
-
-
 def _flatten_fields(value: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
     for name, item in value.items():
-        place = f"{prefix}{name}"
-        if isinstance(item, dict) and place not in _OPAQUE_FIELDS:
-            yield from _flatten_fields(item, f"{place}.")
+        field_path = f"{prefix}{name}"
+        if isinstance(item, dict) and field_path not in _OPAQUE_FIELDS:
+            yield from _flatten_fields(item, f"{field_path}.")
         elif item is not None:
-            yield place, item
+            yield field_path, item

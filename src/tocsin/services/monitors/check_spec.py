@@ -62,6 +62,11 @@ class CheckSpec:
     filter_default_fail: bool | None = None
     unique: tuple[str, ...] = ()
 
+    @property
+    def has_unique_values(self) -> bool:
+        """Whether the request has a value for each field that ``unique`` names."""
+        return all(getattr(self, field) is not None for field in self.unique)
+
 
 DEFAULT_CHECK: Final = CheckSpec(timeout=DEFAULT_TIMEOUT, grace=DEFAULT_GRACE)
 
@@ -73,29 +78,29 @@ def read_check(data: object) -> CheckSpec:
     """
     if not isinstance(data, dict):
         raise InvalidInput.of("", "is not an object", "type")
-    given = {name: value for name, value in data.items() if value is not None}
-    texts = {name: _read_text(given, name, longest) for name, longest in _TEXTS.items()}
+    fields = {name: value for name, value in data.items() if value is not None}
+    texts = {name: _read_text(fields, name, max_length) for name, max_length in _TEXTS.items()}
     if texts["slug"] is not None and _SLUG.fullmatch(texts["slug"]) is None:
         raise InvalidInput.of("slug", "does not match pattern", "pattern")
     for name, off in EMAIL_FILTERS.items():
-        if given.get(name, off) != off:
+        if fields.get(name, off) != off:
             message = "is not supported: there are no pings by email; use filter_http_body"
             raise InvalidInput.of(name, message)
-    methods = given.get("methods")
+    methods = fields.get("methods")
     if methods not in (None, "", "POST"):
         raise InvalidInput.of("methods", "has unexpected value", "not_one_of")
-    unique = given.get("unique", [])
+    unique = fields.get("unique", [])
     if not isinstance(unique, list):
         raise InvalidInput.of("unique", "is not an array", "type")
     if any(each not in UNIQUE for each in unique):
         raise InvalidInput.of("an item in 'unique'", "has unexpected value", "not_one_of")
     return CheckSpec(
         **texts,
-        timeout=_read_seconds(given, "timeout"),
-        grace=_read_seconds(given, "grace"),
-        manual_resume=_read_boolean(given, "manual_resume"),
-        filter_http_body=_read_boolean(given, "filter_http_body"),
-        filter_default_fail=_read_boolean(given, "filter_default_fail"),
+        timeout=_read_seconds(fields, "timeout"),
+        grace=_read_seconds(fields, "grace"),
+        manual_resume=_read_boolean(fields, "manual_resume"),
+        filter_http_body=_read_boolean(fields, "filter_http_body"),
+        filter_default_fail=_read_boolean(fields, "filter_default_fail"),
         methods=methods,
         unique=tuple(unique),
     )
@@ -143,16 +148,18 @@ def _schedule_fields(spec: CheckSpec, before: MonitorSpec) -> dict[str, Any]:
 
 
 def _keyword_fields(spec: CheckSpec, before: MonitorSpec) -> dict[str, Any]:
-    """Convert a check's keyword settings to monitor fields, keeping keywords that are disabled."""
+    """Convert the success and failure keywords of a healthchecks.io check to monitor fields."""
     fields: dict[str, Any] = {
         field: [word.strip() for word in text.split(",") if word.strip()]
         for name, field in KEYWORDS.items()
         if (text := getattr(spec, name)) is not None and (text or getattr(before, field))
     }
-    was = before.filters_body, before.on_unmatched is UnmatchedPolicy.FAIL
+    was = before.has_keyword_filters, before.unmatched_policy is UnmatchedPolicy.FAIL
     on = was[0] if spec.filter_http_body is None else spec.filter_http_body
     fail = was[1] if spec.filter_default_fail is None else spec.filter_default_fail
-    if (on, fail) != was or (fields and not on):
+    # The default of `unmatched` depends on the success keywords, so their change must not move it.
+    default_moves = "success_keywords" in fields and before.unmatched is None
+    if (on, fail) != was or default_moves or (fields and not on):
         fields |= {"ignore_keywords": not on, "unmatched": "fail" if fail else "ignore"}
     return fields
 
@@ -173,26 +180,26 @@ def slugify(name: str) -> str:
     return re.sub(r"[-\s]+", "-", re.sub(r"[^\w\s-]", "", plain)).strip("-_")
 
 
-def _read_text(given: dict[str, Any], name: str, longest: int) -> str | None:
-    value = given.get(name)
+def _read_text(fields: dict[str, Any], name: str, max_length: int) -> str | None:
+    value = fields.get(name)
     if value is None:
         return None
     if not isinstance(value, str):
         raise InvalidInput.of(name, "is not a string", "type")
-    if len(value) > longest:
+    if len(value) > max_length:
         raise InvalidInput.of(name, "is too long", "too_long")
     return value
 
 
-def _read_boolean(given: dict[str, Any], name: str) -> bool | None:
-    value = given.get(name)
+def _read_boolean(fields: dict[str, Any], name: str) -> bool | None:
+    value = fields.get(name)
     if value is not None and not isinstance(value, bool):
         raise InvalidInput.of(name, "is not a boolean", "type")
     return value
 
 
-def _read_seconds(given: dict[str, Any], name: str) -> int | None:
-    value = given.get(name)
+def _read_seconds(fields: dict[str, Any], name: str) -> int | None:
+    value = fields.get(name)
     if value is None:
         return None
     if isinstance(value, bool) or not isinstance(value, int | float) or value != value // 1:

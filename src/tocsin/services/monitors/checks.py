@@ -8,7 +8,7 @@ from uuid import NAMESPACE_URL, UUID, uuid5
 
 from tocsin.domain.errors import InvalidInput, NotFound
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.monitors.due_times import first_due, report_deadline
+from tocsin.domain.monitors.due_times import next_due_time, report_deadline
 from tocsin.domain.monitors.model import MonitorSpec, UnmatchedPolicy
 from tocsin.services.alerts.channels import ChannelService
 from tocsin.services.monitors.check_spec import (
@@ -55,7 +55,7 @@ class CheckService:
             found = None
             if len(ref) == 40:
                 async for one in self._iter_monitors(MonitorQuery()):
-                    if unique_key(one) == ref.lower():
+                    if derive_unique_key(one) == ref.lower():
                         return one
         if found is None:
             raise NotFound("not found")
@@ -69,7 +69,11 @@ class CheckService:
         spec = read_check(data)
         found = await self._find_duplicate(spec)
         if found is not None:
-            return SavedMonitor(watched=await self._change(found, data, version), created=False)
+            return SavedMonitor(
+                view=await self._update_changed_fields(found, data, version), created=False
+            )
+        if spec.channels == "" and isinstance(data, dict) and "ping_url" in data:
+            spec = replace(spec, channels=None)  # In a copied response it can mean the default.
         spec = replace(
             spec,
             timeout=spec.timeout or DEFAULT_TIMEOUT,
@@ -79,8 +83,8 @@ class CheckService:
         fields = await self._to_monitor_fields(spec, version)
         for name in candidate_names(derive_name(spec.name or spec.slug or "", "check")):
             try:
-                made = await self._monitors.create({**fields, "name": name})
-                return SavedMonitor(watched=made, created=True)
+                created = await self._monitors.create({**fields, "name": name})
+                return SavedMonitor(view=created, created=True)
             except InvalidInput as error:
                 if not error.is_name_taken or (
                     error.problems[0].field == "slug" and "slug" in fields
@@ -88,12 +92,14 @@ class CheckService:
                     raise
             found = await self._find_duplicate(spec)
             if found is not None:  # A concurrent request created it.
-                return SavedMonitor(watched=await self._change(found, data, version), created=False)
-        raise InvalidInput.of("name", "is like those of too many others", "name_taken")
+                return SavedMonitor(
+                    view=await self._update_changed_fields(found, data, version), created=False
+                )
+        raise InvalidInput.of("name", "is too similar to the names of other monitors", "name_taken")
 
     async def update(self, ref: str, data: object, *, version: int) -> MonitorWithState:
         """Update a check; raises ``NotFound`` if unknown, or ``InvalidInput`` for bad data."""
-        return await self._change(await self.find(ref), data, version)
+        return await self._update_changed_fields(await self.find(ref), data, version)
 
     async def channel_ids(self) -> dict[str, str]:
         """Map channel names to healthchecks.io-style UUIDs."""
@@ -102,15 +108,15 @@ class CheckService:
             for one in await self._channels.list()
         }
 
-    async def _change(
+    async def _update_changed_fields(
         self, found: MonitorWithState, data: object, version: int
     ) -> MonitorWithState:
         """Update only the changed fields, to preserve monitor settings a check cannot express."""
         if isinstance(data, dict):
-            shown = to_check_fields(found, await self.channel_ids())
+            current = to_check_fields(found, await self.channel_ids())
             if data.get("schedule"):
                 data = {**data, "timeout": None}
-            data = {name: value for name, value in data.items() if value != shown.get(name)}
+            data = {name: value for name, value in data.items() if value != current.get(name)}
         spec = read_check(data)
         fields = await self._to_monitor_fields(spec, version, found.monitor.spec)
         if spec.slug == "":
@@ -127,11 +133,14 @@ class CheckService:
             fields["channels"] = await self._resolve_channels(spec.channels)
         return fields
 
-    async def _resolve_channels(self, text: str) -> Sequence[str]:
-        """Resolve comma-separated channel ids or names to names; ``*`` selects all channels."""
+    async def _resolve_channels(self, text: str) -> Sequence[str] | None:
+        """Resolve comma-separated channel ids or names to names; ``*`` selects all channels.
+
+        While there is no channel, ``*`` selects the default routing: an empty list would mute.
+        """
         ids = await self.channel_ids()
         if text in {"", "*"}:
-            return list(ids) if text else []
+            return (list(ids) or None) if text else []
         by_id = {found: name for name, found in ids.items()}
         names = []
         for one in text.split(","):
@@ -142,16 +151,16 @@ class CheckService:
         return names
 
     async def _find_duplicate(self, spec: CheckSpec) -> MonitorWithState | None:
-        wanted = {field: getattr(spec, field) for field in spec.unique}
-        if not wanted or None in wanted.values():
+        unique = {field: getattr(spec, field) for field in spec.unique}
+        if not (unique and spec.has_unique_values):
             return None
         query = MonitorQuery(
-            text=wanted.get("name") or None,
-            tags=tuple(map(to_monitor_tag, wanted.get("tags", "").split())),
+            text=unique.get("name") or None,
+            tags=tuple(map(to_monitor_tag, unique.get("tags", "").split())),
         )
         async for one in self._iter_monitors(query):
-            shown = to_check_fields(one, None)
-            if all(shown.get(field) == value for field, value in wanted.items()):
+            current = to_check_fields(one, None)
+            if all(current.get(field) == value for field, value in unique.items()):
                 return one
         return None
 
@@ -167,21 +176,21 @@ class CheckService:
 
 
 def to_check_fields(
-    watched: MonitorWithState, channel_ids: Mapping[str, str] | None
+    current: MonitorWithState, channel_ids: Mapping[str, str] | None
 ) -> dict[str, Any]:
-    """Convert a monitor to healthchecks.io fields; ``channels`` requires ``channel_ids``."""
-    monitor, spec = watched.monitor, watched.monitor.spec
+    """Convert a monitor to a healthchecks.io check; with ``channel_ids``, list its channels."""
+    monitor, spec = current.monitor, current.monitor.spec
     fields: dict[str, Any] = {
         "name": spec.title or monitor.name,
         "slug": monitor.slug,
         "tags": " ".join(map(to_check_tag, spec.tags)),
         "desc": spec.description,
-        "grace": _effective_grace(watched) // SECOND,
+        "grace": _effective_grace(current) // SECOND,
         "manual_resume": not spec.resume_on_report,
         "methods": "POST" if spec.post_only else "",
         **{name: ",".join(getattr(spec, field)) for name, field in KEYWORDS.items()},
-        "filter_http_body": spec.filters_body,
-        "filter_default_fail": spec.on_unmatched is UnmatchedPolicy.FAIL,
+        "filter_http_body": spec.has_keyword_filters,
+        "filter_default_fail": spec.unmatched_policy is UnmatchedPolicy.FAIL,
         **EMAIL_FILTERS,
     }
     if channel_ids is not None:
@@ -194,16 +203,16 @@ def to_check_fields(
     return fields
 
 
-def unique_key(watched: MonitorWithState) -> str:
+def derive_unique_key(current: MonitorWithState) -> str:
     """Derive healthchecks.io's ``unique_key``, an id that does not reveal the secret ping URL."""
-    half = UUID(watched.monitor.ping_id).hex[:16]
+    half = UUID(current.monitor.ping_id).hex[:16]
     return sha1(half.encode(), usedforsecurity=False).hexdigest()
 
 
-def _effective_grace(watched: MonitorWithState) -> Millis:
+def _effective_grace(current: MonitorWithState) -> Millis:
     """Return the monitor's configured grace period, or else the computed default."""
-    spec = watched.monitor.spec
+    spec = current.monitor.spec
     if spec.grace is not None:
         return spec.grace
-    due = watched.watch.due_at or first_due(spec, watched.monitor.created_at)
+    due = current.state.due_at or next_due_time(spec, current.monitor.created_at)
     return 0 if due is None else report_deadline(spec, due) - due

@@ -6,19 +6,22 @@ from typing import Any
 from urllib.parse import urlsplit
 from uuid import UUID
 
+from msgspec.structs import replace
+
 from tocsin.domain.alerts.incident import Link
 from tocsin.domain.duration import MAX_DURATION
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
-from tocsin.domain.monitors.model import SHORTEST_OUTAGE, MonitorSpec, UnmatchedPolicy
+from tocsin.domain.monitors.codec import monitor_spec_to_json
+from tocsin.domain.monitors.model import SHORTEST_OUTAGE, Monitor, MonitorSpec, UnmatchedPolicy
 from tocsin.domain.schedule import Schedule, parse_schedule
-from tocsin.services.common.durations import read_duration
+from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.ids import looks_like_uuid
-from tocsin.services.common.validation import validate_input
-from tocsin.services.jobs.definitions import read_metadata, read_tags
-from tocsin.services.monitors.schemas import MONITOR, MONITOR_FIELDS, READ_ONLY, MonitorIn
+from tocsin.services.common.validation import add_problem, validate_input
+from tocsin.services.jobs.definitions import merge_objects, read_metadata, read_tags
+from tocsin.services.monitors.schemas import READ_ONLY, MonitorIn
 
-LONGEST: Millis = 366 * DAY
+MAX_PERIOD: Millis = 366 * DAY
 """The upper bound of most durations."""
 
 
@@ -37,48 +40,46 @@ def read_monitor(
 ) -> MonitorDefinition:
     """Validate a monitor definition and apply defaults; raises ``InvalidInput`` if invalid.
 
-    For an edit, ``previous`` is the old schedule and ``own_id`` the only UUID allowed as a name.
+    For an edit, ``previous`` is the old schedule, and the name may be the monitor's ``own_id``.
     """
-    monitor: MonitorIn = validate_input(MONITOR, data, MONITOR_FIELDS, READ_ONLY)
+    monitor: MonitorIn = validate_input(MonitorIn, data, READ_ONLY)
     problems: list[FieldProblem] = []
     name = monitor["name"]
     if looks_like_uuid(name) and name != own_id:
-        message = "is shaped like a UUID, which is reserved for ids"
-        problems.append(FieldProblem(field="name", message=message, code="pattern"))
+        message = "must not be a UUID; UUIDs are reserved for IDs"
+        add_problem(problems, "name", message, "pattern")
     schedule: Schedule | None = None
-    given = monitor.get("schedule")
-    if given is not None:
+    raw = monitor.get("schedule")
+    if raw is not None:
         try:
-            schedule = parse_schedule(given, now=now, previous=previous)
+            schedule = parse_schedule(raw, now=now, previous=previous)
         except InvalidInput as error:
-            problems.extend(error.under("schedule").problems)
-    durations = {
-        field: None
-        if (value := monitor.get(field)) is None
-        else read_duration(value, field, low, high, problems)
+            problems.extend(error.with_prefix("schedule").problems)
+    durations: dict[str, Any] = {
+        field: read_optional_duration(monitor, field, low, high, problems)
         for field, low, high in (
-            ("grace", 0, LONGEST),
+            ("grace", 0, MAX_PERIOD),
             ("longest_run", SECOND, MAX_DURATION),  # a service runs until the machine stops
-            ("shortest_run", 1, LONGEST),
-            ("stale_after", 10 * SECOND, LONGEST),
-            ("early", 0, LONGEST),
+            ("shortest_run", 1, MAX_PERIOD),
+            ("stale_after", 10 * SECOND, MAX_PERIOD),
+            ("early", 0, MAX_PERIOD),
             ("clock_change_grace", 0, DAY),
-            ("outage_after", SHORTEST_OUTAGE, LONGEST),
-            ("outage_wait", 0, LONGEST),
+            ("outage_after", SHORTEST_OUTAGE, MAX_PERIOD),
+            ("outage_wait", 0, MAX_PERIOD),
             ("reopen_within", 0, DAY),
             ("reopen_quiet", 0, DAY),
-            ("retention", HOUR, 10 * LONGEST),
+            ("retention", HOUR, 10 * MAX_PERIOD),
         )
     }
     shortest, longest = durations["shortest_run"], durations["longest_run"]
     if shortest and longest and shortest >= longest:
         message = "must be shorter than longest_run, or no run could succeed"
-        problems.append(FieldProblem(field="shortest_run", message=message, code="out_of_range"))
+        add_problem(problems, "shortest_run", message, "out_of_range")
     links = []
     for index, link in enumerate(monitor.get("links") or ()):
         if not _is_web_url(link["url"]):
             message = "must be an http or https URL, such as https://example.com/runbook"
-            problems.append(FieldProblem(field=f"links.{index}.url", message=message))
+            add_problem(problems, f"links.{index}.url", message)
         links.append(Link(title=link["title"], url=link["url"]))
     tags = read_tags(monitor.get("tags"), problems)
     metadata = read_metadata(monitor.get("metadata"), problems)
@@ -92,22 +93,12 @@ def read_monitor(
         slug=monitor.get("slug"),
         spec=MonitorSpec(
             schedule=schedule,
-            grace=durations["grace"],
-            longest_run=durations["longest_run"],
-            stale_after=durations["stale_after"],
-            early=durations["early"],
-            clock_change_grace=durations["clock_change_grace"],
-            outage_after=durations["outage_after"],
-            outage_wait=durations["outage_wait"],
-            reopen_within=durations["reopen_within"],
-            reopen_quiet=durations["reopen_quiet"],
+            **durations,
             max_reports=monitor.get("max_reports"),
-            retention=durations["retention"],
             failures=monitor.get("failures") or 1,
             misses=monitor.get("misses") or 1,
             resume_on_report=monitor.get("resume_on_report") or False,
             post_only=monitor.get("post_only") or False,
-            shortest_run=shortest,
             success_codes=tuple(monitor.get("success_codes") or ()),
             start_keywords=tuple(monitor.get("start_keywords") or ()),
             success_keywords=tuple(monitor.get("success_keywords") or ()),
@@ -135,7 +126,7 @@ def apply_patch(before: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str
     merged = dict(before)
     for name, value in patch.items():
         if name == "metadata" and isinstance(value, dict) and isinstance(before.get(name), dict):
-            merged[name] = _merge_objects(before[name], value)
+            merged[name] = merge_objects(before[name], value)
         elif value is None:
             merged.pop(name, None)
         else:
@@ -143,17 +134,32 @@ def apply_patch(before: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str
     return merged
 
 
-def _merge_objects(before: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, Any]:
-    merged = dict(before)
-    for name, value in patch.items():
-        known = merged.get(name)
-        if value is None:
-            merged.pop(name, None)
-        elif isinstance(value, dict):
-            merged[name] = _merge_objects(known if isinstance(known, dict) else {}, value)
-        else:
-            merged[name] = value
-    return merged
+def find_differing_fields(monitor: Monitor, fields: Mapping[str, Any], now: Millis) -> list[str]:
+    """Return the names of the definition's ``fields`` that are invalid or not the monitor's."""
+    before = {"name": monitor.name, **monitor_spec_to_json(monitor.spec)}
+
+    def differs(patch: Mapping[str, Any]) -> bool:
+        data, schedule = apply_patch(before, patch), monitor.spec.schedule
+        try:
+            after = read_monitor(data, now=now, previous=schedule, own_id=monitor.id)
+        except InvalidInput:
+            return True
+        return (
+            (after.name, _normalize_utc(after.spec)) != (monitor.name, _normalize_utc(monitor.spec))
+            or after.slug not in {None, monitor.slug}
+            or after.ping_id not in {None, monitor.ping_id}
+        )
+
+    return sorted(
+        name for name, value in fields.items() if value is not None and differs({name: value})
+    )
+
+
+def _normalize_utc(spec: MonitorSpec) -> MonitorSpec:
+    """Replace ``Etc/UTC``, the time zone of most servers, by ``UTC``, the default of monitors."""
+    if spec.schedule is None or spec.schedule.timezone != "Etc/UTC":
+        return spec
+    return replace(spec, schedule=replace(spec.schedule, timezone="UTC"))
 
 
 def _is_web_url(url: str) -> bool:

@@ -6,7 +6,7 @@ from tocsin.domain.errors import RateLimitExceeded, StoreError
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.state import Report
-from tocsin.services.common.group_commit import GroupCommit
+from tocsin.group_commit import GroupCommit
 from tocsin.store.port import Store
 from tocsin.store.port.monitors import MonitorWithState
 
@@ -24,7 +24,7 @@ class ReportIngester:
         self._store = store
         self._now = now
         self._commit: GroupCommit[tuple[str, Report], MonitorWithState | None] = GroupCommit(
-            self._write, most=MAX_REPORTS_PER_COMMIT
+            self._store_batch, max_size=MAX_REPORTS_PER_COMMIT
         )
         self._minute: Millis = 0
         self._counts: dict[str, int] = {}
@@ -37,7 +37,7 @@ class ReportIngester:
         if not report.queued:  # A consumer sets its own pace, and must catch up with a backlog.
             self.check_rate_limit(monitor_id)
         try:
-            return await self._commit.store((monitor_id, report))
+            return await self._commit.submit((monitor_id, report))
         except StoreError:
             # The client will retry, so a failed write does not count.
             self._counts[monitor_id] = max(0, self._counts.get(monitor_id, 0) - 1)
@@ -60,7 +60,7 @@ class ReportIngester:
             )
         self._counts[monitor_id] = count + 1
 
-    async def _write(
+    async def _store_batch(
         self, reports: Sequence[tuple[str, Report]]
     ) -> Sequence[MonitorWithState | Exception | None]:
         return await self._store.ingest_reports(reports, apply_report)

@@ -21,7 +21,7 @@ _LATEST_SECONDS = 1e11
 def read_timestamp(value: object, now: Millis) -> Millis | None:
     """Parse ISO 8601 text or a Unix timestamp.
 
-    Text without a zone may be local time, so it is shifted by quarter hours to be closest to now.
+    If the text has no time zone, the UTC offset that puts it closest to now is assumed.
     """
     number = read_number(value)
     if number is not None:
@@ -30,11 +30,11 @@ def read_timestamp(value: object, now: Millis) -> Millis | None:
         moment = round(number * SECOND)
     else:
         try:
-            given = datetime.fromisoformat(str(value).strip())
+            parsed = datetime.fromisoformat(str(value).strip())
         except ValueError:
             return None
-        moment = round(given.replace(tzinfo=given.tzinfo or UTC).timestamp() * SECOND)
-        if given.tzinfo is None and moment >= EARLIEST:
+        moment = round(parsed.replace(tzinfo=parsed.tzinfo or UTC).timestamp() * SECOND)
+        if parsed.tzinfo is None and moment >= EARLIEST:
             moment += round((now - moment) / QUARTER) * QUARTER
     return moment if moment >= EARLIEST else None
 
@@ -50,9 +50,9 @@ def read_number(value: object) -> float | None:
     return number if isfinite(number) and number >= 0 else None
 
 
-def coerce_text(value: object, longest: int) -> str | None:
+def coerce_text(value: object, max_length: int) -> str | None:
     """Convert any value to truncated text; ``None`` if empty."""
     if value is None:
         return None
     text = value if isinstance(value, str) else orjson.dumps(value).decode()
-    return sanitize_text(text.strip())[:longest].strip() or None
+    return sanitize_text(text.strip())[:max_length].strip() or None

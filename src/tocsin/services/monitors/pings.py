@@ -1,4 +1,4 @@
-"""Pings: reports identified and authorized by their URL."""
+"""Handle pings: requests to a monitor's secret URL, with which a program reports a run."""
 
 from collections.abc import Awaitable, Callable
 from enum import Enum, auto
@@ -6,12 +6,12 @@ from typing import TypeAlias
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.model import MonitorOrigin
+from tocsin.domain.monitors.model import MonitorOrigin, MonitorSpec
 from tocsin.domain.monitors.state import Report, ReportStatus
 from tocsin.domain.value import Value
-from tocsin.services.common.group_commit import GroupCommit
-from tocsin.services.common.ids import is_name
+from tocsin.group_commit import GroupCommit
 from tocsin.services.common.scope import CallerScope
+from tocsin.services.common.validation import require_name
 from tocsin.services.monitors.check_spec import DEFAULT_CHECK, monitor_fields
 from tocsin.services.monitors.ingest import MAX_REPORTS_PER_COMMIT, ReportIngester
 from tocsin.services.monitors.names import candidate_names
@@ -62,19 +62,19 @@ class PingService:
         *,
         store: Store,
         monitors: MonitorService,
-        hearing: ReportIngester,
+        ingester: ReportIngester,
         by_key: PingKeyLookup,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
     ) -> None:
         self._store = store
         self._monitors = monitors
-        self._ingester = hearing
+        self._ingester = ingester
         self._by_key = by_key
         self._now = now
         self._new_id = new_id
         self._finding: GroupCommit[str, MonitorWithState | None] = GroupCommit(
-            store.find_by_ping_ids, most=MAX_REPORTS_PER_COMMIT
+            store.find_by_ping_ids, max_size=MAX_REPORTS_PER_COMMIT
         )
         """Batches concurrent lookups while the cache is cold."""
         self._monitor_ids: dict[str, str] = {}
@@ -90,20 +90,29 @@ class PingService:
         found = await self._find_or_create_by_slug(ping)
         if isinstance(found, PingResult):
             return found
-        watched, created = found
-        updated = await self._ingester.ingest(watched.monitor.id, self._report(ping))
+        current, created = found
+        updated = await self._ingester.ingest(current.monitor.id, self._build_report(ping))
         if updated is None:
             return PingResult.NOT_FOUND
         return PingResult.CREATED if created else PingResult.OK
 
+    async def find_spec(self, ping: Ping) -> MonitorSpec | None:
+        """Return the settings of a ping's monitor; ``None`` unless exactly one monitor matches."""
+        if ping.ping_id is not None:
+            one = await self._finding.submit(ping.ping_id)
+            return None if one is None else one.monitor.spec
+        scope = await self._by_key(ping.key)
+        found = [] if scope is None else await self._find_visible_monitors(scope, ping.slug)
+        return found[0].monitor.spec if len(found) == 1 else None
+
     async def _ingest_by_ping_id(self, ping: Ping, ping_id: str) -> PingResult:
         monitor_id = remembered = self._monitor_ids.get(ping_id)
         if monitor_id is None:
-            found = await self._finding.store(ping_id)
+            found = await self._finding.submit(ping_id)
             if found is None:
                 return PingResult.NOT_FOUND
             monitor_id = found.monitor.id
-        updated = await self._ingester.ingest(monitor_id, self._report(ping))
+        updated = await self._ingester.ingest(monitor_id, self._build_report(ping))
         if updated is None or updated.monitor.ping_id != ping_id:
             # The ping id has changed, so stop accepting the old one.
             self._monitor_ids.pop(ping_id, None)
@@ -128,11 +137,7 @@ class PingService:
             return found[0], False
         if not ping.create:
             return PingResult.NOT_FOUND
-        if not is_name(ping.slug):
-            message = (
-                "must be up to 100 of a-z, 0-9, '.', '_' and '-', and start with a letter or digit"
-            )
-            raise InvalidInput.of("slug", message, "pattern")
+        require_name(ping.slug, "slug")
         monitors = self._monitors.with_scope(scope)
         for name in candidate_names(ping.slug):
             data = {**monitor_fields(DEFAULT_CHECK), "name": name, "slug": ping.slug}
@@ -145,7 +150,7 @@ class PingService:
                     return others[0], False  # A concurrent ping created it.
                 if error.problems[0].field == "slug":
                     raise
-        raise InvalidInput.of("slug", "is like the names of too many monitors", "name_taken")
+        raise InvalidInput.of("slug", "is too similar to the names of other monitors", "name_taken")
 
     async def _find_visible_monitors(self, scope: CallerScope, slug: str) -> list[MonitorWithState]:
         return [
@@ -154,7 +159,7 @@ class PingService:
             if scope.grant.allows_tags(one.monitor.spec.tags)
         ]
 
-    def _report(self, ping: Ping) -> Report:
+    def _build_report(self, ping: Ping) -> Report:
         return Report(
             id=self._new_id(),
             status=ping.status,

@@ -2,12 +2,12 @@
 
 from typing import Annotated, Any, Final, Literal, Required, TypeAlias
 
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.services.common.schemas import Duration, OptionalInstant
+from tocsin.services.common.schemas import Duration, OptionalInstant, Tag
 from tocsin.services.common.validation import STRICT
-from tocsin.services.jobs.schemas import MAX_DESCRIPTION, NAME_PATTERN, TAG_PATTERN, ScheduleIn
+from tocsin.services.jobs.schemas import MAX_DESCRIPTION, NAME_PATTERN, ScheduleIn
 
 MAX_BODY: Final = 100_000
 """Maximum stored bytes of a report's body."""
@@ -171,10 +171,7 @@ class MonitorIn(TypedDict, total=False):
         str | None,
         Field(max_length=100, description="The name of the monitor that this one depends on."),
     ]
-    tags: Annotated[
-        list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
-        Field(max_length=20),
-    ]
+    tags: Annotated[list[Tag] | None, Field(max_length=20)]
     metadata: Annotated[
         dict[str, Any] | None,
         Field(description="Custom data: up to 16 KiB of JSON, 16 levels."),
@@ -250,7 +247,7 @@ class PauseIn(TypedDict, total=False):
 
 
 class RegistrationIn(TypedDict, total=False):
-    """A program's registration. Other fields are ignored."""
+    """A program's registration. Other fields are listed in the response's `ignored_fields`."""
 
     scheduler_id: Required[ShortText]
     service_name: Required[ShortText]
@@ -267,7 +264,7 @@ class RegistrationIn(TypedDict, total=False):
 
 
 class StatusIn(TypedDict, total=False):
-    """A registered program's status. Other fields are ignored."""
+    """A registered program's status. Other fields are listed in the response's `ignored_fields`."""
 
     scheduler_id: str | None
     service_name: str | None
@@ -278,10 +275,6 @@ class StatusIn(TypedDict, total=False):
     error_message: str | None
     metadata: Any
 
-
-MONITOR: Final[TypeAdapter[MonitorIn]] = TypeAdapter(MonitorIn)
-REPORT: Final[TypeAdapter[ReportIn]] = TypeAdapter(ReportIn)
-PAUSE: Final[TypeAdapter[PauseIn]] = TypeAdapter(PauseIn)
 
 READ_ONLY: Final = frozenset(
     {
@@ -302,18 +295,7 @@ READ_ONLY: Final = frozenset(
         "error",
         "failures_in_a_row",
         "paused_until",
+        "ignored_fields",
     }
 )
 """Monitor fields that only responses may contain."""
-
-MONITOR_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(MonitorIn.__annotations__),
-    ("links",): tuple(LinkIn.__annotations__),
-}
-REPORT_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(ReportIn.__annotations__),
-    ("monitor",): tuple(MonitorIn.__annotations__),
-}
-PAUSE_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(PauseIn.__annotations__),
-}

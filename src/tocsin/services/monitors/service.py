@@ -17,8 +17,9 @@ from tocsin.domain.monitors.model import Health, Monitor, MonitorOrigin
 from tocsin.domain.monitors.state import MonitorUpdate, Report, Transition
 from tocsin.services.common.ids import parse_id_or_name
 from tocsin.services.common.masking import masked_diff
-from tocsin.services.common.scope import ScopedService
+from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrades import require_monitor_support
+from tocsin.services.common.validation import require_object
 from tocsin.services.common.versions import VersionCondition, require_version
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
 from tocsin.store.port import Page, Store
@@ -31,11 +32,11 @@ Decision: TypeAlias = Callable[[MonitorWithState, Millis], tuple[Monitor, Monito
 class SavedMonitor:
     """The result of saving a monitor: the monitor, and whether it was newly created."""
 
-    watched: MonitorWithState
+    view: MonitorWithState
     created: bool
 
 
-class MonitorService(ScopedService):
+class MonitorService(AuditedService):
     """Creates, finds and changes monitors, validating their JSON definitions."""
 
     def __init__(
@@ -44,12 +45,10 @@ class MonitorService(ScopedService):
         store: Store,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
-        most: int,
+        max_monitors: int,
     ) -> None:
-        self._store = store
-        self._now = now
-        self._new_id = new_id
-        self._most = most
+        super().__init__(store=store, now=now, new_id=new_id)
+        self._max_monitors = max_monitors
 
     # --- reading
 
@@ -62,10 +61,10 @@ class MonitorService(ScopedService):
 
     async def find(self, ref: str) -> MonitorWithState | None:
         """Find a monitor by id or name."""
-        known = parse_id_or_name(ref)
-        if known is None:
+        normalized = parse_id_or_name(ref)
+        if normalized is None:
             return None
-        found = await self._store.find_monitor(self._scope.namespace, known)
+        found = await self._store.find_monitor(self._scope.namespace, normalized)
         return found if found is not None and self._is_visible(found) else None
 
     async def find_by_ping_id(self, ping_id: str) -> MonitorWithState | None:
@@ -93,10 +92,10 @@ class MonitorService(ScopedService):
         reports = await self._store.list_reports(found.monitor.id, limit=limit, before=before)
         return found, reports
 
-    async def body(self, ref: str, report_id: str) -> bytes:
+    async def get_report_body(self, ref: str, report_id: str) -> bytes:
         """Return a report's body; raises ``NotFound`` if the report is unknown or has no body."""
         found = await self.get(ref)
-        body = await self._store.report_body(found.monitor.id, report_id.lower())
+        body = await self._store.load_report_body(found.monitor.id, report_id.lower())
         if body is None:
             raise NotFound("this report has no body, or has been deleted")
         return body
@@ -131,10 +130,10 @@ class MonitorService(ScopedService):
         ref: str,
         data: object,
         *,
-        only_check: bool = False,
+        dry_run: bool = False,
         match: VersionCondition | None = None,
     ) -> SavedMonitor:
-        """Create or replace a monitor; ``only_check`` makes it a dry run."""
+        """Create or replace a monitor. With ``dry_run``, return the result without storing it."""
         await require_monitor_support(self._store, data, self._now())
         found = await self.find(ref)
         require_version(match, ref, None if found is None else found.monitor.version)
@@ -144,20 +143,20 @@ class MonitorService(ScopedService):
             now = self._now()
             definition = read_monitor(data, now=now)
             if definition.name != ref:
-                raise InvalidInput.of("name", f"differs from that of the address, {ref!r}")
+                raise InvalidInput.of("name", f"differs from the name in the path, {ref!r}")
             added = await self._add_monitor(
-                definition, now, MonitorOrigin.PERSON, None, only_check=only_check
+                definition, now, MonitorOrigin.PERSON, None, dry_run=dry_run
             )
-            return SavedMonitor(watched=added, created=True)
-        if only_check:
+            return SavedMonitor(view=added, created=True)
+        if dry_run:
             await self._check_new_slug(found, partial(self._plan_replacement, data))
             if decided := self._plan_replacement(data, found, self._now()):
-                found = MonitorWithState(monitor=decided[0], watch=decided[1].watch)
-            return SavedMonitor(watched=found, created=False)
-        after = await self._change(
+                found = MonitorWithState(monitor=decided[0], state=decided[1].state)
+            return SavedMonitor(view=found, created=False)
+        after = await self._apply_change(
             ref, partial(self._plan_replacement, data), "monitor.update", match
         )
-        return SavedMonitor(watched=after, created=False)
+        return SavedMonitor(view=after, created=False)
 
     async def sync_definition(self, ref: str, data: object) -> MonitorWithState:
         """Apply the definition that a program sends, unless a user has edited the monitor.
@@ -167,9 +166,9 @@ class MonitorService(ScopedService):
         """
         await require_monitor_support(self._store, data, self._now())
         try:
-            return await self._sync(ref, data)
+            return await self._store_synced_definition(ref, data)
         except Conflict:
-            creator = (await self.get(ref)).watch.defined_by
+            creator = (await self.get(ref)).state.defined_by
             statuses = {
                 key.status(self._now())
                 for key in await self._store.list_keys()
@@ -177,99 +176,100 @@ class MonitorService(ScopedService):
             }
             if not statuses or KeyStatus.ACTIVE in statuses:
                 raise
-        return await self._sync(ref, data, replaces=creator)
+        return await self._store_synced_definition(ref, data, replaces=creator)
 
-    async def _sync(self, ref: str, data: object, replaces: str | None = None) -> MonitorWithState:
+    async def _store_synced_definition(
+        self, ref: str, data: object, replaces: str | None = None
+    ) -> MonitorWithState:
         sender = self._scope.actor.name
 
-        def decide(watched: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
-            if watched.monitor.origin is MonitorOrigin.PERSON:
+        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
+            if current.monitor.origin is MonitorOrigin.PERSON:
                 return None
-            decided = self._plan_replacement(data, watched, now)
-            creator = watched.watch.defined_by  # Version 0.1 did not record it.
+            decided = self._plan_replacement(data, current, now)
+            creator = current.state.defined_by  # Version 0.1 did not record it.
             if creator == replaces:
                 creator = None
             if decided is None and creator is not None:
                 return None
             if creator not in {None, sender} and not self._scope.grant.allows(Action.DEFINE):
                 raise Conflict(
-                    f"the definition of {watched.monitor.name} was not changed, because another "
+                    f"the definition of {current.monitor.name} was not changed, because another "
                     "key created it; revoke that key, or use one that may define monitors",
                     code="conflict",
                 )
-            monitor, step = decided or (watched.monitor, MonitorUpdate(watch=watched.watch))
-            state = replace(step.watch, defined_by=creator or sender)
-            return replace(monitor, origin=MonitorOrigin.REPORT), replace(step, watch=state)
+            monitor, step = decided or (current.monitor, MonitorUpdate(state=current.state))
+            state = replace(step.state, defined_by=creator or sender)
+            return replace(monitor, origin=MonitorOrigin.REPORT), replace(step, state=state)
 
-        return await self._change(ref, decide, "monitor.update")
+        return await self._apply_change(ref, decide, "monitor.update")
 
     async def patch(
         self, ref: str, data: object, *, match: VersionCondition | None = None
     ) -> MonitorWithState:
         """Change a part of a definition by a JSON merge patch."""
-        if not isinstance(data, dict):
-            raise InvalidInput.of("", "is not an object", "type")
+        patch = require_object(data)
         await require_monitor_support(self._store, data, self._now())
 
-        def decide(watched: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
-            monitor = watched.monitor
+        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
+            monitor = current.monitor
             before = {"name": monitor.name, **monitor_spec_to_json(monitor.spec)}
-            return self._plan_replacement(apply_patch(before, data), watched, now)
+            return self._plan_replacement(apply_patch(before, patch), current, now)
 
-        return await self._change(ref, decide, "monitor.update", match)
+        return await self._apply_change(ref, decide, "monitor.update", match)
 
     async def pause(self, ref: str, *, until: Millis | None = None) -> MonitorWithState:
         """Pause a monitor, optionally until an instant."""
         if until is not None and until <= self._now():
             raise InvalidInput.of("until", "must be in the future")
 
-        def decide(watched: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
-            watch = watched.watch
-            if watch.health is Health.PAUSED and watch.wait_until == until:
+        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
+            state = current.state
+            if state.health is Health.PAUSED and state.wait_until == until:
                 return None
             by = self._scope.actor.name
-            return watched.monitor, pause(watched.monitor, watch, now, until=until, by=by)
+            return current.monitor, pause(current.monitor, state, now, until=until, by=by)
 
-        return await self._change(ref, decide, "monitor.pause")
+        return await self._apply_change(ref, decide, "monitor.pause")
 
     async def resume(self, ref: str) -> MonitorWithState:
         """Resume a paused monitor."""
 
-        def decide(watched: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
-            if watched.watch.health is not Health.PAUSED:
+        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
+            if current.state.health is not Health.PAUSED:
                 return None
-            return watched.monitor, resume(watched.monitor, watched.watch, now)
+            return current.monitor, resume(current.monitor, current.state, now)
 
-        return await self._change(ref, decide, "monitor.resume")
+        return await self._apply_change(ref, decide, "monitor.resume")
 
     async def cancel(self, ref: str, *, run: str | None = None) -> MonitorWithState:
         """Cancel one or all unfinished runs of a monitor; raises ``Conflict`` if there are none."""
 
-        def decide(watched: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate]:
-            step = cancel_runs(watched.monitor, watched.watch, now, run)
+        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate]:
+            step = cancel_runs(current.monitor, current.state, now, run)
             if step is None:
                 which = "" if run is None else f" {run!r}"
                 raise Conflict(
-                    f"{watched.monitor.name} has no live run{which}; to expect nothing more of it, "
+                    f"{current.monitor.name} has no live run{which}; to stop expecting reports, "
                     "pause it",
                     code="wrong_status",
                 )
-            return watched.monitor, step
+            return current.monitor, step
 
-        return await self._change(ref, decide, "monitor.cancel")
+        return await self._apply_change(ref, decide, "monitor.cancel")
 
     async def delete(self, ref: str) -> None:
         """Delete a monitor and its history; raises ``NotFound`` if the monitor is unknown."""
         found = await self.get(ref)
         now = self._now()
-        entry = self._audit_entry("monitor.delete", found.monitor, now, _audit_fields(found), None)
+        entry = self._audit_entry("monitor.delete", found.monitor, _audit_fields(found), None)
         if not await self._store.delete_monitor(found.monitor.id, now=now, audit=[entry]):
             raise _monitor_not_found(ref)
 
     def _plan_replacement(
-        self, data: object, watched: MonitorWithState, now: Millis
+        self, data: object, current: MonitorWithState, now: Millis
     ) -> tuple[Monitor, MonitorUpdate] | None:
-        monitor = watched.monitor
+        monitor = current.monitor
         definition = read_monitor(data, now=now, previous=monitor.spec.schedule, own_id=monitor.id)
         self._scope.require_tag(definition.spec.tags)
         after = replace(
@@ -285,7 +285,7 @@ class MonitorService(ScopedService):
         after = replace(
             after, version=monitor.version + 1, updated_at=now, origin=MonitorOrigin.PERSON
         )
-        return after, apply_edit(after, monitor.spec, watched.watch, now)
+        return after, apply_edit(after, monitor.spec, current.state, now)
 
     async def _add_monitor(
         self,
@@ -294,7 +294,7 @@ class MonitorService(ScopedService):
         origin: MonitorOrigin,
         scheduler_id: str | None,
         *,
-        only_check: bool = False,
+        dry_run: bool = False,
     ) -> MonitorWithState:
         self._scope.require_tag(definition.spec.tags)
         monitor = Monitor(
@@ -312,18 +312,21 @@ class MonitorService(ScopedService):
         await self._check_slug(monitor.slug)
         creator = self._scope.actor.name if origin is MonitorOrigin.REPORT else None
         state = replace(initial_state(monitor.spec, now), defined_by=creator)
-        watched = MonitorWithState(monitor=monitor, watch=state)
-        entry = self._audit_entry("monitor.create", monitor, now, None, _audit_fields(watched))
-        if not only_check:
-            await self._store.add_monitor(watched, most=self._most, audit=[entry])
-        return watched
+        current = MonitorWithState(monitor=monitor, state=state)
+        entry = self._audit_entry("monitor.create", monitor, None, _audit_fields(current))
+        if not dry_run:
+            await self._store.add_monitor(current, limit=self._max_monitors, audit=[entry])
+        return current
 
     @property
     def _can_edit_all_monitors(self) -> bool:
         return self._scope.sees_all_jobs and self._scope.grant.allows(Action.DEFINE)
 
     async def _check_slug(self, slug: str) -> None:
-        """Reject a slug used by a monitor the caller may not edit: duplicates break ping URLs."""
+        """Reject a slug that belongs to a monitor which the caller may not edit.
+
+        A duplicate slug would make that monitor's ping URL ambiguous.
+        """
         if self._can_edit_all_monitors:
             return
         for other in await self._store.find_by_slug(self._scope.namespace, slug):
@@ -338,7 +341,7 @@ class MonitorService(ScopedService):
         if decided is not None and decided[0].slug != found.monitor.slug:
             await self._check_slug(decided[0].slug)
 
-    async def _change(
+    async def _apply_change(
         self, ref: str, decide: Decision, action: str, match: VersionCondition | None = None
     ) -> MonitorWithState:
         found = await self.get(ref)
@@ -353,12 +356,12 @@ class MonitorService(ScopedService):
             monitor, step = decided
             diff = masked_diff(
                 _audit_fields(before),
-                _audit_fields(MonitorWithState(monitor=monitor, watch=step.watch)),
+                _audit_fields(MonitorWithState(monitor=monitor, state=step.state)),
             )
             return MonitorEdit(
                 monitor=monitor,
                 step=step,
-                audit=[self._audit_entry(action, monitor, now, diff[0], diff[1])],
+                audit=[self._audit_entry(action, monitor, *diff)],
             )
 
         after = await self._store.change_monitor(found.monitor.id, change)
@@ -366,16 +369,9 @@ class MonitorService(ScopedService):
             raise _monitor_not_found(ref)
         return after
 
-    def _audit_entry(
-        self, action: str, monitor: Monitor, now: Millis, before: Any, after: Any
-    ) -> AuditEntry:
-        return self._scope.audit_entry(
-            action,
-            AuditSubject(type="monitor", id=monitor.id, name=monitor.name),
-            at=now,
-            entry_id=self._new_id(),
-            before=before,
-            after=after,
+    def _audit_entry(self, action: str, monitor: Monitor, before: Any, after: Any) -> AuditEntry:
+        return self._new_audit_entry(
+            action, AuditSubject(type="monitor", id=monitor.id, name=monitor.name), before, after
         )
 
     def _is_visible(self, found: MonitorWithState) -> bool:
@@ -385,10 +381,10 @@ class MonitorService(ScopedService):
         )
 
 
-def _audit_fields(watched: MonitorWithState) -> dict[str, Any]:
+def _audit_fields(current: MonitorWithState) -> dict[str, Any]:
     """Return a monitor's fields for the audit log, without the secret ping id."""
-    monitor = watched.monitor
-    paused = watched.watch.health is Health.PAUSED
+    monitor = current.monitor
+    paused = current.state.health is Health.PAUSED
     return {
         "name": monitor.name,
         "status": "paused" if paused else "active",
@@ -397,7 +393,7 @@ def _audit_fields(watched: MonitorWithState) -> dict[str, Any]:
 
 
 def _monitor_not_found(ref: str) -> NotFound:
-    return NotFound(f"there is no monitor {ref[:100]!r}, by id or by name")
+    return NotFound(f"there is no monitor {ref[:100]!r}")
 
 
 def not_registered_error(scheduler_id: str) -> NotFound:

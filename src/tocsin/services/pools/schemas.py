@@ -2,7 +2,7 @@
 
 from typing import Annotated, Final
 
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.services.common.schemas import Duration
@@ -41,8 +41,6 @@ class PoolIn(TypedDict, total=False):
     ]
 
 
-POOL: Final[TypeAdapter[PoolIn]] = TypeAdapter(PoolIn)
-POOL_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {(): tuple(PoolIn.__annotations__)}
 READ_ONLY: Final = frozenset(
     {"version", "created_at", "updated_at", "running", "waiting", "waiting_since"}
 )

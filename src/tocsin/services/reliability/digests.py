@@ -2,16 +2,16 @@
 
 from typing import Annotated, Final, Literal, Required
 
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import override
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.job import Json
 from tocsin.services.alerts.documents import DocumentContent, DocumentService
-from tocsin.services.alerts.schemas import READ_ONLY, Named
-from tocsin.services.common.upgrades import require_upgraded
+from tocsin.services.alerts.schemas import READ_ONLY, NameField
+from tocsin.services.common.schemas import Tag
+from tocsin.services.common.upgrades import require_upgraded_nodes
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.services.jobs.schemas import TAG_PATTERN
 from tocsin.store.port.documents import Document, DocumentKind
 
 DEFAULT_TITLE: Final = "Reliability report"
@@ -21,7 +21,7 @@ ON_CALL_KINDS: Final = frozenset({"pagerduty", "opsgenie"})
 
 
 @with_config(STRICT)
-class DigestIn(Named, total=False):
+class DigestIn(NameField, total=False):
     """A reliability report that is sent to a channel after each week or month."""
 
     channel: Required[
@@ -30,14 +30,10 @@ class DigestIn(Named, total=False):
     title: Annotated[str | None, Field(max_length=100, description="The message's heading.")]
     every: Annotated[Literal["week", "month"] | None, Field(description="By default `week`.")]
     tags: Annotated[
-        list[Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]] | None,
+        list[Tag] | None,
         Field(max_length=20, description="Only jobs and monitors with all of these tags."),
     ]
     enabled: bool | None
-
-
-_DIGEST: Final[TypeAdapter[DigestIn]] = TypeAdapter(DigestIn)
-_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {(): tuple(DigestIn.__annotations__)}
 
 
 class DigestService(DocumentService):
@@ -47,7 +43,7 @@ class DigestService(DocumentService):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        fields = validate_input(_DIGEST, data, _FIELDS, READ_ONLY)
+        fields = validate_input(DigestIn, data, READ_ONLY)
         channels = await self._store.list_documents(self._scope.namespace, DocumentKind.CHANNEL)
         usable = [one.name for one in channels if one.data.get("kind") not in ON_CALL_KINDS]
         if (channel := fields["channel"]) not in usable:
@@ -55,9 +51,11 @@ class DigestService(DocumentService):
             if any(one.name == channel for one in channels):
                 message = f"is an on-call service, which cannot receive a digest; {available}"
                 raise InvalidInput.of("channel", message, "unsuitable_channel")
-            raise InvalidInput.of("channel", f"is not a channel; {available}", "unknown_channel")
+            raise InvalidInput.of(
+                "channel", f"must be an existing channel; {available}", "unknown_channel"
+            )
         # Version 0.1.0 could not read a channel's history once it lists a digest.
-        require_upgraded(await self._store.nodes(), "every", self._now())
+        require_upgraded_nodes(await self._store.nodes(), "every", self._now())
         content: dict[str, Json] = {
             "channel": channel,
             "title": fields.get("title") or DEFAULT_TITLE,
@@ -66,7 +64,7 @@ class DigestService(DocumentService):
         }
         return DocumentContent(data=content, enabled=fields.get("enabled") is not False)
 
-    async def error_of(self, digest: Document) -> str | None:
+    async def last_error(self, digest: Document) -> str | None:
         """Return why an enabled digest cannot be delivered now, or ``None`` if it can."""
         if not digest.enabled:
             return None

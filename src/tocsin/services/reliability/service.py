@@ -46,7 +46,7 @@ class ReliabilityService(ScopedService):
             raise InvalidInput.of("from", message, "range")
         return Period(start, end)
 
-    async def report(
+    async def build_report(
         self,
         period: Period,
         *,
@@ -79,9 +79,9 @@ class ReliabilityService(ScopedService):
         return await self._store.reliability_report(query, now=self._now())
 
     async def _resolve_job(self, ref: str) -> str:
-        job_id = await self._jobs.with_scope(self._scope).resolve(ref)
+        job_id = await self._jobs.with_scope(self._scope).resolve_id(ref)
         found = (await self._store.get_jobs([job_id])).get(job_id)
-        if found is not None and found.spec.schedule.kind_name == "at":
+        if found is not None and found.spec.schedule.is_once:
             message = "is a one-off job; these are only counted together, so filter by tag instead"
             raise InvalidInput.of("job", message, "one_off")
         return job_id
@@ -91,4 +91,4 @@ def _read_day(text: str, field: str, expected: str = "a date such as 2026-11-30"
     try:
         return parse_day(text)
     except ValueError:
-        raise InvalidInput.of(field, f"is not {expected}", "format") from None
+        raise InvalidInput.of(field, f"must be {expected}", "format") from None

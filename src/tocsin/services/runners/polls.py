@@ -1,7 +1,8 @@
-"""The long polls of idle runners, which are offered the commands that wait."""
+"""Long polling, by which idle runners learn of commands that are waiting to be run."""
 
 import asyncio
-from collections.abc import Callable, Sequence
+import math
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 
@@ -10,14 +11,17 @@ from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, ChangeEvent, CommandsWaiting
 from tocsin.domain import command_runs
-from tocsin.domain.command_runs import ALL_RUNNERS, can_take, command_target, shares
+from tocsin.domain.command_runs import ALL_RUNNERS, can_assign, command_target, progress_by_runner
 from tocsin.domain.deferred import DeferredRun, Phase
 from tocsin.domain.errors import StoreError, StoreUnavailable
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.runners import Host, Runner, RunnerStatus
+from tocsin.domain.runners import Runner, RunnerHost, RunnerStatus
+from tocsin.domain.targets.base import lane_for_key
+from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.executions.deferred import DeferredService
 from tocsin.services.runners.runs import MAX_LISTED, run_id
 from tocsin.store.port import Store
+from tocsin.store.port.deferred import UpcomingAttempt
 
 log = structlog.stdlib.get_logger("tocsin.api")
 
@@ -27,19 +31,54 @@ SCAN_INTERVAL: Millis = SECOND
 SEEN_INTERVAL: Millis = 10 * SECOND
 """Between the writes that record all runners that have polled."""
 
+LOOKAHEAD: Millis = SCAN_INTERVAL + 500
+"""How long before its fire time a run is announced at most; at least 350 ms are left to prepare."""
+
+MAX_UPCOMING = 2_000
+
+QUIET_BEFORE: Millis = 100
+QUIET_AFTER: Millis = 50
+"""The period around an announced fire time in which a search would slow the prepared runs.
+
+It begins early because runners fork for the runs that a search announces.
+"""
+
+LONG_POLL: Millis = 5 * SECOND
+"""Polls of this length or more end with the last search in their time. Their runners then poll
+again together, and share one query for their keys."""
+
+STORE_TIMEOUT = 5.0
+"""Seconds without a response from the store after which runners are sent to another node."""
+
 
 @dataclass(eq=False, kw_only=True, slots=True)
-class _Poll:
+class Poll:
+    """A runner's long-poll request for work, with the ids of the runs offered in response."""
+
     runner: Runner
     capacity: int
+    """How many more commands the runner can run."""
+    max_upcoming: int
+    """How many runs it would prepare before their fire time."""
+    ends_by: float = math.inf
+    """When the wait of a long poll is over, by the event loop's clock."""
     offers: list[str] = field(default_factory=list)
+    upcoming: list[str] = field(default_factory=list)
     done: asyncio.Event = field(default_factory=asyncio.Event)
+    failed: bool = False
+
+    @property
+    def free_slots(self) -> int:
+        """How many more runs can be offered to the runner in this response."""
+        return self.capacity - len(self.offers) - len(self.upcoming)
 
 
 class RunnerPolls:
-    """Holds this process's polls. An offer binds nobody, so several nodes may make the same one.
+    """Holds runners' long-poll requests, and answers them with the runs that are waiting.
 
-    The store is searched once per namespace, not per runner, and only while runners poll.
+    An offer does not reserve a run, so several nodes may offer the same one. The store is searched
+    once per namespace, and only while runners poll. Runners are also told of runs that are almost
+    due, so that they can prepare them.
     """
 
     def __init__(
@@ -48,23 +87,31 @@ class RunnerPolls:
         self._store = store
         self._deferred = deferred
         self._now = now
-        self._polls: dict[str, dict[str, _Poll]] = {}
+        self._polls: dict[str, dict[str, Poll]] = {}
         """The latest poll of each runner, by namespace and name, oldest first."""
         self._offered: dict[tuple[str, str], Millis] = {}
-        """Recent offers, by run and, with ``all_runners``, runner."""
+        """Recent offers, by run and, with ``all_runners``, runner.
+
+        An announcement counts as an offer that is made at the fire time.
+        """
+        self._upcoming: dict[str, list[UpcomingAttempt]] = {}
+        """By namespace, the runs that were due soon at the last search."""
+        self._announcing = False
+        """Whether any runner has asked for upcoming runs."""
         self._idle: set[str] = set()
         """The namespaces in which nothing waited at the last search."""
         self._seen: set[str] = set()
         self._seen_at: Millis = 0
         self._wake = asyncio.Event()
         self._task: asyncio.Task[None] | None = None
+        self._store_timer: asyncio.TimerHandle | None = None
         self._closed = False
         bus.listen(self._on_event)
 
     async def poll(
-        self, runner: Runner, host: Host, *, capacity: int, wait: float
-    ) -> Sequence[str]:
-        """Return the ids of up to ``capacity`` runs, or none after ``wait`` seconds."""
+        self, runner: Runner, host: RunnerHost, *, capacity: int, max_upcoming: int, wait: float
+    ) -> Poll:
+        """Wait up to ``wait`` seconds for runs that the runner can start now or soon."""
         if self._closed:
             raise StoreUnavailable("this node is stopping; poll again")
         now = self._now()
@@ -72,30 +119,50 @@ class RunnerPolls:
             await self._store.mark_runners_seen([runner.key_hash], now, host=host)
         else:
             self._seen.add(runner.key_hash)
-        poll = _Poll(runner=replace(runner, host=host), capacity=capacity)
+        poll = Poll(runner=replace(runner, host=host), capacity=capacity, max_upcoming=max_upcoming)
+        self._announcing |= max_upcoming > 0
         polls = self._polls.setdefault(runner.namespace, {})
         polls.pop(runner.name, None)  # The connection of an earlier poll may be dead.
         polls[runner.name] = poll
         try:
             if not wait:
-                await self._scan(runner.namespace)
-                return poll.offers
+                await self._offer_waiting_runs(runner.namespace)
+                if not self._searching:
+                    await self._load_upcoming_runs()
+            self._announce_upcoming_runs(runner.namespace, [poll])
+            if not wait:
+                return poll
+            if wait * SECOND >= LONG_POLL:
+                poll.ends_by = asyncio.get_running_loop().time() + wait
             if runner.namespace not in self._idle:
                 self._wake.set()
-            if self._task is None or self._task.done():
-                self._task = asyncio.create_task(self._run(), name="runner-polls")
+            if not self._searching:
+                self._task = asyncio.create_task(self._run_offer_loop(), name="runner-polls")
             with suppress(TimeoutError):
                 async with asyncio.timeout(wait):
                     await poll.done.wait()
-            return poll.offers
+            if poll.failed:
+                raise StoreUnavailable("this node cannot search for commands; poll again")
+            return poll
         finally:
             if polls.get(runner.name) is poll:
                 del polls[runner.name]
 
-    def release(self, runner: Runner) -> None:
+    def end_poll(self, runner: Runner) -> None:
         """End a runner's poll, because its labels or its key have changed."""
         if poll := self._polls.get(runner.namespace, {}).get(runner.name):
             poll.done.set()
+
+    def fail_polls(self) -> None:
+        """Fail the waiting polls, so that their runners try another node.
+
+        A node that is cut off sees no new runs, and would hold its runners until their polls end.
+        """
+        for polls in self._polls.values():
+            for poll in polls.values():
+                if not poll.done.is_set():
+                    poll.failed = True
+                    poll.done.set()
 
     def close(self) -> None:
         """End all polls, so that the runners move to another node."""
@@ -105,24 +172,60 @@ class RunnerPolls:
                 poll.done.set()
         if self._task is not None:
             self._task.cancel()
+        self._stop_store_timer()
+
+    @property
+    def _searching(self) -> bool:
+        return self._task is not None and not self._task.done()
 
     def _on_event(self, event: ChangeEvent) -> None:
         if isinstance(event, CommandsWaiting):
             self._idle.discard(event.namespace)
-            self._wake.set()
+            if delay := self._search_delay(self._now(), before=0):
+                asyncio.get_running_loop().call_later(delay, self._wake.set)
+            else:
+                self._wake.set()
 
-    async def _run(self) -> None:
+    def _search_delay(self, at: Millis, *, before: Millis) -> float:
+        """Return by how many seconds to postpone a search, so that announced runs start first."""
+        ahead = (one.due_at - at for attempts in self._upcoming.values() for one in attempts)
+        delays = (ms + QUIET_AFTER for ms in ahead if -QUIET_AFTER < ms <= before)
+        return min(delays, default=0) / SECOND
+
+    def _end_long_polls(self, next_scan: float) -> None:
+        for polls in self._polls.values():
+            for poll in polls.values():
+                if poll.ends_by < next_scan:
+                    poll.done.set()
+
+    def _restart_store_timer(self) -> None:
+        """Fail the polls unless this is called again in time. A slow search is not interrupted."""
+        self._stop_store_timer()
+        self._store_timer = asyncio.get_running_loop().call_later(STORE_TIMEOUT, self.fail_polls)
+
+    def _stop_store_timer(self) -> None:
+        if self._store_timer is not None:
+            self._store_timer.cancel()
+
+    async def _run_offer_loop(self) -> None:
         loop, next_scan = asyncio.get_running_loop(), 0.0
+        self._restart_store_timer()
         while any(self._polls.values()):
             self._wake.clear()
-            if loop.time() >= next_scan:
+            if scan_due := loop.time() >= next_scan:
                 next_scan = loop.time() + SCAN_INTERVAL / SECOND
                 self._idle.clear()
             try:
                 for namespace in [name for name, polls in self._polls.items() if polls]:
                     if namespace not in self._idle:
-                        await self._scan(namespace)
-                await self._record_seen()
+                        await self._offer_waiting_runs(namespace)
+                if scan_due:
+                    await self._load_upcoming_runs()
+                    self._restart_store_timer()
+                    scan_at = self._now() + round((next_scan - loop.time()) * SECOND)
+                    next_scan += self._search_delay(scan_at, before=QUIET_BEFORE)
+                    self._end_long_polls(next_scan)
+                await self._store_last_seen()
             except StoreError as error:  # The engine reports it.
                 log.debug("runners.not_offered", error=str(error))
             except Exception:
@@ -130,53 +233,110 @@ class RunnerPolls:
             with suppress(TimeoutError):
                 async with asyncio.timeout_at(next_scan):
                     await self._wake.wait()
+        self._stop_store_timer()
         self._idle.clear()
 
-    async def _scan(self, namespace: str) -> None:
+    async def _offer_waiting_runs(self, namespace: str) -> None:
         self._idle.add(namespace)  # First, so that an event during the search is not lost.
         waiting = await self._store.list_runs(namespace, Phase.WAITING, limit=MAX_LISTED)
-        self._offer(namespace, waiting)
+        self._offer_runs(namespace, waiting)
         shared = await self._store.list_runs(namespace, Phase.RUNNING, worker=ALL_RUNNERS)
-        shared = [run for run in shared if any(one.waiting for one in shares(run).values())]
-        self._offer(namespace, shared)
+        shared = [
+            run for run in shared if any(one.waiting for one in progress_by_runner(run).values())
+        ]
+        self._offer_runs(namespace, shared)
         for run in shared:
-            if command_runs.expire(run, self._now()) is not run:
+            if command_runs.expire_unclaimed(run, self._now()) is not run:
                 attempt = run.attempt
                 await self._deferred.update(
-                    attempt.execution_id, attempt.number, command_runs.expire
+                    attempt.execution_id, attempt.number, command_runs.expire_unclaimed
                 )
 
-    def _offer(self, namespace: str, runs: Sequence[DeferredRun]) -> None:
+    async def _load_upcoming_runs(self) -> None:
+        if not self._announcing:
+            return
+        now = self._now()
+        found = await self._store.upcoming_attempts(
+            lane_for_key(CommandTarget.kind), after=now, until=now + LOOKAHEAD, limit=MAX_UPCOMING
+        )
+        self._upcoming = {}
+        for attempt in found:
+            self._upcoming.setdefault(attempt.job.namespace, []).append(attempt)
+        self._forget_old_offers(now)
+        for namespace, polls in self._polls.items():
+            self._announce_upcoming_runs(namespace, polls.values())
+
+    def _announce_upcoming_runs(self, namespace: str, polls: Iterable[Poll]) -> None:
+        if namespace not in self._upcoming:
+            return
+        now, by_label = self._now(), _index_by_label(polls)
+        for attempt in self._upcoming[namespace]:
+            ref, target = run_id(attempt), attempt.job.spec.target
+            if attempt.due_at > now and isinstance(target, CommandTarget):
+                able = [
+                    poll
+                    for poll in self._eligible_polls(ref, target, by_label)
+                    if len(poll.upcoming) < poll.max_upcoming
+                    and poll.runner.matches(target.runner)
+                    and poll.runner.allows(target)
+                ]
+                for poll in self._choose_polls(ref, target, able, attempt.due_at):
+                    poll.upcoming.append(ref)
+
+    def _offer_runs(self, namespace: str, runs: Sequence[DeferredRun]) -> None:
         if not runs:
             return
         self._idle.discard(namespace)
-        now = self._now()
-        self._offered = {k: at for k, at in self._offered.items() if 0 <= now - at < SCAN_INTERVAL}
-        polls = [poll for poll in self._polls[namespace].values() if not poll.done.is_set()]
-        by_label: dict[str, list[_Poll]] = {}
-        for poll in polls:
-            for label in {poll.runner.name, *poll.runner.labels}:
-                by_label.setdefault(label, []).append(poll)
+        now, by_label = self._now(), _index_by_label(self._polls[namespace].values())
+        self._forget_old_offers(now)
         for run in runs:
-            ref, target = run_id(run), command_target(run)
-            if target is None or (ref, "") in self._offered:
-                continue
-            able = [
-                poll
-                for poll in min((by_label.get(label, []) for label in target.runner), key=len)
-                if len(poll.offers) < poll.capacity
-                and (ref, poll.runner.name) not in self._offered
-                and can_take(run, poll.runner, now)
-            ]
-            if able and not target.all_runners:
-                able = [max(able, key=lambda poll: poll.capacity - len(poll.offers))]
-            for poll in able:
-                self._offered[ref, poll.runner.name if target.all_runners else ""] = now
-                poll.offers.append(ref)
-                poll.done.set()
+            ref, target = run_id(run.attempt), command_target(run)
+            if target is not None:
+                candidates = self._eligible_polls(ref, target, by_label)
+                able = [poll for poll in candidates if can_assign(run, poll.runner, now)]
+                for poll in self._choose_polls(ref, target, able, now):
+                    poll.offers.append(ref)
 
-    async def _record_seen(self) -> None:
+    def _eligible_polls(
+        self, ref: str, target: CommandTarget, by_label: dict[str, list[Poll]]
+    ) -> list[Poll]:
+        """Return the polls of runners that have spare capacity and were not yet offered a run."""
+        if (ref, "") in self._offered:
+            return []
+        return [
+            poll
+            for poll in min((by_label.get(label, []) for label in target.runner), key=len)
+            if poll.free_slots > 0 and (ref, poll.runner.name) not in self._offered
+        ]
+
+    def _choose_polls(
+        self, ref: str, target: CommandTarget, able: list[Poll], at: Millis
+    ) -> list[Poll]:
+        """Offer a run to the least busy runner, or to every runner if it has ``all_runners``."""
+        if able and not target.all_runners:
+            able = [max(able, key=lambda poll: poll.free_slots)]
+        for poll in able:
+            self._offered[ref, poll.runner.name if target.all_runners else ""] = at
+            poll.done.set()
+        return able
+
+    def _forget_old_offers(self, now: Millis) -> None:
+        self._offered = {
+            key: at for key, at in self._offered.items() if -LOOKAHEAD <= now - at < SCAN_INTERVAL
+        }
+
+    async def _store_last_seen(self) -> None:
         now = self._now()
         if self._seen and abs(now - self._seen_at) >= SEEN_INTERVAL:
             seen, self._seen, self._seen_at = self._seen, set(), now
             await self._store.mark_runners_seen(seen, now)
+
+
+def _index_by_label(polls: Iterable[Poll]) -> dict[str, list[Poll]]:
+    """Group the unanswered polls by runner label; a runner's name counts as one of its labels."""
+    by_label: dict[str, list[Poll]] = {}
+    for poll in polls:
+        if not poll.done.is_set():
+            for label in {poll.runner.name, *poll.runner.labels}:
+                by_label.setdefault(label, []).append(poll)
+    return by_label

@@ -2,20 +2,21 @@
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Annotated, Final, Required
+from typing import Annotated, Required
 
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.audit import AuditEntry, AuditSubject
-from tocsin.domain.errors import CapacityExceeded, FieldProblem, InvalidInput, NotFound
+from tocsin.domain.errors import CapacityExceeded, Conflict, FieldProblem, InvalidInput, NotFound
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.domain.key import secret_hash
 from tocsin.domain.runners import LABEL, LABEL_RULE, MAX_LABELS, Runner
 from tocsin.services.access.random_secrets import new_runner_key
-from tocsin.services.common.scope import ScopedService
+from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import STRICT, validate_input
+from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.store.port import Store
 
 MAX_RUNNERS = 10_000
@@ -42,10 +43,6 @@ class RunnerChangeIn(TypedDict):
     labels: _Labels
 
 
-_NEW: Final[TypeAdapter[RunnerIn]] = TypeAdapter(RunnerIn)
-_CHANGE: Final[TypeAdapter[RunnerChangeIn]] = TypeAdapter(RunnerChangeIn)
-
-
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RunnerWithKey:
     """A runner with its key, which is shown only once."""
@@ -54,8 +51,8 @@ class RunnerWithKey:
     key: str
 
 
-class RunnerService(ScopedService):
-    """Adds, lists, changes and removes runners. ``changed`` is called with an outdated runner."""
+class RunnerService(AuditedService):
+    """Manages runners, and calls ``changed`` when one is removed, relabelled or given a new key."""
 
     def __init__(
         self,
@@ -65,9 +62,7 @@ class RunnerService(ScopedService):
         new_id: Callable[[], str],
         changed: Callable[[Runner], None],
     ) -> None:
-        self._store = store
-        self._now = now
-        self._new_id = new_id
+        super().__init__(store=store, now=now, new_id=new_id)
         self._changed = changed
 
     async def all(self) -> Sequence[Runner]:
@@ -83,12 +78,12 @@ class RunnerService(ScopedService):
 
     async def add(self, data: object) -> RunnerWithKey:
         """Register a runner; raises ``InvalidInput``, or ``CapacityExceeded`` at the limit."""
-        given = validate_input(_NEW, data, {(): ("name", "labels")})
+        fields = validate_input(RunnerIn, data)
         key = new_runner_key()
         runner = Runner(
             namespace=self._scope.namespace,
-            name=given["name"],
-            labels=_read_labels(given.get("labels") or ()),
+            name=fields["name"],
+            labels=_read_labels(fields.get("labels") or ()),
             key_hash=secret_hash(key),
             created_at=self._now(),
         )
@@ -97,22 +92,43 @@ class RunnerService(ScopedService):
             raise CapacityExceeded(message, limit="runners")
         entry = self._audit_entry("runner.create", runner.name, after=runner.labels)
         if not await self._store.add_runner(runner, audit=[entry]):
-            message = f"the runner {runner.name!r} exists already; rotate its key to get a new one"
+            message = f"the runner {runner.name!r} already exists; rotate its key to get a new one"
             raise InvalidInput.of("name", message, "name_taken")
         return RunnerWithKey(runner=runner, key=key)
 
-    async def change(self, name: str, data: object) -> Runner:
-        """Replace a runner's labels; raises ``NotFound`` or ``InvalidInput``."""
-        before = await self.get(name)
-        labels = _read_labels(validate_input(_CHANGE, data, {(): ("labels",)})["labels"])
-        entry = self._audit_entry("runner.update", name, before=before.labels, after=labels)
-        return await self._save(before, entry, labels=labels)
+    async def change(
+        self, name: str, data: object, *, match: VersionCondition | None = None
+    ) -> Runner:
+        """Replace a runner's labels.
+
+        Raises ``NotFound``, ``InvalidInput``, or ``Conflict`` if its revision fails ``match``.
+        """
+        for _ in range(MAX_ATTEMPTS):
+            before = await self.get(name)
+            require_version(match, name, before.revision)
+            labels = _read_labels(validate_input(RunnerChangeIn, data)["labels"])
+            if labels == before.labels:
+                return before
+            entry = self._audit_entry("runner.update", name, before=before.labels, after=labels)
+            after = await self._store.change_runner(
+                before.namespace, name, labels=labels, if_revision=before.revision, audit=[entry]
+            )
+            if after is not None:
+                self._changed(before)
+                return after
+        raise Conflict(f"{name!r} is being edited concurrently; try again")
 
     async def rotate(self, name: str) -> RunnerWithKey:
-        """Replace a runner's key at once. With the new key, it can still report its runs."""
+        """Replace a runner's key immediately. Runs in progress can be reported with the new key."""
+        before = await self.get(name)
         key, entry = new_runner_key(), self._audit_entry("runner.rotate", name)
-        runner = await self._save(await self.get(name), entry, key_hash=secret_hash(key))
-        return RunnerWithKey(runner=runner, key=key)
+        after = await self._store.change_runner(
+            before.namespace, name, key_hash=secret_hash(key), audit=[entry]
+        )
+        if after is None:
+            raise _not_found(name)
+        self._changed(before)
+        return RunnerWithKey(runner=after, key=key)
 
     async def remove(self, name: str) -> None:
         """Remove a runner and revoke its key; raises ``NotFound`` if it is unknown."""
@@ -120,22 +136,6 @@ class RunnerService(ScopedService):
         entry = self._audit_entry("runner.delete", name, before=before.labels)
         await self._store.delete_runner(before.namespace, name, audit=[entry])
         self._changed(before)
-
-    async def _save(
-        self,
-        before: Runner,
-        entry: AuditEntry,
-        *,
-        labels: Sequence[str] | None = None,
-        key_hash: str | None = None,
-    ) -> Runner:
-        after = await self._store.change_runner(
-            before.namespace, before.name, labels=labels, key_hash=key_hash, audit=[entry]
-        )
-        if after is None:
-            raise _not_found(before.name)
-        self._changed(before)
-        return after
 
     def _audit_entry(
         self,
@@ -148,20 +148,15 @@ class RunnerService(ScopedService):
         def fields(labels: Sequence[str] | None) -> Json:
             return None if labels is None else {"labels": list(labels)}
 
-        return self._scope.audit_entry(
-            action,
-            AuditSubject(type="runner", name=name),
-            at=self._now(),
-            entry_id=self._new_id(),
-            before=fields(before),
-            after=fields(after),
+        return self._new_audit_entry(
+            action, AuditSubject(type="runner", name=name), fields(before), fields(after)
         )
 
 
 def _read_labels(labels: Sequence[str]) -> tuple[str, ...]:
     problems = [
         FieldProblem(
-            field=f"labels.{index}", message=f"is not a label: {LABEL_RULE}", code="pattern"
+            field=f"labels.{index}", message=f"must be a valid label: {LABEL_RULE}", code="pattern"
         )
         for index, label in enumerate(labels)
         if not LABEL.fullmatch(label)

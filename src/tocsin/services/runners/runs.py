@@ -1,27 +1,40 @@
-"""The requests with which runners take commands and report on them."""
+"""Handle the requests in which runners claim commands and report their output and results."""
 
 import re
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
+from tocsin.cluster.bus import Bus
 from tocsin.domain import command_runs
-from tocsin.domain.command_runs import ALL_RUNNERS, CommandResult, Share, command_target, shares
-from tocsin.domain.deferred import DeferredRun, Phase, Result
-from tocsin.domain.errors import Conflict
-from tocsin.domain.execution import ErrorKind, Execution
+from tocsin.domain.command_runs import (
+    ALL_RUNNERS,
+    CommandResult,
+    RunnerProgress,
+    command_target,
+    progress_by_runner,
+)
+from tocsin.domain.deferred import DeferredAttempt, DeferredRun, Phase, WorkerResult
+from tocsin.domain.errors import Conflict, StoreUnavailable
+from tocsin.domain.execution import ErrorKind, Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.key import secret_hash
 from tocsin.domain.placeholder import SECRET
 from tocsin.domain.runners import Runner
 from tocsin.domain.secrets import SecretUnavailable
 from tocsin.domain.targets.command import CommandTarget
+from tocsin.group_commit import GroupCommit
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.executions.deferred import DeferredService
+from tocsin.services.runners.early_takes import EarlyRunRequests
 from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import Store
+from tocsin.store.port.deferred import UpcomingAttempt
 
 MAX_LISTED = 10_000
+
+MAX_LOOKUPS = 100
+"""Runners' keys that are looked up in one query at most."""
 
 _UNKNOWN = "it is unknown, or belongs to another runner or claim"
 _RUN_ID = re.compile(r"([0-9a-f-]{36})\.([0-9]{1,4})")
@@ -37,85 +50,137 @@ class TakenRun:
     """Values by ``secret.NAME``."""
 
 
-def run_id(run: DeferredRun) -> str:
+def run_id(attempt: DeferredAttempt | UpcomingAttempt) -> str:
     """Return the id by which runners refer to an attempt."""
-    return f"{run.attempt.execution_id}.{run.attempt.number}"
+    return f"{attempt.execution_id}.{attempt.number}"
 
 
 class CommandRunService:
-    """Serves authenticated runners. Each request is safe to repeat, on any node.
+    """Assigns commands to runners and records their reports. Requests are safe to repeat.
 
-    A report raises ``Conflict`` unless the runner took the run with the same claim.
+    A report raises ``Conflict`` unless it has the ``claim`` token with which the run was taken.
     """
 
     def __init__(
-        self, *, store: Store, deferred: DeferredService, vault: Vault, now: Callable[[], Millis]
+        self,
+        *,
+        store: Store,
+        bus: Bus,
+        deferred: DeferredService,
+        vault: Vault,
+        now: Callable[[], Millis],
     ) -> None:
         self._store = store
         self._deferred = deferred
         self._vault = vault
         self._now = now
+        self._lookups = GroupCommit(self._find_runners, max_size=MAX_LOOKUPS)
+        self.early_takes = EarlyRunRequests(store=store, bus=bus, now=now)
 
     async def authenticate(self, key: str) -> Runner | None:
         """Return the runner that has this key."""
-        return await self._store.find_runner(secret_hash(key))
+        return await self._lookups.submit(secret_hash(key))
 
-    async def running(self, scope: CallerScope) -> Mapping[str, Sequence[Execution]]:
+    async def _find_runners(self, key_hashes: Sequence[str]) -> list[Runner | None]:
+        found = await self._store.find_runners(set(key_hashes))
+        return [found.get(key_hash) for key_hash in key_hashes]
+
+    async def running_by_runner(self, scope: CallerScope) -> Mapping[str, Sequence[Execution]]:
         """Return the running executions that a caller can see, by runner name."""
         found = defaultdict(list)
         for run in await self._store.list_runs(scope.namespace, Phase.RUNNING, limit=MAX_LISTED):
-            if run.job is not None and scope.sees(run.job):
-                for name, share in shares(run).items():
+            if run.job is not None and scope.can_see(run.job):
+                for name, share in progress_by_runner(run).items():
                     if share.running:
                         found[name].append(run.execution)
         return found
 
-    async def take(self, runner: Runner, ref: str, claim: str) -> TakenRun:
-        """Give a run to the first claim; raises ``Conflict`` if the command must not start."""
-        run = await self._get(runner, ref)
-        if command_runs.can_take(run, runner, self._now()):
-            wanted = command_target(run)
+    async def take(self, runner: Runner, ref: str, claim: str, *, wait: float = 0) -> TakenRun:
+        """Assign a run to the first runner that asks; raises ``Conflict`` if it must not start.
+
+        If the run is not due yet, this waits for it for up to ``wait`` seconds.
+        """
+        if wait:
+            if taken := await self.early_takes.take(runner, *_parse_run_id(ref), claim, wait):
+                return await self._hand_over_command(*taken, claim)
+            # Its key or its labels may have changed in the meantime.
+            current = await self._lookups.submit(runner.key_hash)
+            if current is None:
+                raise _unavailable_error("the runner's key was revoked")
+            runner = current
+        try:
+            run = await self._get_run(runner, ref)
+        except Conflict:
+            if await self._is_being_stored(runner, *_parse_run_id(ref)):
+                raise StoreUnavailable("the run is not stored yet; ask again") from None
+            raise
+        return await self._hand_over_command(await self._assign(run, runner, claim), runner, claim)
+
+    async def _is_being_stored(self, runner: Runner, execution_id: str, number: int) -> bool:
+        """Whether a node may be storing this attempt, together with an earlier request for it.
+
+        After a refusal the runner forgets its claim, so such a late grant would never start.
+        """
+        execution = await self._store.get_execution(execution_id)
+        return (
+            execution is not None
+            and execution.namespace == runner.namespace
+            and execution.state is State.CLAIMED
+            and len(execution.attempts) == number - 1
+            and (execution.available_at or execution.due) <= self._now()
+        )
+
+    async def _assign(self, run: DeferredRun, runner: Runner, claim: str) -> DeferredRun:
+        if command_runs.can_assign(run, runner, self._now()):
+            job = run.job
             registered: Sequence[Runner] = ()
-            if wanted is not None and wanted.all_runners:
+            if command_runs.is_for_all_runners(run):
                 registered = await self._store.list_runners(runner.namespace)
-            seen = run.job
 
             def decide(run: DeferredRun, now: Millis) -> DeferredRun:
-                if run.job is None or seen is None or run.job.version != seen.version:
+                if run.job is None or job is None or run.job.version != job.version:
                     return run  # It is offered again.
-                return command_runs.take(run, runner, claim, registered, now)
+                return command_runs.assign_to_runner(run, runner, claim, registered, now)
 
-            run = await self._update(run, decide)
-        elif (taken := shares(run).get(runner.name)) is not None and taken.claim == claim:
-            run = await self._update(
-                run, lambda run, now: command_runs.take_again(run, runner.name, now)
+            return await self._update_run(run, decide)
+        if (share := progress_by_runner(run).get(runner.name)) is not None and share.claim == claim:
+            return await self._update_run(
+                run, lambda run, now: command_runs.restart_timeouts(run, runner.name, now)
             )
-        share, target = shares(run).get(runner.name), command_target(run)
+        return run
+
+    async def _hand_over_command(self, run: DeferredRun, runner: Runner, claim: str) -> TakenRun:
+        """Return a command and its secrets, if this runner holds the run and may still start it."""
+        share, target = progress_by_runner(run).get(runner.name), command_target(run)
         if share is None or share.claim != claim or not share.running:
-            raise _unavailable("another runner has taken it, or it is no longer waiting")
+            raise _unavailable_error("another runner has taken it, or it is no longer waiting")
         if target is None or not command_runs.is_eligible(run, runner):
             kind = ErrorKind.CANCELLED if run.execution.cancelling else ErrorKind.NOT_STARTED
-            raise await self._refuse(run, runner, kind, "cancelled or changed before it started")
+            raise await self._fail_before_start(
+                run, runner, kind, "cancelled or changed before it started"
+            )
         names = [name for _, name in target.secret_refs()]
         if names:
             await self._vault.refresh()  # Another node may have set one a moment ago.
         try:
             await self._vault.ensure_loaded(runner.namespace, names)
         except SecretUnavailable as error:
-            raise await self._refuse(run, runner, ErrorKind.CONNECTION, str(error)) from None
+            raise await self._fail_before_start(
+                run, runner, ErrorKind.CONNECTION, str(error)
+            ) from None
         secrets = {}
         for name in names:
             if (secret := self._vault.get(runner.namespace, name)) is None:
                 message = f"the secret {name} does not exist, or cannot be decrypted"
-                raise await self._refuse(run, runner, ErrorKind.NOT_STARTED, message)
+                raise await self._fail_before_start(run, runner, ErrorKind.NOT_STARTED, message)
             secrets[SECRET + name] = secret.value
         return TakenRun(run=run, target=target, secrets=secrets)
 
     async def heartbeat(self, runner: Runner, ref: str, claim: str) -> bool:
         """Record that a command is running; return whether it should be stopped."""
-        run, share = await self._get_own(runner, ref, claim)
+        run, share = await self._get_claimed_run(runner, ref, claim)
         if command_runs.needs_heartbeat(run, share, self._now()):
-            run = await self._update(
+            run = await self._update_run(
                 run, lambda run, now: command_runs.heartbeat(run, runner.name, now)
             )
         return run.should_stop
@@ -124,59 +189,69 @@ class CommandRunService:
         self, runner: Runner, ref: str, claim: str, data: bytes, offset: int
     ) -> bool:
         """Store output, which counts as a heartbeat; return whether the command should stop."""
-        found, _ = await self._get_own(runner, ref, claim)
-        masker = await self._deferred.masker(found)
+        found, _ = await self._get_claimed_run(runner, ref, claim)
+        masker = await self._deferred.build_masker(found)
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
             run = command_runs.heartbeat(run, runner.name, now)
             if run.attempt.worker != ALL_RUNNERS:
                 return masker.append(run, data, offset)
-            return masker.append(*command_runs.label_output(run, runner.name, data, offset), None)
+            return masker.append(
+                *command_runs.prefix_output_lines(run, runner.name, data, offset), None
+            )
 
-        return (await self._update(found, decide)).should_stop
+        return (await self._update_run(found, decide)).should_stop
 
     async def finish(self, runner: Runner, ref: str, claim: str, report: CommandResult) -> None:
         """Store how a command ended. Only the first result counts."""
-        found, share = await self._get_own(runner, ref, claim)
-        masker = await self._deferred.masker(found)
-        result = masker.result(command_runs.judge(found, share, report))
-        await self._update(
+        found, share = await self._get_claimed_run(runner, ref, claim)
+        masker = await self._deferred.build_masker(found)
+        result = masker.mask_result(command_runs.result_from_report(found, share, report))
+        await self._update_run(
             found, lambda run, now: command_runs.finish(masker.flush(run), runner.name, result, now)
         )
 
-    async def _refuse(
+    async def _fail_before_start(
         self, run: DeferredRun, runner: Runner, kind: ErrorKind, error: str
     ) -> Conflict:
-        """End a share that is taken but must not start, and return the error for its runner."""
-        result = Result(error_kind=kind, error=error, started=False)
+        """Record that a runner must not start the command it took, and return the error to send."""
+        result = WorkerResult(error_kind=kind, error=error, started=False)
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
-            if shares(run)[runner.name].confirmed:
+            if progress_by_runner(run)[runner.name].confirmed:
                 return run  # A delayed duplicate of a take that succeeded.
             return command_runs.finish(run, runner.name, result, now)
 
-        await self._update(run, decide)
-        return _unavailable(error)
+        await self._update_run(run, decide)
+        return _unavailable_error(error)
 
-    async def _update(
+    async def _update_run(
         self, run: DeferredRun, decide: Callable[[DeferredRun, Millis], DeferredRun]
     ) -> DeferredRun:
         return await self._deferred.update(run.attempt.execution_id, run.attempt.number, decide)
 
-    async def _get(self, runner: Runner, ref: str) -> DeferredRun:
-        parts = _RUN_ID.fullmatch(ref)
-        run = parts and await self._store.get_run(parts[1], int(parts[2]))
+    async def _get_run(self, runner: Runner, ref: str) -> DeferredRun:
+        run = await self._store.get_run(*_parse_run_id(ref))
         if not run or run.attempt.namespace != runner.namespace:
-            raise _unavailable(_UNKNOWN)
+            raise _unavailable_error(_UNKNOWN)
         return run
 
-    async def _get_own(self, runner: Runner, ref: str, claim: str) -> tuple[DeferredRun, Share]:
-        run = await self._get(runner, ref)
-        share = shares(run).get(runner.name)
+    async def _get_claimed_run(
+        self, runner: Runner, ref: str, claim: str
+    ) -> tuple[DeferredRun, RunnerProgress]:
+        run = await self._get_run(runner, ref)
+        share = progress_by_runner(run).get(runner.name)
         if share is None or share.claim != claim:
-            raise _unavailable(_UNKNOWN)
+            raise _unavailable_error(_UNKNOWN)
         return run, share
 
 
-def _unavailable(reason: str) -> Conflict:
+def _parse_run_id(ref: str) -> tuple[str, int]:
+    parts = _RUN_ID.fullmatch(ref)
+    if parts is None:
+        raise _unavailable_error(_UNKNOWN)
+    return parts[1], int(parts[2])
+
+
+def _unavailable_error(reason: str) -> Conflict:
     return Conflict(f"the run is unavailable: {reason}", code="run_unavailable")

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from tocsin.domain.access import ALL_NAMESPACES, Action
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.job import JobStatus
-from tocsin.domain.search import SearchHit, SearchTerm, parse_terms, rank, terms_for
+from tocsin.domain.search import SearchHit, SearchTerm, drop_kind_terms, parse_terms, rank
 from tocsin.domain.secrets import SIGNING
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import ScopedService
@@ -41,23 +41,23 @@ class SearchService(ScopedService):
         if not terms:
             return []
         if looks_like_uuid(terms[0].word):
-            return _within(await self._find_by_id(terms[0].word), namespaces)
-        others = _within(await self._list_settings(), namespaces)
+            return _filter_by_namespace(await self._find_by_id(terms[0].word), namespaces)
+        others = _filter_by_namespace(await self._list_config_resources(), namespaces)
         others += await self._list_incidents(terms, namespaces)
-        found = await self._match(terms, others, namespaces, limit)
+        found = await self._find_matches(terms, others, namespaces, limit)
         fuzzy = parse_terms(query, fuzzy=True)
-        if not found and any(term.typos for term in fuzzy):
-            found = await self._match(fuzzy, others, namespaces, limit)
+        if not found and any(term.typo_patterns for term in fuzzy):
+            found = await self._find_matches(fuzzy, others, namespaces, limit)
         return sorted(found, key=lambda hit: rank(hit, terms, self._scope.namespace))[:limit]
 
-    async def tags(self, kind: SubjectKind) -> Mapping[str, int]:
+    async def count_tags(self, kind: SubjectKind) -> Mapping[str, int]:
         """Count the namespace's visible jobs or monitors by tag."""
         scope = self._scope
         return await self._store.count_tags(
             scope.namespace, kind, any_tags=scope.any_tags, limit=MAX_TAGS
         )
 
-    async def _match(
+    async def _find_matches(
         self,
         terms: Sequence[SearchTerm],
         others: Sequence[SearchHit],
@@ -65,13 +65,15 @@ class SearchService(ScopedService):
         limit: int,
     ) -> list[SearchHit]:
         found = [
-            hit for hit in others if all(term.matches(hit) for term in terms_for(hit.kind, terms))
+            hit
+            for hit in others
+            if all(term.matches(hit) for term in drop_kind_terms(hit.kind, terms))
         ]
         for kind in SubjectKind:
             found += await self._store.search(
                 SearchQuery(
                     kind=kind,
-                    terms=terms_for(kind, terms),
+                    terms=drop_kind_terms(kind, terms),
                     namespaces=namespaces,
                     preferred=self._scope.namespace,
                     any_tags=self._scope.any_tags,
@@ -80,22 +82,22 @@ class SearchService(ScopedService):
             )
         return found
 
-    async def _find_by_id(self, wanted: str) -> list[SearchHit]:
-        execution = await self._store.get_execution(wanted)
-        job_id = wanted if execution is None else execution.job_id
+    async def _find_by_id(self, ref: str) -> list[SearchHit]:
+        execution = await self._store.get_execution(ref)
+        job_id = ref if execution is None else execution.job_id
         job = (await self._store.get_jobs([job_id])).get(job_id)
         if execution is not None and (
             self._scope.sees_all_jobs or (job and self._scope.grant.allows_tags(job.spec.tags))
         ):
             namespace, detail = execution.namespace, execution.job_name
-            return [SearchHit(kind="execution", namespace=namespace, name=wanted, detail=detail)]
+            return [SearchHit(kind="execution", namespace=namespace, name=ref, detail=detail)]
         if job is None or job.status is JobStatus.DELETED:
             return []
         hit = SearchHit(kind="job", namespace=job.namespace, name=job.name, tags=job.spec.tags)
         return [hit] if self._scope.grant.allows_tags(job.spec.tags) else []
 
-    async def _list_settings(self) -> list[SearchHit]:
-        """List the resources that are few enough to match in memory, without their contents."""
+    async def _list_config_resources(self) -> list[SearchHit]:
+        """List the resources, such as rules and keys, that are few enough to search in memory."""
         scope = self._scope
         if not scope.sees_all_jobs:
             return []
@@ -134,7 +136,7 @@ class SearchService(ScopedService):
     async def _list_incidents(
         self, terms: Sequence[SearchTerm], namespaces: Sequence[str] | None
     ) -> list[SearchHit]:
-        words = [term.word for term in terms_for("incident", terms)]
+        words = [term.word for term in drop_kind_terms("incident", terms)]
         number = None
         if len(words) == 1 and words[0].isascii() and words[0].isdecimal() and len(words[0]) < 10:
             number = int(words[0])
@@ -159,5 +161,7 @@ class SearchService(ScopedService):
         return found
 
 
-def _within(hits: Sequence[SearchHit], namespaces: Sequence[str] | None) -> list[SearchHit]:
+def _filter_by_namespace(
+    hits: Sequence[SearchHit], namespaces: Sequence[str] | None
+) -> list[SearchHit]:
     return [hit for hit in hits if namespaces is None or hit.namespace in namespaces]

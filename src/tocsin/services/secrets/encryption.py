@@ -15,14 +15,14 @@ _FORM = "v1"
 
 
 class DecryptionError(Exception):
-    """Decryption failed: the key is missing, the data is corrupt, or the bound name differs."""
+    """A value cannot be decrypted: the key is missing, or the data or its name has changed."""
 
 
 class Cipher:
-    """Encrypts with the first of its keys, decrypts with any.
+    """Encrypts with the first of its keys, and decrypts with any of them.
 
-    Each value is bound to a name, so values cannot be swapped. The format is ``v1.KEY.DATA``: the
-    key's fingerprint, then nonce and ciphertext in base64.
+    Each value is authenticated together with its name, so stored values cannot be swapped. The
+    format is ``v1.KEY.DATA``: the key's fingerprint, then nonce and ciphertext in base64.
     """
 
     def __init__(self, keys: Sequence[bytes]) -> None:
@@ -35,28 +35,28 @@ class Cipher:
         data = self._ciphers[self._first].encrypt(nonce, text.encode(), name.encode())
         return f"{_FORM}.{self._first}.{base64.b64encode(nonce + data).decode()}"
 
-    def decrypt(self, sealed: str, name: str) -> str:
+    def decrypt(self, encrypted: str, name: str) -> str:
         """Decrypt a value; raises ``DecryptionError`` if the key, data or ``name`` is wrong."""
-        form, _, rest = sealed.partition(".")
+        form, _, rest = encrypted.partition(".")
         fingerprint, _, text = rest.partition(".")
         cipher = self._ciphers.get(fingerprint)
         if form != _FORM or cipher is None:
             raise DecryptionError(
-                f"no master key with the fingerprint {fingerprint[:16]!r} is at hand"
+                f"no master key with the fingerprint {fingerprint[:16]!r} is configured"
             )
         try:
             data = base64.b64decode(text, validate=True)
-            opened = cipher.decrypt(data[:_NONCE_BYTES], data[_NONCE_BYTES:], name.encode())
-            return opened.decode()
+            decrypted = cipher.decrypt(data[:_NONCE_BYTES], data[_NONCE_BYTES:], name.encode())
+            return decrypted.decode()
         except (InvalidTag, ValueError, binascii.Error):
             raise DecryptionError("it was changed, or belongs to another name") from None
 
-    def is_current(self, sealed: str) -> bool:
+    def is_current(self, encrypted: str) -> bool:
         """Whether a value is encrypted with the current master key rather than an older one."""
-        return sealed.startswith(f"{_FORM}.{self._first}.")
+        return encrypted.startswith(f"{_FORM}.{self._first}.")
 
 
-def read_key(text: str) -> bytes:
+def parse_master_key(text: str) -> bytes:
     """Parse a 32-byte base64 or hex key; if invalid, raise a ``ValueError`` that omits the key."""
     word = text.strip()
     try:
@@ -72,7 +72,7 @@ def read_key(text: str) -> bytes:
     return key
 
 
-def read_keys(text: str) -> tuple[bytes, ...]:
+def parse_master_keys(text: str) -> tuple[bytes, ...]:
     """Parse master keys separated by commas or newlines, ignoring lines that start with ``#``."""
     words = [
         word
@@ -81,7 +81,7 @@ def read_keys(text: str) -> tuple[bytes, ...]:
         for word in line.split(",")
         if word.strip()
     ]
-    return tuple(map(read_key, words))
+    return tuple(map(parse_master_key, words))
 
 
 def new_key() -> str:

@@ -10,7 +10,7 @@ from typing import TypeAlias
 
 import structlog
 
-from tocsin.domain.secret_sources import SecretSource, SourceRule, allowed_paths, is_within
+from tocsin.domain.secret_sources import SecretSource, SourceRule, allowed_paths, is_under_roots
 from tocsin.domain.secrets import SecretUnavailable
 from tocsin.services.secrets.readers import SecretReader, SourceError, SourceOutage
 from tocsin.services.secrets.schemas import MAX_VALUE, MIN_VALUE
@@ -31,7 +31,7 @@ THREADS = 4
 
 @dataclass(slots=True, repr=False)
 class ExternalSecret:
-    """The state of one secret on this node."""
+    """The cached value and the last read error of one external secret on this node."""
 
     source: SecretSource
     value: str | None = None
@@ -43,7 +43,10 @@ class ExternalSecret:
 
 
 class ExternalSecrets:
-    """Rereads each secret every ``refresh`` seconds, keeping it for ``max_stale`` in an outage."""
+    """Caches the values of external secrets, and rereads them every ``refresh`` seconds.
+
+    While a source is unavailable, its last value is used for up to ``max_stale`` seconds.
+    """
 
     def __init__(
         self,
@@ -64,13 +67,13 @@ class ExternalSecrets:
         self._pools = {kind: ThreadPoolExecutor(THREADS, kind) for kind in self._readers}
 
     def track(self, sources: Mapping[SecretKey, SecretSource]) -> None:
-        """Replace the set of secrets. Those with an unchanged source keep their values."""
+        """Set which external secrets to refresh, keeping cached values whose source is the same."""
         for key in [key for key, one in self.secrets.items() if one.source != sources.get(key)]:
             del self.secrets[key]
             self._tasks.pop(key).cancel()
         for key in sources.keys() - self.secrets.keys():
             secret = self.secrets[key] = ExternalSecret(sources[key])
-            self._tasks[key] = asyncio.create_task(self._keep_current(key, secret))
+            self._tasks[key] = asyncio.create_task(self._reread_periodically(key, secret))
 
     async def ensure_loaded(self, key: SecretKey) -> None:
         """Raise ``SecretUnavailable`` if a secret is external and has no value."""
@@ -78,7 +81,9 @@ class ExternalSecrets:
         if secret is None:
             return
         if not secret.attempted.is_set():
-            await _wait(secret.attempted, secret.tracked_at + FIRST_READ_WAIT - time.monotonic())
+            await _wait_for_event(
+                secret.attempted, secret.tracked_at + FIRST_READ_WAIT - time.monotonic()
+            )
         if secret.value is None:
             secret.needed.set()
             reason = secret.error or "there is no response yet"
@@ -87,9 +92,9 @@ class ExternalSecrets:
             )
 
     async def read(self, namespace: str, source: SecretSource) -> str:
-        """Read a source on behalf of a namespace; raises ``SourceError``."""
+        """Read an external secret if the namespace may access it; raises ``SourceError``."""
         roots = allowed_paths(self.rules, namespace, source.kind)
-        if not is_within(source.path, roots):
+        if not is_under_roots(source.path, roots):
             allowed = f"only {', '.join(roots)}" if roots else f"no {source.kind} path"
             raise SourceError(f"TOCSIN_SECRET_SOURCES allows the namespace {namespace} {allowed}")
         reading = self._pools[source.kind].submit(self._readers[source.kind].read, source, roots)
@@ -102,28 +107,28 @@ class ExternalSecrets:
             raise SourceError(f"a value must have {MIN_VALUE} characters to {MAX_VALUE:,} bytes")
         return value
 
-    async def run(self) -> None:
+    async def renew_credentials(self) -> None:
         """Renew the readers' credentials until cancelled, then stop all reads."""
         try:
-            await asyncio.gather(*map(self._renew, self._readers))
+            await asyncio.gather(*map(self._keep_reader_logged_in, self._readers))
             await asyncio.Future()
         finally:
             self.track({})
 
-    async def _renew(self, kind: str) -> None:
+    async def _keep_reader_logged_in(self, kind: str) -> None:
         delay: float | None = 0
         failing = False
         while delay is not None:
             await asyncio.sleep(delay)
             try:
-                renewing = self._pools[kind].submit(self._readers[kind].renew)
+                renewing = self._pools[kind].submit(self._readers[kind].renew_login)
                 delay, failing = await asyncio.wrap_future(renewing), False
             except SourceError as error:
                 if not failing:
                     log.warning("secrets.login_failed", source=kind, error=str(error))
                 delay, failing = RENEW_RETRY, True
 
-    async def _keep_current(self, key: SecretKey, secret: ExternalSecret) -> None:
+    async def _reread_periodically(self, key: SecretKey, secret: ExternalSecret) -> None:
         namespace, name = key
         expires_at, backoff = 0.0, MIN_READ_INTERVAL
         while True:
@@ -150,10 +155,10 @@ class ExternalSecrets:
                 return
             secret.needed.clear()
             await asyncio.sleep(MIN_READ_INTERVAL)
-            await _wait(secret.needed, delay - MIN_READ_INTERVAL)
+            await _wait_for_event(secret.needed, delay - MIN_READ_INTERVAL)
 
 
-async def _wait(event: asyncio.Event, timeout: float) -> None:
+async def _wait_for_event(event: asyncio.Event, timeout: float) -> None:
     with suppress(TimeoutError):
         async with asyncio.timeout(timeout):
             await event.wait()

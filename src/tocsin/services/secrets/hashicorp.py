@@ -1,4 +1,4 @@
-"""The reader of HashiCorp Vault's KV v2 secrets. It needs the extra ``vault``."""
+"""Read secrets from HashiCorp Vault's KV v2 engine. Requires the ``tocsin[vault]`` extra."""
 
 import json
 import threading
@@ -32,7 +32,7 @@ SERVICE_ACCOUNT_FILE = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 
 
 class VaultReader(SecretReader):
-    """Logs in by ``token``, ``approle`` or ``kubernetes``, and keeps the token valid."""
+    """Reads secrets from HashiCorp Vault, logging in by token, AppRole or Kubernetes."""
 
     def __init__(
         self,
@@ -62,9 +62,9 @@ class VaultReader(SecretReader):
 
     def read(self, source: SecretSource, _roots: Sequence[str]) -> str:
         """Return a field of the latest version; values other than strings are returned as JSON."""
-        with self._reporting_outages(one_path=True):
+        with self._detect_outage(one_path=True):
             try:
-                secret = self._get(source.path)["data"]
+                secret = self._get_with_login(source.path)["data"]
             except InvalidPath:
                 raise SourceError("Vault has no such secret, or it is deleted") from None
             except Forbidden:
@@ -76,10 +76,10 @@ class VaultReader(SecretReader):
             raise SourceError(f"the secret has no field {source.field}")
         return value if isinstance(value, str) else json.dumps(value)
 
-    def renew(self) -> float:
+    def renew_login(self) -> float:
         """Renew the token at half of its TTL, and log in again when it nears its maximum TTL."""
         if time.monotonic() >= self._renew_at:
-            with self._login_lock, self._reporting_outages():
+            with self._login_lock, self._detect_outage():
                 ttl = 0
                 if self._client.token:
                     with suppress(Forbidden, InvalidRequest):  # Expired, or not renewable.
@@ -90,14 +90,14 @@ class VaultReader(SecretReader):
                     self._login()
         return RENEW_CHECK_INTERVAL
 
-    def _get(self, path: str) -> Any:
+    def _get_with_login(self, path: str) -> Any:
         if token := self._client.token:
             try:
                 return self._client.adapter.get(f"/v1/{path}")
             except Forbidden:  # Vault returns 403 for both a bad token and a denied path.
                 if self._client.is_authenticated() and token == self._client.token:
                     raise
-        with self._login_lock, self._reporting_outages():
+        with self._login_lock, self._detect_outage():
             if token == self._client.token:
                 self._login()
         return self._client.adapter.get(f"/v1/{path}")
@@ -120,7 +120,7 @@ class VaultReader(SecretReader):
                 response = login(self._role, secret, mount_point=self._mount)
                 self._ttl = response["auth"]["lease_duration"]
         except (Forbidden, InvalidPath, InvalidRequest) as error:
-            reason = _reason(error).replace(secret or "***", "***")
+            reason = _error_reason(error).replace(secret or "***", "***")
             raise SourceOutage(f"Vault rejected the {self._method} login: {reason}") from None
         self._schedule_renewal(self._ttl)
 
@@ -128,8 +128,11 @@ class VaultReader(SecretReader):
         self._renew_at = time.monotonic() + ttl / 2 if ttl else inf
 
     @contextmanager
-    def _reporting_outages(self, *, one_path: bool = False) -> Iterator[None]:
-        """Convert failures to ``SourceOutage``, and pause unless they concern only ``one_path``."""
+    def _detect_outage(self, *, one_path: bool = False) -> Iterator[None]:
+        """Convert Vault errors to ``SourceOutage``, and briefly stop sending requests to Vault.
+
+        With ``one_path``, an error that may concern only one secret does not affect other reads.
+        """
         if time.monotonic() < self._paused_until:
             raise SourceOutage(self._outage)
         try:
@@ -137,9 +140,9 @@ class VaultReader(SecretReader):
         except SourceOutage as error:
             reason = str(error)
         except (VaultDown, RateLimitExceeded, OSError) as error:
-            reason, one_path = f"Vault is unavailable: {_reason(error)}", False
+            reason, one_path = f"Vault is unavailable: {_error_reason(error)}", False
         except VaultError as error:
-            reason = f"Vault returned an error: {_reason(error)}"
+            reason = f"Vault returned an error: {_error_reason(error)}"
         except (KeyError, TypeError, ValueError):
             reason = "the response from TOCSIN_VAULT_URL is not from Vault's API"
         else:
@@ -149,9 +152,11 @@ class VaultReader(SecretReader):
         raise SourceOutage(reason) from None
 
 
-def _reason(error: BaseException) -> str:
+def _error_reason(error: BaseException) -> str:
     """Return Vault's message, or the innermost cause of a network error, on one line."""
     if isinstance(error, VaultError):
         return " ".join(" ".join(error.errors or [type(error).__name__]).split())[:200]
     cause = error.__cause__ or error.__context__
-    return str(error)[:200] if cause is None or isinstance(cause, VaultError) else _reason(cause)
+    return (
+        str(error)[:200] if cause is None or isinstance(cause, VaultError) else _error_reason(cause)
+    )

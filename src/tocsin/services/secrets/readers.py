@@ -5,37 +5,37 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Protocol
 
-from tocsin.domain.secret_sources import SecretSource, is_within
+from tocsin.domain.secret_sources import SecretSource, is_under_roots
 from tocsin.services.secrets.schemas import MAX_VALUE
 
 
 class SourceError(Exception):
-    """A source has no usable value. The message never contains one."""
+    """An external secret cannot be read. The message never contains the secret's value."""
 
 
 class SourceOutage(SourceError):
-    """The source could not be queried, so its last value may still be valid."""
+    """An external secret store is unreachable; the value read earlier may still be valid."""
 
 
 class SecretReader(Protocol):
-    """Reads one kind of source. Methods block, run in threads, and raise ``SourceError``."""
+    """Reads external secrets of one kind. Methods block, and raise ``SourceError``."""
 
     def read(self, source: SecretSource, roots: Sequence[str], /) -> str:
-        """Return the value of a source whose path is within ``roots``."""
+        """Read an external secret, whose path must be below one of the ``roots`` paths."""
 
-    def renew(self) -> float | None:
+    def renew_login(self) -> float | None:
         """Keep the reader's credentials valid; return the seconds until the next call, if any."""
         return None
 
 
 class FileReader(SecretReader):
-    """Reads files such as Kubernetes and Docker secrets."""
+    """Reads secrets from files, such as those that Kubernetes and Docker mount."""
 
     def read(self, source: SecretSource, roots: Sequence[str]) -> str:
         """Return a file's text without its final line break."""
         # Kubernetes mounts each file as a link, and swaps the target to update it.
         path = Path(os.path.realpath(source.path))
-        if not is_within(str(path), map(os.path.realpath, roots)):
+        if not is_under_roots(str(path), map(os.path.realpath, roots)):
             raise SourceError("it links to a path that the namespace may not read")
         try:
             if not path.is_file():

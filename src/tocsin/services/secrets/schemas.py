@@ -1,8 +1,8 @@
 """Request schemas for secrets."""
 
-from typing import Annotated, Final
+from typing import Annotated
 
-from pydantic import Field, TypeAdapter, with_config
+from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.services.common.schemas import Duration
@@ -44,16 +44,3 @@ class RotationIn(TypedDict, total=False):
         Duration,
         Field(description="How long the previous key also signs; up to 30 days, by default 24 h."),
     ]
-
-
-SECRET: Final[TypeAdapter[SecretIn]] = TypeAdapter(SecretIn)
-
-ROTATION: Final[TypeAdapter[RotationIn]] = TypeAdapter(RotationIn)
-
-SECRET_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(SecretIn.__annotations__),
-}
-
-ROTATION_FIELDS: Final[dict[tuple[str, ...], tuple[str, ...]]] = {
-    (): tuple(RotationIn.__annotations__),
-}

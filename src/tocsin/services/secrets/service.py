@@ -15,17 +15,16 @@ from tocsin.domain.placeholder import is_secret_name
 from tocsin.domain.secret_sources import SecretSource
 from tocsin.domain.secrets import SIGNING, SIGNING_PREFIX, SecretUnavailable
 from tocsin.services.common.durations import require_duration
-from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.upgrades import require_upgraded
+from tocsin.services.common.scope import AuditedService
+from tocsin.services.common.upgrades import require_upgraded_nodes
 from tocsin.services.common.validation import validate_input
+from tocsin.services.common.versions import VersionCondition, require_version
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.readers import SourceError, SourceOutage
 from tocsin.services.secrets.schemas import (
     MAX_VALUE,
-    ROTATION,
-    ROTATION_FIELDS,
-    SECRET,
-    SECRET_FIELDS,
+    RotationIn,
+    SecretIn,
 )
 from tocsin.services.secrets.vault import Vault, encryption_context
 from tocsin.store.port import Store, StoredSecret
@@ -73,7 +72,7 @@ class SigningView:
     """Whether its value was shown, which happens once."""
 
 
-class SecretService(ScopedService):
+class SecretService(AuditedService):
     """Sets, lists and deletes secrets, and the signing keys of namespaces."""
 
     def __init__(
@@ -85,15 +84,13 @@ class SecretService(ScopedService):
         now: Callable[[], Millis],
         new_id: Callable[[], str],
     ) -> None:
-        self._store = store
-        self._new_id = new_id
+        super().__init__(store=store, now=now, new_id=new_id)
         self._vault = vault
         self._cipher = cipher
-        self._now = now
 
     async def list(self, namespace: str) -> Sequence[SecretView]:
         """List the metadata of a namespace's secrets, ordered by name."""
-        uses = await self._store.secret_uses(namespace)
+        uses = await self._store.count_secret_uses(namespace)
         return [
             self._build_view(stored, uses.get(stored.name, 0))
             for stored in await self._store.list_secrets()
@@ -101,44 +98,54 @@ class SecretService(ScopedService):
         ]
 
     async def set(
-        self, namespace: str, name: str, data: object, *, dry_run: bool = False
+        self,
+        namespace: str,
+        name: str,
+        data: object,
+        *,
+        dry_run: bool = False,
+        match: VersionCondition | None = None,
     ) -> tuple[SecretView, bool]:
         """Create or replace a secret (``SecretIn``); return its metadata and whether it is new.
 
         A replaced signing key stays in use for the ``overlap`` period. Raises ``InvalidInput`` for
-        invalid data, ``Conflict`` without a master key, and ``CapacityExceeded`` at the limit.
+        invalid data, ``Conflict`` without a master key or if ``match`` fails, and
+        ``CapacityExceeded`` at the limit.
         """
         _check_name(name)
-        given = validate_input(SECRET, data, SECRET_FIELDS)
-        lasting = _read_overlap(given.get("overlap"), 0)
-        if "source" in given:
-            if len(given) > 1:
-                raise InvalidInput.of("source", "excludes value and overlap", "conflict")
-            sealed = EXTERNAL + await self._check_source(namespace, given["source"])
-        elif "value" in given:
-            sealed = self._encrypt(namespace, name, _check_value(given["value"]))
+        fields = validate_input(SecretIn, data)
+        overlap = _read_overlap(fields.get("overlap"), 0)
+        if "source" in fields:
+            if len(fields) > 1:
+                raise InvalidInput.of(
+                    "source", "cannot be combined with value or overlap", "conflict"
+                )
+            sealed = EXTERNAL + await self._check_source(namespace, fields["source"])
+        elif "value" in fields:
+            sealed = self._encrypt(namespace, name, _check_value(fields["value"]))
         else:
             raise InvalidInput.of("value", "is required, unless there is a source", "required")
 
         async def change(stored: StoredSecret | None) -> StoredSecret:
+            require_version(match, name, None if stored is None else stored.version)
             if stored is None:
                 await self._require_capacity(namespace)
             elif stored.sealed == sealed:
                 return stored
-            return self._next_version(namespace, name, sealed, before=stored, overlap=lasting)
+            return self._next_version(namespace, name, sealed, before=stored, overlap=overlap)
 
         if dry_run:
             before = await self._find(namespace, name)
             after = await change(before)
         else:
-            before, after = await self._change(namespace, name, change, "secret.set")
+            before, after = await self._change_with_retry(namespace, name, change, "secret.set")
             with suppress(SecretUnavailable):  # The view reports it.
                 await self._vault.ensure_loaded(namespace, [name])
-        uses = await self._store.secret_uses(namespace)
+        uses = await self._store.count_secret_uses(namespace)
         return self._build_view(after, uses.get(name, 0)), before is None
 
     async def _check_source(self, namespace: str, text: str) -> str:
-        require_upgraded(await self._store.nodes(), "source", self._now())
+        require_upgraded_nodes(await self._store.nodes(), "source", self._now())
         try:
             with suppress(SourceOutage):  # An outage must not block a deployment.
                 await self._vault.external.read(namespace, SecretSource.parse(text))
@@ -157,7 +164,7 @@ class SecretService(ScopedService):
         if not is_secret_name(name) or await self._find(namespace, name) is None:
             raise _secret_not_found(name)
         if not force:
-            uses = (await self._store.secret_uses(namespace)).get(name, 0)
+            uses = (await self._store.count_secret_uses(namespace)).get(name, 0)
             if uses:
                 jobs = "1 job uses" if uses == 1 else f"{uses:,} jobs use"
                 raise Conflict(
@@ -176,12 +183,12 @@ class SecretService(ScopedService):
             raise _secret_not_found(name)
         await self._vault.refresh()
 
-    async def rekey(self) -> int:
+    async def reencrypt_all(self) -> int:
         """Re-encrypt secrets with the current master key, and return how many changed.
 
         Raises ``Conflict`` if there is no master key or, at the end, if any secret was unreadable.
         """
-        cipher = self._require_key()
+        cipher = self._require_cipher()
         await self._vault.refresh()
         done, lost = 0, []
         for stored in await self._store.list_secrets():
@@ -191,18 +198,18 @@ class SecretService(ScopedService):
                 stored.previous_sealed is None or cipher.is_current(stored.previous_sealed)
             ):
                 continue
-            opened = self._vault.get(stored.namespace, stored.name)
-            if opened is None or opened.version != stored.version:
+            decrypted = self._vault.get(stored.namespace, stored.name)
+            if decrypted is None or decrypted.version != stored.version:
                 lost.append(stored.name)
                 continue
             name = encryption_context(stored.namespace, stored.name)
             again = replace(
                 stored,
                 version=stored.version + 1,
-                sealed=cipher.encrypt(opened.value, name),
+                sealed=cipher.encrypt(decrypted.value, name),
                 previous_sealed=None
-                if opened.previous is None
-                else cipher.encrypt(opened.previous, name),
+                if decrypted.previous is None
+                else cipher.encrypt(decrypted.previous, name),
             )
             # Whoever changed it meanwhile has encrypted it with the new key.
             audit = [self._audit_entry("secret.rekey", stored.namespace, stored.name)]
@@ -218,23 +225,23 @@ class SecretService(ScopedService):
 
     # --- signing keys
 
-    async def ensure_signing(self, namespace: str) -> None:
+    async def ensure_signing_key(self, namespace: str) -> None:
         """Create a namespace's missing signing key, if there is a master key."""
         await self._vault.refresh()
         if self._cipher is None or self._vault.has(namespace, SIGNING):
             return
-        sealed = self._encrypt(namespace, SIGNING, new_signing_value())
-        fresh = self._next_version(namespace, SIGNING, sealed)
-        await self._store.put_secret(fresh, if_version=None)
+        sealed = self._encrypt(namespace, SIGNING, new_signing_key())
+        secret = self._next_version(namespace, SIGNING, sealed)
+        await self._store.put_secret(secret, if_version=None)
         await self._vault.refresh()
 
-    async def signing(self, namespace: str) -> SigningView:
+    async def get_signing_key(self, namespace: str) -> SigningView:
         """Return the signing key's metadata, creating the key if needed."""
         return _signing_view(await self._load_signing_key(namespace), self._now())
 
-    async def reveal_signing(self, namespace: str) -> tuple[SigningView, str]:
+    async def reveal_signing_key(self, namespace: str) -> tuple[SigningView, str]:
         """Reveal the signing key once; afterwards raises ``Conflict`` (``already_shown``)."""
-        self._require_key()
+        self._require_cipher()
         for _ in range(TRIES):
             stored = await self._load_signing_key(namespace)
             if stored.shown:
@@ -242,44 +249,44 @@ class SecretService(ScopedService):
                     "the signing key was already revealed; rotate it to get a new value",
                     code="already_shown",
                 )
-            opened = self._vault.get(namespace, SIGNING)
+            decrypted = self._vault.get(namespace, SIGNING)
             shown = replace(stored, shown=True, version=stored.version + 1)
-            if opened is None:
+            if decrypted is None:
                 raise _unreadable_error()
             audit = [self._audit_entry("signing.reveal", namespace, SIGNING)]
-            if opened.version == stored.version and await self._store.put_secret(
+            if decrypted.version == stored.version and await self._store.put_secret(
                 shown, if_version=stored.version, audit=audit
             ):
                 await self._vault.refresh()
-                return _signing_view(shown, self._now()), opened.value
+                return _signing_view(shown, self._now()), decrypted.value
             await self._vault.refresh()
         raise _contention_error(SIGNING)
 
-    async def rotate_signing(self, namespace: str, data: object) -> tuple[SigningView, str]:
+    async def rotate_signing_key(self, namespace: str, data: object) -> tuple[SigningView, str]:
         """Replace the signing key. Calls are signed with both keys for the ``overlap`` period."""
-        given = validate_input(ROTATION, data, ROTATION_FIELDS)
-        lasting = _read_overlap(given.get("overlap"), DEFAULT_OVERLAP)
-        value = new_signing_value()
+        fields = validate_input(RotationIn, data)
+        overlap = _read_overlap(fields.get("overlap"), DEFAULT_OVERLAP)
+        value = new_signing_key()
         sealed = self._encrypt(namespace, SIGNING, value)
 
         async def change(stored: StoredSecret | None) -> StoredSecret:
-            fresh = self._next_version(namespace, SIGNING, sealed, before=stored, overlap=lasting)
-            return replace(fresh, shown=True)
+            secret = self._next_version(namespace, SIGNING, sealed, before=stored, overlap=overlap)
+            return replace(secret, shown=True)
 
-        _, after = await self._change(namespace, SIGNING, change, "signing.rotate")
+        _, after = await self._change_with_retry(namespace, SIGNING, change, "signing.rotate")
         return _signing_view(after, self._now()), value
 
     async def _load_signing_key(self, namespace: str) -> StoredSecret:
-        self._require_key()
-        await self.ensure_signing(namespace)
+        self._require_cipher()
+        await self.ensure_signing_key(namespace)
         found = await self._find(namespace, SIGNING)
         if found is None:
             raise _contention_error(SIGNING)
         return found
 
-    # --- the rest
+    # --- helpers
 
-    async def _change(
+    async def _change_with_retry(
         self,
         namespace: str,
         name: str,
@@ -301,19 +308,16 @@ class SecretService(ScopedService):
     def _audit_entry(
         self, action: str, namespace: str, name: str, source: str | None = None
     ) -> AuditEntry:
-        """Build an audit entry without the secret's value."""
         shown = "" if name == SIGNING else name
-        return self._scope.audit_entry(
+        return self._new_audit_entry(
             action,
             AuditSubject(type=action.partition(".")[0], name=shown),
-            at=self._now(),
-            entry_id=self._new_id(),
             after=None if source is None else {"source": source},
             namespace=namespace,
         )
 
     def _encrypt(self, namespace: str, name: str, value: str) -> str:
-        return self._require_key().encrypt(value, encryption_context(namespace, name))
+        return self._require_cipher().encrypt(value, encryption_context(namespace, name))
 
     def _next_version(
         self,
@@ -344,14 +348,14 @@ class SecretService(ScopedService):
         return None
 
     async def _require_capacity(self, namespace: str) -> None:
-        held = sum(one.namespace == namespace for one in await self._store.list_secrets())
-        if held > MAX_SECRETS:
+        count = sum(one.namespace == namespace for one in await self._store.list_secrets())
+        if count > MAX_SECRETS:
             raise CapacityExceeded(
                 f"the namespace holds {MAX_SECRETS:,} secrets, which is the limit; delete one",
                 limit="secrets",
             )
 
-    def _require_key(self) -> Cipher:
+    def _require_cipher(self) -> Cipher:
         if self._cipher is None:
             raise Conflict(
                 "this server has no master key, so it cannot store secrets; set TOCSIN_SECRET_KEY "
@@ -367,19 +371,19 @@ class SecretService(ScopedService):
             version=stored.version,
             created_at=stored.created_at,
             updated_at=stored.updated_at,
-            previous_until=_overlap_end(stored, self._now()),
+            previous_until=_previous_value_expiry(stored, self._now()),
             used_by=used_by,
             source=stored.source,
             error=None if external is None else external.error,
         )
 
 
-def new_signing_value() -> str:
+def new_signing_key() -> str:
     """Generate a random signing key in the Standard Webhooks format."""
     return SIGNING_PREFIX + base64.b64encode(os.urandom(SIGNING_BYTES)).decode()
 
 
-def signing_key(value: str) -> bytes:
+def decode_signing_key(value: str) -> bytes:
     """Decode a ``whsec_`` signing key; if invalid, raise a ``ValueError`` that omits the key."""
     try:
         if not value.startswith(SIGNING_PREFIX):
@@ -388,7 +392,7 @@ def signing_key(value: str) -> bytes:
     except (ValueError, binascii.Error):
         key = b""
     if not 16 <= len(key) <= 256:
-        raise ValueError("is not a signing key: whsec_ and 16 to 256 bytes in base64")
+        raise ValueError("must be a signing key: whsec_ and 16 to 256 bytes in base64")
     return key
 
 
@@ -397,12 +401,12 @@ def _signing_view(stored: StoredSecret, now: Millis) -> SigningView:
         version=stored.version,
         created_at=stored.created_at,
         updated_at=stored.updated_at,
-        previous_until=_overlap_end(stored, now),
+        previous_until=_previous_value_expiry(stored, now),
         shown=stored.shown,
     )
 
 
-def _overlap_end(stored: StoredSecret, now: Millis) -> Millis | None:
+def _previous_value_expiry(stored: StoredSecret, now: Millis) -> Millis | None:
     until = stored.previous_until
     return until if until is not None and until > now else None
 
@@ -418,12 +422,12 @@ def _check_value(value: str) -> str:
     try:
         size = len(value.encode())
     except UnicodeEncodeError:
-        raise InvalidInput.of("value", "holds half of a surrogate pair", "invalid") from None
+        raise InvalidInput.of("value", "contains an unpaired surrogate", "invalid") from None
     if size > MAX_VALUE:
-        raise InvalidInput.of("value", f"is larger than {MAX_VALUE:,} bytes", "too_long")
+        raise InvalidInput.of("value", f"must be at most {MAX_VALUE:,} bytes", "too_long")
     if value.startswith(SIGNING_PREFIX):
         try:
-            signing_key(value)
+            decode_signing_key(value)
         except ValueError as error:
             raise InvalidInput.of("value", str(error), "invalid") from None
     return value
@@ -439,8 +443,8 @@ def _secret_not_found(name: str) -> NotFound:
 
 def _unreadable_error() -> Conflict:
     return Conflict(
-        "it cannot be decrypted with the master keys at hand; add the key that it was encrypted "
-        "with to TOCSIN_SECRET_KEY",
+        "it cannot be decrypted with the configured master keys; add the key that it was "
+        "encrypted with to TOCSIN_SECRET_KEY",
         code="secret_unreadable",
     )
 

@@ -13,6 +13,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.secret_sources import SecretSource
 from tocsin.domain.secrets import SIGNING_FIELD, SIGNING_PREFIX
 from tocsin.domain.targets.base import Target
+from tocsin.services.common.validation import add_problem
 from tocsin.services.secrets.encryption import Cipher, DecryptionError
 from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.store.port import Store, StoredSecret
@@ -34,14 +35,14 @@ class DecryptedSecret:
 
 
 def encryption_context(namespace: str, name: str) -> str:
-    """Return a secret's associated data for encryption."""
+    """Return the associated data that binds a secret's ciphertext to its namespace and name."""
     return f"{namespace}\0{name}"
 
 
 class Vault:
-    """Caches decrypted secrets; ``run`` picks up changes from other nodes.
+    """Caches the decrypted secrets of all namespaces.
 
-    Without a master key (``cipher``) it has only external secrets.
+    Without a master key (``cipher``), only external secrets are available.
     """
 
     def __init__(
@@ -53,11 +54,11 @@ class Vault:
         external: ExternalSecrets | None = None,
     ) -> None:
         self.external = external or ExternalSecrets()
-        self.external.on_change = self._count_change
+        self.external.on_change = self._mark_changed
         self._store = store
         self._cipher = cipher
         self._now = now
-        self._mark: str | None = None
+        self._fingerprint: str | None = None
         self._seen: int | None = None
         self._decrypted: dict[tuple[str, str], DecryptedSecret] = {}
         self._unreadable: frozenset[tuple[str, str]] = frozenset()
@@ -66,7 +67,7 @@ class Vault:
         """Incremented on each reload, to invalidate derived caches."""
 
     @property
-    def usable(self) -> bool:
+    def has_master_key(self) -> bool:
         """Whether there is a master key."""
         return self._cipher is not None
 
@@ -80,32 +81,32 @@ class Vault:
         )
 
     def has(self, namespace: str, name: str) -> bool:
-        """Whether there is such a secret, readable or not."""
+        """Whether a secret exists, even if it cannot be decrypted or read."""
         key = (namespace, name)
         return key in self._decrypted or key in self._unreadable or key in self.external.secrets
 
     async def ensure_loaded(self, namespace: str, names: Iterable[str]) -> None:
-        """Raise ``SecretUnavailable`` unless the external secrets among these have values."""
+        """Raise ``SecretUnavailable`` if one of the named secrets is external and has no value."""
         for name in names:
             await self.external.ensure_loaded((namespace, name))
 
-    def valid_values(self, namespace: str, name: str) -> tuple[str, ...]:
+    def unexpired_values(self, namespace: str, name: str) -> tuple[str, ...]:
         """Return a secret's value, plus the previous value if still valid after a rotation."""
-        opened = self.get(namespace, name)
-        if opened is None:
+        decrypted = self.get(namespace, name)
+        if decrypted is None:
             return ()
-        if opened.previous is not None and self._now() < opened.previous_until:
-            return (opened.value, opened.previous)
-        return (opened.value,)
+        if decrypted.previous is not None and self._now() < decrypted.previous_until:
+            return (decrypted.value, decrypted.previous)
+        return (decrypted.value,)
 
-    async def require(self, namespace: str, target: Target | Credential) -> None:
+    async def require_secrets(self, namespace: str, target: Target | Credential) -> None:
         """Raise ``InvalidInput`` if a target uses an unknown secret."""
         uses = list(target.secret_refs())
         if not uses:
             return
         if not all(self.has(namespace, name) for _, name in uses):
             await self.refresh()  # It may have been made on another node a moment ago.
-        problems = []
+        problems: list[FieldProblem] = []
         for field, name in uses:
             if not self.has(namespace, name):
                 message, code = self._unknown_secret_message(name), "unknown_secret"
@@ -114,12 +115,12 @@ class Vault:
                 code = "not_a_signing_key"
             else:
                 continue
-            problems.append(FieldProblem(field=field, message=message, code=code))
+            add_problem(problems, field, message, code)
         if problems:
             raise InvalidInput(problems)
 
     def _unknown_secret_message(self, name: str) -> str:
-        if self.usable or self.external.rules:
+        if self.has_master_key or self.external.rules:
             return (
                 f"uses the secret {name}, which does not exist; "
                 f"create it with `tocsin secrets set {name}`"
@@ -130,17 +131,17 @@ class Vault:
         )
 
     def _can_sign(self, namespace: str, name: str) -> bool:
-        opened = self.get(namespace, name)
-        return opened is None or opened.value.startswith(SIGNING_PREFIX)
+        decrypted = self.get(namespace, name)
+        return decrypted is None or decrypted.value.startswith(SIGNING_PREFIX)
 
     async def refresh(self) -> None:
         """Reload the secrets if they changed; raises ``StoreError`` if the store fails."""
         if self._cipher is None and not self.external.rules:
             return
         mark = await self._store.secrets_fingerprint()
-        if mark == self._mark:
+        if mark == self._fingerprint:
             return
-        opened: dict[tuple[str, str], DecryptedSecret] = {}
+        decrypted: dict[tuple[str, str], DecryptedSecret] = {}
         unreadable = set()
         sources = {}
         for stored in await self._store.list_secrets():
@@ -152,35 +153,35 @@ class Vault:
             if self._cipher is None:
                 continue
             try:
-                opened[key] = self._decrypt(self._cipher, stored)
+                decrypted[key] = self._decrypt(self._cipher, stored)
             except DecryptionError as error:
                 unreadable.add(key)
                 if key not in self._unreadable:
-                    log.error(  # noqa: TRY400  # said, not a bug
+                    log.error(  # noqa: TRY400  # a traceback would not help
                         "secret.unreadable",
                         namespace=stored.namespace,
                         name=stored.name,
                         error=str(error),
                         remedy="give the key that it was encrypted with in TOCSIN_SECRET_KEY, too",
                     )
-        self._decrypted, self._unreadable = opened, frozenset(unreadable)
+        self._decrypted, self._unreadable = decrypted, frozenset(unreadable)
         self.external.track(sources)
-        self._mark = mark
-        self._count_change()
+        self._fingerprint = mark
+        self._mark_changed()
 
-    def _count_change(self) -> None:
+    def _mark_changed(self) -> None:
         self.changes += 1
 
-    async def run(
+    async def keep_refreshed(
         self, until: Callable[[Callable[[PendingWork, Millis], bool]], Awaitable[None]]
     ) -> None:
         """Reload the secrets whenever they change, retrying after store errors.
 
         ``until`` blocks until the predicate passed to it is true.
         """
-        await asyncio.gather(self._follow_store(until), self.external.run())
+        await asyncio.gather(self._refresh_on_change(until), self.external.renew_credentials())
 
-    async def _follow_store(
+    async def _refresh_on_change(
         self, until: Callable[[Callable[[PendingWork, Millis], bool]], Awaitable[None]]
     ) -> None:
         while True:

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from typing import Literal, TypeAlias
 
 from tocsin.domain.instant import Millis
@@ -34,8 +34,11 @@ class NodeLoad:
     waiting_results: int | None = None
 
 
+_LOAD_FIELDS = [one.name for one in fields(NodeLoad)]
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Member:
+class NodeStatus:
     """A node with its lease and load status."""
 
     node: Node
@@ -60,14 +63,14 @@ class Member:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Cluster:
+class ClusterStatus:
     """A snapshot of the cluster's nodes, load and replication status."""
 
     now: Millis
     this_name: str
     this_incarnation: str
     """The responding node's incarnation; empty without a lease."""
-    members: Sequence[Member]
+    members: Sequence[NodeStatus]
     held: int
     """Nodes whose lease is held."""
     load: NodeLoad
@@ -80,7 +83,7 @@ class Cluster:
     replication: ReplicationOverview | None = None
 
     @property
-    def lapsed(self) -> int:
+    def expired_leases(self) -> int:
         """The number of nodes whose lease has expired but has not been revoked yet."""
         return len(self.members) - self.held
 
@@ -107,21 +110,22 @@ class ClusterService:
         self._database = database
         self._schema_revision = schema_revision
 
-    async def snapshot(self) -> Cluster:
+    async def snapshot(self) -> ClusterStatus:
         """Return the status of all registered nodes, ordered by name and start time."""
         nodes = await self._store.nodes()
         now, this = self._now(), self._incarnation()
-        members = [_build_member(node, now=now, this=this) for node in nodes]
+        members = [_build_node_status(node, now=now, this=this) for node in nodes]
         alive = [member for member in members if member.held]
+        total = {name: sum(getattr(one.load, name) or 0 for one in alive) for name in _LOAD_FIELDS}
         seen = None if self.membership is None else self.membership.overview()
         leading = [one for one in nodes if seen is not None and one.name == seen.leader]
-        return Cluster(
+        return ClusterStatus(
             now=now,
             this_name=self._node_name,
             this_incarnation=this,
             members=members,
             held=len(alive),
-            load=_sum_loads([member.load for member in alive]),
+            load=NodeLoad(**total),
             database=self._database,
             schema_revision=self._schema_revision,
             coordination="database" if seen is None else "replication",
@@ -129,7 +133,7 @@ class ClusterService:
             replication=seen,
         )
 
-    async def count(self) -> int:
+    async def count_live_nodes(self) -> int:
         """Count the nodes that have a valid lease."""
         nodes = await self._store.nodes()
         now = self._now()
@@ -137,34 +141,24 @@ class ClusterService:
 
 
 def _holds_lease(node: Node, now: Millis) -> bool:
-    # Must match the comparison in `revoke_lapsed`.
+    # Must match the comparison in `revoke_expired_leases`.
     return node.lease_until >= now
 
 
-def _build_member(node: Node, *, now: Millis, this: str) -> Member:
+def _build_node_status(node: Node, *, now: Millis, this: str) -> NodeStatus:
     held = _holds_lease(node, now)
-    return Member(
+    return NodeStatus(
         node=node,
         held=held,
         remaining=node.lease_until - now,
         uptime=max(0, (now if held else node.heartbeat_at) - node.started_at),
-        load=_parse_load(node.load),
+        load=NodeLoad(**{name: _read_count(node.load, name) for name in _LOAD_FIELDS}),
         clock_offset=_read_float(node.load, "clock_offset_ms"),
         round_trip=_read_float(node.load, "round_trip_ms"),
         set_back=_read_float(node.load, "clock_set_back_ms"),
         capabilities=node.capabilities or frozenset(),
         zone_rules=_read_text(node.load, "zone_rules"),
         this=node.incarnation == this,
-    )
-
-
-def _parse_load(reported: Json) -> NodeLoad:
-    return NodeLoad(
-        held=_read_count(reported, "held"),
-        max_held=_read_count(reported, "max_held"),
-        in_flight=_read_count(reported, "in_flight"),
-        max_in_flight=_read_count(reported, "max_in_flight"),
-        waiting_results=_read_count(reported, "waiting_results"),
     )
 
 
@@ -181,7 +175,7 @@ def _read_float(reported: Json, name: str) -> float | None:
 
 
 def _read_text(reported: Json, name: str) -> str | None:
-    value = reported.get(name) if isinstance(reported, dict) else None
+    value = _read_field(reported, name)
     return value[:100] if isinstance(value, str) else None
 
 
@@ -189,13 +183,3 @@ def _read_field(reported: Json, name: str) -> Json:
     """Return a field of a node's load report; ``None`` if it is missing or a boolean."""
     value = reported.get(name) if isinstance(reported, dict) else None
     return None if isinstance(value, bool) else value
-
-
-def _sum_loads(loads: Sequence[NodeLoad]) -> NodeLoad:
-    return NodeLoad(
-        held=sum(load.held or 0 for load in loads),
-        max_held=sum(load.max_held or 0 for load in loads),
-        in_flight=sum(load.in_flight or 0 for load in loads),
-        max_in_flight=sum(load.max_in_flight or 0 for load in loads),
-        waiting_results=sum(load.waiting_results or 0 for load in loads),
-    )

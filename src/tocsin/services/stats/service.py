@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from tocsin.domain.counters import floor_to_minute, lateness
-from tocsin.domain.execution import State
+from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import ExecutionQuery, Stats, StorageLimits, StorageUsage, Store
@@ -101,7 +101,7 @@ class StatsService(ScopedService):
             since=since, now=now, next_fires=next_fires, namespace=self._scope.namespace
         )
         start = floor_to_minute(now - HEALTH_WINDOW)
-        recent = [tally for minute, tally in stats.minutes if minute >= start]
+        recent = [counters for minute, counters in stats.minutes if minute >= start]
         rate = self._failure_rate(
             sum(one.succeeded for one in recent), sum(one.failed for one in recent)
         )
@@ -113,7 +113,7 @@ class StatsService(ScopedService):
         if self._health is not None and 0 <= now - self._health[0] < _HEALTH_KEPT:
             return self._health[1]
         stats = await self._store.stats(since=now - HEALTH_WINDOW, now=now, next_fires=0)
-        health = self._failure_rate(stats.tally.succeeded, stats.tally.failed)
+        health = self._failure_rate(stats.totals.succeeded, stats.totals.failed)
         self._health = (now, health)
         return health
 
@@ -128,15 +128,15 @@ class StatsService(ScopedService):
 
     async def usage(self) -> StorageUsage:
         """Return the current storage usage, for comparison with the configured limits."""
-        return await self._store.usage()
+        return await self._store.storage_usage()
 
-    async def current(self) -> tuple[Stats, StorageUsage]:
+    async def read_for_metrics(self) -> tuple[Stats, StorageUsage]:
         """Return the current job statistics and storage usage, for export as metrics."""
         now = self._now()
         stats = await self._store.stats(since=now, now=now, next_fires=0)
-        return stats, await self._store.usage()
+        return stats, await self._store.storage_usage()
 
-    async def of_job(self, job_id: str, window: Millis) -> JobStats:
+    async def job_stats(self, job_id: str, window: Millis) -> JobStats:
         """Compute a job's statistics from its newest executions."""
         now = self._now()
         since = max(0, now - window)
@@ -165,9 +165,7 @@ class StatsService(ScopedService):
                 if delay is not None:
                     late.append(delay)
                 if execution.state.final and execution.attempts:
-                    last = execution.attempts[-1]
-                    started = execution.attempts[0].started_at
-                    durations.append(last.started_at + last.duration_ms - started)
+                    durations.append(execution_duration(execution))
             seen += len(page.items)
             cursor = page.next
             if cursor is None or seen >= SAMPLE:
@@ -202,3 +200,9 @@ def percentiles(values: Sequence[float]) -> Percentiles:
         max=ordered[-1],
         mean=sum(ordered) / len(ordered),
     )
+
+
+def execution_duration(execution: Execution) -> float:
+    """Return the milliseconds from the start of the first attempt to the end of the last."""
+    first, last = execution.attempts[0], execution.attempts[-1]
+    return last.started_at + last.duration_ms - first.started_at

@@ -15,7 +15,7 @@ PROBE_TIMEOUT = 1.8
 
 
 class StoreProbe:
-    """Checks the store on demand, one check at a time."""
+    """Checks whether the store is writable. Concurrent callers share one check."""
 
     def __init__(self, store: Store, *, monotonic: Callable[[], float] = time.monotonic) -> None:
         self._store = store
@@ -23,22 +23,20 @@ class StoreProbe:
         self._probe_task: asyncio.Task[str] | None = None
         self._last: tuple[float, str] | None = None
 
-    async def problem(self) -> str:
+    async def check_writable(self) -> str:
         """Return why the store is not writable, or an empty string if it is."""
         last = self._last
         if last is not None and self._monotonic() - last[0] < CACHE_TTL:
             return last[1]
         if self._probe_task is None:
-            self._probe_task = asyncio.create_task(self._probe())
+            self._probe_task = asyncio.create_task(self._ping_store())
         # Cancelling one caller must not cancel the shared check.
         done, _ = await asyncio.wait({self._probe_task}, timeout=PROBE_TIMEOUT)
         if not done:
-            return (
-                f"the store has not responded for {PROBE_TIMEOUT:g} s: it is busy, or out of reach"
-            )
+            return f"the store has not responded for {PROBE_TIMEOUT:g} s: it is busy or unreachable"
         return done.pop().result()
 
-    async def _probe(self) -> str:
+    async def _ping_store(self) -> str:
         try:
             await self._store.ping()
             found = ""

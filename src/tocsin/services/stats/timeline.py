@@ -15,7 +15,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.schedule.zones import zone_names
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.stats.lanes import SLICE, Lanes, TimeAxis, read_lanes
+from tocsin.services.stats.timeline_rows import SLICE, TimeAxis, TimelineRows, read_timeline_rows
 from tocsin.store.port import ExecutionQuery, JobQuery, ScheduledJobList, Store
 
 MAX_JOBS = 10_000
@@ -34,7 +34,7 @@ _SCOPES = 100
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Fire:
+class ListedFire:
     """A job and one of its upcoming fire times."""
 
     job: Job
@@ -42,7 +42,7 @@ class Fire:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class PastCounts:
+class RunCounts:
     """Counts of finished executions per time step of the timeline."""
 
     steps: dict[Millis, ExecutionCounters]
@@ -62,7 +62,7 @@ class Timeline:
     """By the start of the step; steps without anything are left out."""
     ahead: Sequence[tuple[Millis, int]]
     """Future fires per non-empty step."""
-    fires: Sequence[Fire]
+    fires: Sequence[ListedFire]
     """Each job's first fire per step, up to ``MAX_LISTED_FIRES``."""
     complete_since: Millis
     complete_until: Millis
@@ -75,15 +75,18 @@ class TimelineService(ScopedService):
         self._store = store
         self._now = now
         # Keyed by scope, and shared by all scoped copies.
-        self._surveys: dict[object, tuple[Millis, ScheduledJobList]] = {}
+        self._cached_jobs: dict[object, tuple[Millis, ScheduledJobList]] = {}
         self._reading = asyncio.Lock()
 
-    async def survey(self, text: str | None = None) -> ScheduledJobList:
-        """Return the jobs for the timeline, except those in unknown time zones; cached for 2 s."""
+    async def scheduled_jobs(self, text: str | None = None) -> ScheduledJobList:
+        """Return the visible jobs with their next fire times, cached for two seconds.
+
+        Jobs in a time zone that this node does not know are left out.
+        """
         scope = self._scope
         cache_key = (scope.namespace, scope.any_tags, text)
         async with self._reading:
-            made, found = self._surveys.get(cache_key, (None, None))
+            made, found = self._cached_jobs.get(cache_key, (None, None))
             now = self._now()
             if made is not None and found is not None and 0 <= now - made < _CACHE_TTL:
                 return found
@@ -99,9 +102,9 @@ class TimelineService(ScopedService):
             zones = zone_names()
             known = [one for one in found.jobs if one[0].spec.schedule.timezone in zones]
             found = replace(found, jobs=known)
-            if len(self._surveys) >= _SCOPES:
-                self._surveys.clear()
-            self._surveys[cache_key] = (now, found)
+            if len(self._cached_jobs) >= _SCOPES:
+                self._cached_jobs.clear()
+            self._cached_jobs[cache_key] = (now, found)
             return found
 
     async def timeline(self, since: Millis, until: Millis, step: Millis) -> Timeline:
@@ -111,17 +114,17 @@ class TimelineService(ScopedService):
         tags, they are grouped by fire time instead.
         """
         now = self._now()
-        past = PastCounts(steps={}, complete_since=since)
+        past = RunCounts(steps={}, complete_since=since)
         if since < now:
-            look = self._count_past if self._scope.sees_all_jobs else self._count_past_by_tags
-            past = await look(since, until, step)
+            count_past = self._count_runs if self._scope.sees_all_jobs else self._count_runs_by_tags
+            past = await count_past(since, until, step)
         ahead: Mapping[Millis, int] = {}
-        fires: Sequence[Fire] = []
+        fires: Sequence[ListedFire] = []
         reach = until
         if until > now:
-            survey = await self.survey()
-            timed = [(job, fire_at) for job, fire_at in survey.jobs if fire_at is not None]
-            if len(timed) == len(survey.jobs) < survey.total:
+            scheduled = await self.scheduled_jobs()
+            timed = [(job, fire_at) for job, fire_at in scheduled.jobs if fire_at is not None]
+            if len(timed) == len(scheduled.jobs) < scheduled.total:
                 # Jobs that were not read may fire after the last timer.
                 reach = min(until, timed[-1][1]) if timed else now
             jobs, first = [job for job, _ in timed], max(since, now + 1)
@@ -141,25 +144,25 @@ class TimelineService(ScopedService):
             complete_until=reach,
         )
 
-    async def lanes(
+    async def job_rows(
         self, since: Millis, until: Millis, step: Millis, *, text: str | None, limit: int
-    ) -> Lanes:
+    ) -> TimelineRows:
         """Return the past and future fires of each job that matches the search ``text``."""
         axis = TimeAxis(since=since, until=until, now=self._now(), step=step)
-        return await read_lanes(self._store, await self.survey(text), axis, limit)
+        return await read_timeline_rows(self._store, await self.scheduled_jobs(text), axis, limit)
 
-    async def _count_past(self, since: Millis, until: Millis, step: Millis) -> PastCounts:
+    async def _count_runs(self, since: Millis, until: Millis, step: Millis) -> RunCounts:
         steps: dict[Millis, ExecutionCounters] = {}
         stats = await self._store.stats(
             since=since, now=self._now(), next_fires=0, namespace=self._scope.namespace
         )
-        for minute, tally in stats.minutes:
+        for minute, counters in stats.minutes:
             if minute < until:
                 start = since + max(0, minute - since) // step * step
-                steps.setdefault(start, ExecutionCounters()).merge(tally)
-        return PastCounts(steps=steps, complete_since=since)
+                steps.setdefault(start, ExecutionCounters()).merge(counters)
+        return RunCounts(steps=steps, complete_since=since)
 
-    async def _count_past_by_tags(self, since: Millis, until: Millis, step: Millis) -> PastCounts:
+    async def _count_runs_by_tags(self, since: Millis, until: Millis, step: Millis) -> RunCounts:
         steps: dict[Millis, ExecutionCounters] = {}
         query = ExecutionQuery(
             namespace=self._scope.namespace,
@@ -182,8 +185,12 @@ class TimelineService(ScopedService):
                 break
             query = replace(query, cursor=page.next)
         # Drop steps that have only unfinished executions.
-        return PastCounts(
-            steps={start: tally for start, tally in steps.items() if tally != ExecutionCounters()},
+        return RunCounts(
+            steps={
+                start: counters
+                for start, counters in steps.items()
+                if counters != ExecutionCounters()
+            },
             complete_since=reach,
         )
 
@@ -191,7 +198,6 @@ class TimelineService(ScopedService):
 async def _count_fires(
     jobs: Sequence[Job], since: Millis, until: Millis, origin: Millis, step: Millis
 ) -> dict[Millis, int]:
-    """Count the jobs' fires in each step."""
     first = origin + (since - origin) // step * step
     starts = range(first, until, step)
     if since >= until:
@@ -210,8 +216,8 @@ async def _count_fires(
 
 async def _list_fires(
     jobs: Sequence[Job], since: Millis, until: Millis, origin: Millis, step: Millis
-) -> Sequence[Fire]:
-    """List each job's first fire per step, in order, up to ``MAX_LISTED_FIRES``."""
+) -> Sequence[ListedFire]:
+    """List each job's first fire time in each timeline interval, up to ``MAX_LISTED_FIRES``."""
     queue: list[tuple[Millis, int, Job]] = []
     for number, job in enumerate(jobs):
         fire_time = job.spec.schedule.next_after(since - 1)
@@ -220,10 +226,10 @@ async def _list_fires(
         if number % SLICE == 0:
             await asyncio.sleep(0)
     heapify(queue)
-    fires: list[Fire] = []
+    fires: list[ListedFire] = []
     while queue and len(fires) < MAX_LISTED_FIRES:
         fire_time, number, job = queue[0]
-        fires.append(Fire(job=job, fire_time=fire_time))
+        fires.append(ListedFire(job=job, fire_time=fire_time))
         end = origin + ((fire_time - origin) // step + 1) * step
         following = job.spec.schedule.next_after(end - 1)
         if following is None or following >= until:

@@ -16,7 +16,11 @@ import signal
 import time
 from contextlib import suppress
 
-from tocsin.standalone.exec.destinations import LogFile, can_relay, is_stdout_piped_to_command
+from tocsin.standalone.exec.destinations import (
+    LogFile,
+    can_relay_output,
+    is_stdout_piped_to_command,
+)
 from tocsin.standalone.exec.messages import print_warning
 
 TYPE_CHECKING = False
@@ -24,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 MAX_OUTPUT = 100_000
-"""Bytes of output that are kept for the report: the last ones."""
+"""How many bytes from the end of the output are kept for the report."""
 
 READ_SIZE = 65_536
 """Bytes that are read at once."""
@@ -33,7 +37,7 @@ WRITE_SIZE = 4_096
 """Bytes that a writable pipe accepts without blocking."""
 
 SIGNAL_GRACE = 2.0
-"""Seconds left for the last report after a signal: its sender may soon kill this process."""
+"""Seconds that the last report may take after a signal, whose sender may follow up with KILL."""
 
 NOT_FOUND = 127
 NOT_EXECUTABLE = 126
@@ -47,26 +51,26 @@ TERMINATING_SIGNALS = {signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGT
 TTY_SIGNALS = {signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGWINCH}
 """Signals that a terminal sends to its whole foreground process group."""
 
-_KERNEL = 0x80
+_SI_KERNEL = 0x80
 """The origin of a signal that no process sent (``SI_KERNEL``)."""
 
 
 class ChildProcess:
     """The wrapped command's process."""
 
-    def __init__(self, command: Sequence[str], *, keep: bool) -> None:
+    def __init__(self, command: Sequence[str], *, capture: bool) -> None:
         self._command = command
-        self._keep = keep
+        self._capture = capture
         self._streams: list[_OutputRelay] = []
         self._output = bytearray()
         self._closed = _reopen_closed_stdio()
         self._errors = bytearray()
         """The part of the output that came from standard error."""
         self._log = LogFile()
-        self._woken, self._waker = os.pipe()
-        os.set_blocking(self._waker, False)
+        self._wake_reader, self._wake_writer = os.pipe()
+        os.set_blocking(self._wake_writer, False)
         self._pid = 0
-        self._mask: set[int] = set()
+        self._signal_mask: set[int] = set()
         self._began = 0.0
         self.started_at = 0
         self.ended_at = 0
@@ -87,10 +91,10 @@ class ChildProcess:
             # Ignoring SIGCHLD would discard the exit status.
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         # Block signals before spawning; a thread then receives and forwards them.
-        self._mask = set(signal.pthread_sigmask(signal.SIG_BLOCK, FORWARDED_SIGNALS))
+        self._signal_mask = set(signal.pthread_sigmask(signal.SIG_BLOCK, FORWARDED_SIGNALS))
         actions: list[tuple[int, ...]] = [(os.POSIX_SPAWN_CLOSE, stream) for stream in self._closed]
         ends = []
-        for stream, targets in _streams_to_capture(self._closed) if self._keep else ():
+        for stream, targets in _streams_to_capture(self._closed) if self._capture else ():
             source, end = os.pipe()
             ends.append(end)
             self._streams.append(_OutputRelay(source, stream))
@@ -100,7 +104,7 @@ class ChildProcess:
         try:
             self._pid = self._spawn_command(actions)
         except OSError as error:
-            self._fail(error)
+            self._record_spawn_error(error)
         finally:
             for end in ends:
                 os.close(end)
@@ -110,14 +114,14 @@ class ChildProcess:
 
     def wait(self, timeout: float | None = None) -> bool:
         """Relay output until exit or timeout; return whether the command exited."""
-        self.relay_until(lambda: self.ended, timeout)
+        self.relay_output_until(lambda: self.ended, timeout)
         if not self.ended:
             return False
         for stream in self._streams:
             self._capture_output(stream, stream.drain())
         return True
 
-    def relay_until(self, ready: Callable[[], bool], timeout: float | None) -> None:
+    def relay_output_until(self, ready: Callable[[], bool], timeout: float | None) -> None:
         """Relay output until ``ready()`` is true or the timeout expires."""
         never = float("inf")
         end = never if timeout is None else time.monotonic() + timeout
@@ -125,18 +129,18 @@ class ChildProcess:
             self._poll_once(None if left == never else left)
 
     def wake(self) -> None:
-        """Wake ``relay_until`` from another thread."""
+        """Wake ``relay_output_until`` from another thread."""
         with suppress(BlockingIOError):  # a wake-up is already pending
-            os.write(self._waker, b"!")
+            os.write(self._wake_writer, b"!")
 
     def output(self) -> bytes:
-        """Return the command's last output, without stdout that went to its own file or pipe."""
-        if not (self._keep and self._pid):
+        """Return the end of the command's output, without stdout if that was redirected alone."""
+        if not (self._capture and self._pid):
             return bytes(self._output)
         relayed = self._errors if self._output and is_stdout_piped_to_command() else self._output
         return (bytes(relayed) + self._log.tail(MAX_OUTPUT))[-MAX_OUTPUT:]
 
-    def end(self) -> int:
+    def detach(self) -> int:
         """Return the command's exit status.
 
         If its background processes may still write output, fork a process that keeps relaying it,
@@ -144,7 +148,7 @@ class ChildProcess:
         """
         if any(stream.open for stream in self._streams) and os.fork() == 0:
             signal.signal(signal.SIGINT, signal.SIG_DFL)
-            signal.pthread_sigmask(signal.SIG_SETMASK, self._mask)
+            signal.pthread_sigmask(signal.SIG_SETMASK, self._signal_mask)
             os.close(0)
             while any(stream.open for stream in self._streams):
                 self._poll_once(None)
@@ -160,7 +164,7 @@ class ChildProcess:
                 command,
                 environment,
                 file_actions=actions,
-                setsigmask=self._mask,
+                setsigmask=self._signal_mask,
                 # Python ignores these signals, and the command would inherit that.
                 setsigdef=(signal.SIGPIPE, signal.SIGXFSZ),
             )
@@ -176,7 +180,7 @@ class ChildProcess:
         script = which(program) or program
         return spawn(os.posix_spawn, "/bin/sh", ["/bin/sh", script, *self._command[1:]])
 
-    def _fail(self, error: OSError) -> None:
+    def _record_spawn_error(self, error: OSError) -> None:
         missing = error.errno in {errno.ENOENT, errno.ENOTDIR}
         self.ended, self.status = True, NOT_FOUND if missing else NOT_EXECUTABLE
         reason = "not found" if missing else (error.strerror or "cannot be run").lower()
@@ -195,25 +199,25 @@ class ChildProcess:
 
     def _forward_signals(self) -> None:
         while True:
-            number, from_keys = _next_signal()
+            number, from_terminal = _next_signal()
             if self.ended:
                 self._exit_by = min(self._exit_by, time.monotonic() + SIGNAL_GRACE)
                 self.wake()
-            elif not from_keys:
+            elif not from_terminal:
                 self.terminating |= number in TERMINATING_SIGNALS
                 with suppress(OSError):  # it has just ended, or has another user
                     os.kill(self._pid, number)
 
     def _poll_once(self, timeout: float | None) -> None:
         poll = select.poll()
-        poll.register(self._woken, select.POLLIN)
+        poll.register(self._wake_reader, select.POLLIN)
         for stream in self._streams:
             stream.register(poll)
         ready = dict(poll.poll(None if timeout is None else timeout * 1_000 + 1))
-        if self._woken in ready:
-            os.read(self._woken, READ_SIZE)
+        if self._wake_reader in ready:
+            os.read(self._wake_reader, READ_SIZE)
         for stream in self._streams:
-            self._capture_output(stream, stream.step(ready))
+            self._capture_output(stream, stream.transfer(ready))
 
     def _capture_output(self, stream: _OutputRelay, data: bytes) -> None:
         for buffer in (self._output, self._errors) if stream.target == 2 else (self._output,):
@@ -229,28 +233,28 @@ class _OutputRelay:
         self._source = source
         self.target = target
         self._pending = b""
-        self._writers = True
+        self._has_writers = True
         """Whether the pipe's write end is still open."""
 
     @property
     def open(self) -> bool:
         """Whether more output may need relaying."""
-        return self._writers or bool(self._pending)
+        return self._has_writers or bool(self._pending)
 
     def register(self, poll: select.poll) -> None:
         """Register the descriptors to poll."""
         if self._pending:
             poll.register(self.target, select.POLLOUT)
-        elif self._writers:
+        elif self._has_writers:
             poll.register(self._source, select.POLLIN)
-            poll.register(self.target, 0)  # whether its reader goes away
+            poll.register(self.target, 0)  # reports only that its reader has closed it
 
-    def step(self, ready: dict[int, int]) -> bytes:
+    def transfer(self, ready: dict[int, int]) -> bytes:
         """Do one non-blocking read from the pipe or write to the target; return bytes read."""
         if self._pending:
             if self.target in ready:
                 self._write()
-        elif self._writers:
+        elif self._has_writers:
             if self.target in ready:
                 self._discard_and_close()
             elif self._source in ready:
@@ -260,7 +264,7 @@ class _OutputRelay:
     def drain(self) -> bytes:
         """Read from the pipe without blocking."""
         poll = select.poll()
-        if not self._writers:
+        if not self._has_writers:
             return b""
         poll.register(self._source, select.POLLIN)
         return self._read() if poll.poll(0) else b""
@@ -281,14 +285,14 @@ class _OutputRelay:
             self._pending = self._pending[written:]
 
     def _discard_and_close(self) -> None:
-        """Close the pipe, so that the command sees the broken pipe itself."""
+        """Drop buffered output and close the pipe, so that the command's next write fails."""
         self._pending = b""
-        if self._writers:
+        if self._has_writers:
             self._close_pipe()
 
     def _close_pipe(self) -> None:
         os.close(self._source)
-        self._writers = False
+        self._has_writers = False
 
 
 def _reopen_closed_stdio() -> list[int]:
@@ -304,11 +308,11 @@ def _reopen_closed_stdio() -> list[int]:
 
 
 def _streams_to_capture(closed: Sequence[int]) -> list[tuple[int, tuple[int, ...]]]:
-    """Return each stream to relay, with the child descriptors that write to it."""
-    ways = [stream for stream in (1, 2) if stream not in closed and can_relay(stream)]
-    if len(ways) == 2 and os.path.sameopenfile(1, 2):
+    """Return the output streams to capture, each with the child's descriptors that write to it."""
+    streams = [stream for stream in (1, 2) if stream not in closed and can_relay_output(stream)]
+    if len(streams) == 2 and os.path.sameopenfile(1, 2):
         return [(1, (1, 2))]
-    return [(stream, (stream,)) for stream in ways]
+    return [(stream, (stream,)) for stream in streams]
 
 
 def _original_environment() -> dict[bytes, bytes]:
@@ -320,8 +324,8 @@ def _original_environment() -> dict[bytes, bytes]:
     environment = dict(os.environb)
     if environment.get(b"LC_CTYPE") in {b"C.UTF-8", b"C.utf8", b"UTF-8"}:
         try:
-            with open("/proc/self/environ", "rb") as given:  # noqa: PTH123  # pathlib takes longer
-                if not any(one.startswith(b"LC_CTYPE=") for one in given.read().split(b"\0")):
+            with open("/proc/self/environ", "rb") as file:  # noqa: PTH123  # pathlib takes longer
+                if not any(one.startswith(b"LC_CTYPE=") for one in file.read().split(b"\0")):
                     del environment[b"LC_CTYPE"]
         except OSError:
             pass  # not Linux
@@ -329,10 +333,10 @@ def _original_environment() -> dict[bytes, bytes]:
 
 
 def _next_signal() -> tuple[int, bool]:
-    """Wait for an OS signal; return its number and whether the child also got it from the TTY."""
+    """Wait for a signal; return its number and whether the terminal also sent it to the child."""
     if hasattr(signal, "sigwaitinfo"):
         info = signal.sigwaitinfo(FORWARDED_SIGNALS)
-        return info.si_signo, info.si_code == _KERNEL and info.si_signo in TTY_SIGNALS
+        return info.si_signo, info.si_code == _SI_KERNEL and info.si_signo in TTY_SIGNALS
     number = signal.sigwait(FORWARDED_SIGNALS)
     try:
         foreground = os.tcgetpgrp(0) == os.getpgrp()

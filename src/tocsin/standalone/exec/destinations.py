@@ -6,7 +6,7 @@ import stat
 from contextlib import suppress
 
 
-def can_relay(stream: int) -> bool:
+def can_relay_output(stream: int) -> bool:
     """Return whether an output stream is a pipe, a socket or ``/dev/null``.
 
     Relaying output to anything else could hide write errors, such as a full disk, from the command.

@@ -25,7 +25,7 @@ RETRYABLE_STATUSES = KEY_REJECTED | {408, 425, 429}
 class DeliveryError(Exception):
     """A report was not delivered."""
 
-    final = False
+    permanent = False
     """Whether the error is permanent."""
 
 
@@ -39,21 +39,21 @@ class ReportRejected(DeliveryError):
     def __init__(self, reason: str, status: int) -> None:
         super().__init__(reason)
         self.status = status
-        self.final = status < 500 and status not in RETRYABLE_STATUSES
+        self.permanent = status < 500 and status not in RETRYABLE_STATUSES
 
 
 class ReportClient:
     """Sends reports to one server."""
 
-    def __init__(self, given: Mapping[str, str]) -> None:
-        """Read the server, key and namespace from the options ``given`` or the environment."""
-        address = given.get("--server") or os.environ.get("TOCSIN_SERVER", "")
+    def __init__(self, options: Mapping[str, str]) -> None:
+        """Read the server, key and namespace from the options or the environment."""
+        address = options.get("--server") or os.environ.get("TOCSIN_SERVER", "")
         self.address = normalize_address(address) or "http://127.0.0.1:8080"
-        self.namespace = given.get("--namespace") or os.environ.get("TOCSIN_NAMESPACE") or ""
-        self._key = given.get("--key")
+        self.namespace = options.get("--namespace") or os.environ.get("TOCSIN_NAMESPACE") or ""
+        self._key = options.get("--key")
 
-    def report(self, monitor: str, report: Mapping[str, object]) -> None:
-        """Send a report to a monitor.
+    def send_report(self, monitor: str, report: Mapping[str, object]) -> list[str]:
+        """Send a report to a monitor, and return the fields that the server ignored.
 
         Raises ``Unreachable`` if no Tocsin server responds, and ``ReportRejected`` for an error
         response.
@@ -72,6 +72,7 @@ class ReportClient:
         connection.close()
         if not 200 <= status < 300:
             raise _response_error(self.address, status, response)
+        return _read_ignored_fields(response)
 
     def _build_auth_headers(self) -> dict[str, str]:
         headers = {"Tocsin-Namespace": self.namespace} if self.namespace else {}
@@ -95,8 +96,14 @@ def format_rfc3339(at: int) -> str:
     return f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(at // 1_000))}.{at % 1_000:03}Z"
 
 
+def _read_ignored_fields(response: bytes) -> list[str]:
+    try:
+        return [str(name) for name in json.loads(response)["ignored_fields"]]
+    except (ValueError, LookupError, TypeError):
+        return []
+
+
 def _response_error(address: str, status: int, response: bytes) -> DeliveryError:
-    """Convert an error response to an exception."""
     try:
         problem = json.loads(response[response.index(b"{") : response.rindex(b"}") + 1])
     except ValueError:
@@ -108,7 +115,7 @@ def _response_error(address: str, status: int, response: bytes) -> DeliveryError
         for error in problem.get("errors") or ()
         if isinstance(error, dict)
     ]
-    said = "; ".join(errors) or problem.get("detail") or problem["title"]
+    reason = "; ".join(errors) or problem.get("detail") or problem["title"]
     if status == 404:
-        said += "; --cron or --every makes one"
-    return ReportRejected(f"{address} refused it: {said}", status)
+        reason += "; --cron or --every makes one"
+    return ReportRejected(f"{address} refused it: {reason}", status)

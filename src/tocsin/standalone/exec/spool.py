@@ -1,4 +1,4 @@
-"""A disk queue of undelivered reports, which a later run of ``tocsin exec`` sends.
+"""A disk queue of undelivered reports, for the background sender or a later run.
 
 The files are in ``$XDG_STATE_HOME/tocsin/kept`` (by default under ``~/.local/state``). Only the
 user can read them, because they may contain command output. File names sort by time and identify
@@ -14,9 +14,12 @@ import time
 import zlib
 from contextlib import suppress
 
+from tocsin.client.state import state_directory
+
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from typing import BinaryIO
 
 MAX_REPORTS = 500
 """Maximum spooled reports; the oldest are dropped."""
@@ -31,19 +34,19 @@ class Spool:
     """The undelivered reports for one server and namespace."""
 
     def __init__(self, server: str, namespace: str) -> None:
-        self.folder = os.path.join(_state_home(), "tocsin", "kept")  # noqa: PTH118  # pathlib is slow
-        self._mark = f"{zlib.crc32(f'{server} {namespace}'.encode()):08x}"
+        self.folder = os.path.join(state_directory(), "kept")  # noqa: PTH118  # pathlib is slow
+        self._server_hash = f"{zlib.crc32(f'{server} {namespace}'.encode()):08x}"
 
     def save(self, monitor: str, at: int, report: Report) -> None:
         """Save an undelivered report to a file; raise ``OSError`` if it cannot be written."""
         os.makedirs(self.folder, mode=0o700, exist_ok=True)  # noqa: PTH103
-        name = f"{at:013}-{self._mark}-{os.urandom(4).hex()}"
+        name = f"{at:013}-{self._server_hash}-{os.urandom(4).hex()}"
         unfinished = self._path(f".{name}")
         descriptor = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
         with open(descriptor, "w", encoding="utf-8") as file:  # noqa: PTH123
             json.dump([monitor, report], file)
         os.rename(unfinished, self._path(name))  # noqa: PTH104
-        for old in self._names()[:-MAX_REPORTS]:
+        for old in self._list_files()[:-MAX_REPORTS]:
             self._remove_file(old)
 
     def send(self, deliver: Callable[[str, Report], bool]) -> int:
@@ -53,19 +56,40 @@ class Spool:
         work.
         """
         sent = 0
-        for name in self._names():
-            at, mark, _ = name.split("-")
+        for name in self._list_files():
+            at, server_hash, _ = name.split("-")
             if int(at) < time.time_ns() // 1_000_000 - MAX_AGE:
                 self._remove_file(name)
-            elif mark == self._mark:
-                sent += self._send(name, deliver)
+            elif server_hash == self._server_hash:
+                sent += self._send_file(name, deliver)
         return sent
 
     def count(self) -> int:
         """Return the number of undelivered reports saved for this server and namespace."""
-        return sum(self._mark in name for name in self._names())
+        return sum(self._server_hash in name for name in self._list_files())
 
-    def _send(self, name: str, deliver: Callable[[str, Report], bool]) -> bool:
+    def has_reports(self, *, max_age: int) -> bool:
+        """Return whether a report for this server and namespace is at most ``max_age`` ms old."""
+        since = time.time_ns() // 1_000_000 - max_age
+        return any(
+            f"-{self._server_hash}-" in name and int(name[:13]) >= since
+            for name in self._list_files()
+        )
+
+    def lock_sender(self) -> BinaryIO | None:
+        """Take the background sender's lock until the file is closed; ``None`` if unavailable."""
+        try:
+            file = open(f"{self.folder}-{self._server_hash}.lock", "ab")  # noqa: PTH123, SIM115
+        except OSError:
+            return None
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except OSError:  # also without file locks, where senders would pile up
+            file.close()
+            return None
+        return file
+
+    def _send_file(self, name: str, deliver: Callable[[str, Report], bool]) -> bool:
         try:
             file = open(self._path(name), encoding="utf-8")  # noqa: PTH123, SIM115
         except OSError:
@@ -89,7 +113,7 @@ class Spool:
                 self._remove_file(name)
         return delivered
 
-    def _names(self) -> list[str]:
+    def _list_files(self) -> list[str]:
         try:
             found = os.listdir(self.folder)  # noqa: PTH208
         except OSError:
@@ -102,16 +126,3 @@ class Spool:
     def _remove_file(self, name: str) -> None:
         with suppress(OSError):  # another process removed it
             os.unlink(self._path(name))  # noqa: PTH108
-
-
-def _state_home() -> str:
-    """Return the XDG state directory, ignoring a ``HOME`` owned by another user (``sudo -E``)."""
-    if given := os.environ.get("XDG_STATE_HOME"):
-        return given
-    home = os.path.expanduser("~")  # noqa: PTH111
-    with suppress(OSError, KeyError):  # saving a report surfaces the error
-        if os.stat(home).st_uid != os.geteuid():  # noqa: PTH116
-            import pwd
-
-            home = pwd.getpwuid(os.geteuid()).pw_dir
-    return os.path.join(home, ".local", "state")  # noqa: PTH118

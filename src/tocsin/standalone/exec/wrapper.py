@@ -8,6 +8,7 @@ in ``cli.exec``.
 - ``reports``: the thread that sends the run's reports
 - ``send``: the client of the reports route
 - ``spool``: the disk queue of undelivered reports
+- ``background``: the process that retries them after the wrapper has exited
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ HEARTBEAT_INTERVAL = 60.0
 FINAL_REPORT_TIMEOUT = 10.0
 """Seconds that the last report may take after the command has ended."""
 
-WITH_VALUE = (
+OPTIONS_WITH_VALUE = (
     "--monitor",
     "--every",
     "--cron",
@@ -37,27 +38,27 @@ WITH_VALUE = (
     "--namespace",
 )
 ALIASES = {"--tz": "--timezone"}
-SWITCHES = ("--no-output", "--send-kept")
+SWITCHES = ("--no-output", "--no-background", "--send-kept")
 
 
 class ExecOptions:
     """The parsed arguments of ``tocsin exec``."""
 
-    __slots__ = ("command", "mistake", "switches", "values")
+    __slots__ = ("command", "error", "switches", "values")
 
     def __init__(
         self,
         values: dict[str, str],
         switches: set[str],
         command: Sequence[str],
-        mistake: str | None = None,
+        error: str | None = None,
     ) -> None:
         self.values = values
-        """By the name of the option."""
+        """The values of the options, by name."""
         self.switches = switches
         self.command = list(command)
-        self.mistake = mistake
-        """Why the run cannot be reported. The command is run all the same."""
+        self.error = error
+        """Why the run cannot be reported. The command still runs."""
 
 
 def parse_args(args: Sequence[str]) -> ExecOptions | None:
@@ -67,26 +68,26 @@ def parse_args(args: Sequence[str]) -> ExecOptions | None:
     """
     values: dict[str, str] = {}
     switches: set[str] = set()
-    at = 0
-    while at < len(args) and args[at].startswith("-"):
-        name, has_value, value = args[at].partition("=")
+    index = 0
+    while index < len(args) and args[index].startswith("-"):
+        name, has_value, value = args[index].partition("=")
         name = ALIASES.get(name, name)
-        at += 1
+        index += 1
         if name == "--" and not has_value:
             break
         if name in SWITCHES and not has_value:
             switches.add(name)
-        elif name in WITH_VALUE and (has_value or at < len(args)):
+        elif name in OPTIONS_WITH_VALUE and (has_value or index < len(args)):
             if not has_value:
-                value = args[at]
-                at += 1
+                value = args[index]
+                index += 1
             values[name] = value
-        elif name in {"-h", "--help"} or "--" not in args[at:]:
+        elif name in {"-h", "--help"} or "--" not in args[index:]:
             return None
         else:
-            command = args[args.index("--", at) + 1 :]
+            command = args[args.index("--", index) + 1 :]
             return ExecOptions(values, switches, command, f"there is no option {name}")
-    command = args[at:]
+    command = args[index:]
     if not command and "--send-kept" not in switches:
         return None
     return ExecOptions(values, switches, command, find_option_error(values) if command else None)
@@ -116,38 +117,53 @@ def parse_success_codes(text: str) -> list[int]:
     return [int(code) for code in codes]
 
 
-def run(wanted: ExecOptions) -> int:
+def run(options: ExecOptions) -> int:
     """Run the command, or only send spooled reports; return the exit status."""
-    if not wanted.command:
+    if not options.command:
         from tocsin.standalone.exec.reports import send_spooled
 
-        return send_spooled(wanted.values)
+        return send_spooled(options.values)
     from tocsin.standalone.exec.child import SIGNAL_GRACE, ChildProcess
 
-    reported = wanted.mistake is None
-    child = ChildProcess(wanted.command, keep=reported and "--no-output" not in wanted.switches)
+    reported = options.error is None
+    child = ChildProcess(
+        options.command, capture=reported and "--no-output" not in options.switches
+    )
     child.start()
     if not reported:
-        print_warning(f"this run is not reported: {wanted.mistake}")
+        print_warning(f"this run is not reported: {options.error}")
         child.wait()
-        return child.end()
+        return child.detach()
     try:
         from tocsin.standalone.exec.reports import RunReporter
 
-        reports = RunReporter(wanted.values, child.started_at, child.wake)
-    except Exception as error:  # noqa: BLE001  # whatever it is, the command goes on
+        reporter = RunReporter(options.values, child.started_at, child.wake)
+    except Exception as error:  # noqa: BLE001  # no error may stop the command
         print_warning(f"this run is not reported: {error}")
         child.wait()
-        return child.end()
+        return child.detach()
     while not child.wait(HEARTBEAT_INTERVAL):
-        reports.send_heartbeat()
-    succeeded = child.status in {0, *parse_success_codes(wanted.values.get("--success-codes", ""))}
-    reports.finish(
+        reporter.send_heartbeat()
+    succeeded = child.status in {0, *parse_success_codes(options.values.get("--success-codes", ""))}
+    reporter.finish(
         child.status, child.ended_at, child.duration, child.output(), succeeded=succeeded
     )
-    child.relay_until(
-        lambda: reports.settled, SIGNAL_GRACE if child.terminating else FINAL_REPORT_TIMEOUT
+    child.relay_output_until(
+        lambda: reporter.done, SIGNAL_GRACE if child.terminating else FINAL_REPORT_TIMEOUT
     )
-    if trouble := reports.spool_undelivered():
-        print_warning(trouble)
-    return child.end()
+    if warning := reporter.spool_undelivered(lambda: _start_sender(options)):
+        print_warning(warning)
+    reporter.warn_about_ignored_options()
+    return child.detach()
+
+
+def _start_sender(options: ExecOptions) -> bool:
+    if "--no-background" in options.switches:
+        return False
+    try:
+        from tocsin.standalone.exec.background import start_background_sender
+
+        start_background_sender(options.values)
+    except Exception:  # noqa: BLE001  # no error may change the command's exit status
+        return False
+    return True

@@ -1,4 +1,4 @@
-"""The runner's local file, which names the commands that jobs may run on this host."""
+"""The runner's configuration file, which names the commands that jobs may run on this host."""
 
 from __future__ import annotations
 
@@ -15,17 +15,20 @@ if sys.version_info >= (3, 11):
 else:
     import tomli as tomllib
 
+MAX_COMMANDS = 2_000
+"""The server rejects the polls of a runner that has more."""
+
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 _UNITS = {"d": 86_400, "h": 3_600, "m": 60, "s": 1, "ms": 0.001}
 _DURATION_PART = r"(\d{1,9}(?:\.\d+)?)(ms|[dhms])"
 
 
 class ConfigError(Exception):
-    """The local file or an option is not valid."""
+    """The runner's configuration file or a command-line option is invalid."""
 
 
 class Command(NamedTuple):
-    """A table ``[commands.NAME]``. Durations are in seconds."""
+    """A command from a ``[commands.NAME]`` table of the configuration; durations are in seconds."""
 
     script: str | None = None
     argv: tuple[str, ...] = ()
@@ -45,14 +48,14 @@ class Command(NamedTuple):
 
 
 class Config(NamedTuple):
-    """The contents of the local file."""
+    """The contents of the runner's configuration file."""
 
     servers: tuple[str, ...]
     commands: dict[str, Command]
 
 
 def read_config(path: Path) -> Config:
-    """Read the file, which has no commands if it is missing; raise ``ConfigError`` if invalid."""
+    """Read the file; raise ``ConfigError`` if it is invalid. A missing file has no commands."""
     try:
         with path.open(encoding="utf-8-sig") as file:
             info = os.fstat(file.fileno())
@@ -79,97 +82,116 @@ def parse_config(text: str) -> Config:
     except (ValueError, RecursionError) as error:
         raise ConfigError(f"not valid TOML: {error}") from error
     _check_keys("", document, Config._fields)
-    tables = _field("commands", _table, document.get("commands", {}))
+    tables = _parse_field("commands", _parse_table, document.get("commands", {}))
+    if len(tables) > MAX_COMMANDS:
+        raise ConfigError(
+            f"commands: there are {len(tables):,}, and a runner can have {MAX_COMMANDS:,}; "
+            "move some to a second runner"
+        )
     return Config(
-        _field("servers", _texts, document.get("servers", [])),
+        _parse_field("servers", _parse_strings, document.get("servers", [])),
         {name: _parse_command(name, table) for name, table in tables.items()},
     )
 
 
 def _parse_command(name: str, table: Any) -> Command:
-    place = f"commands.{name}"
+    location = f"commands.{name}"
     if not _NAME.fullmatch(name):
         raise ConfigError(
             f"commands: {name!r} is not a name: use up to 128 letters, digits, '.', '_' and '-', "
             "and start with a letter or digit"
         )
-    _check_keys(f"{place}.", _field(place, _table, table), Command._fields)
+    _check_keys(f"{location}.", _parse_field(location, _parse_table, table), Command._fields)
     if ("script" in table) == ("argv" in table):
-        raise ConfigError(f"{place}: needs either script or argv")
+        raise ConfigError(f"{location}: needs either script or argv")
     if "shell" in table and "argv" in table:
-        raise ConfigError(f"{place}.shell: applies only to script; argv runs without a shell")
-    return Command(**{key: _field(f"{place}.{key}", _PARSERS[key], table[key]) for key in table})
+        raise ConfigError(f"{location}.shell: applies only to script; argv runs without a shell")
+    return Command(
+        **{key: _parse_field(f"{location}.{key}", _PARSERS[key], table[key]) for key in table}
+    )
 
 
-def _check_keys(place: str, table: dict[str, Any], known: Iterable[str]) -> None:
+def _check_keys(location: str, table: dict[str, Any], valid_keys: Iterable[str]) -> None:
     for key, value in table.items():
-        if key not in known:
-            dotted = place and isinstance(value, dict)
+        if key not in valid_keys:
+            dotted = location and isinstance(value, dict)
             hint = 'quote a name that has a dot: [commands."a.b"]; ' if dotted else ""
-            raise ConfigError(f"{place}{key}: unknown key; {hint}the keys are {', '.join(known)}")
+            raise ConfigError(
+                f"{location}{key}: unknown key; {hint}the keys are {', '.join(valid_keys)}"
+            )
 
 
-def _field(place: str, parse: Callable[[Any], Any], value: Any) -> Any:
+def _parse_field(location: str, parse: Callable[[Any], Any], value: Any) -> Any:
     try:
         return parse(value)
     except ValueError as error:
-        raise ConfigError(f"{place}: {error}") from error
+        raise ConfigError(f"{location}: {error}") from error
 
 
-def _require(condition: object, accepted: str) -> None:
+def _require(condition: object, expected: str) -> None:
     if not condition:
-        raise ValueError(f"must be {accepted}")
+        raise ValueError(f"must be {expected}")
 
 
-def _is_text(value: Any) -> bool:
+def _is_string_without_nul(value: Any) -> bool:
     return isinstance(value, str) and "\0" not in value
 
 
-def _table(value: Any) -> Any:
+def _parse_table(value: Any) -> Any:
     _require(isinstance(value, dict), "a table")
     return value
 
 
-def _flag(value: Any) -> Any:
+def _parse_bool(value: Any) -> Any:
     _require(isinstance(value, bool), "true or false")
     return value
 
 
-def _input(value: Any) -> Any:
+def _parse_stdin(value: Any) -> Any:
     _require(isinstance(value, str), "a string")
     return value
 
 
-def _text(value: Any) -> Any:
-    _require(_is_text(value) and value.strip(), "a string that is not empty and has no NUL")
+def _parse_string(value: Any) -> Any:
+    _require(
+        _is_string_without_nul(value) and value.strip(), "a string that is not empty and has no NUL"
+    )
     return value
 
 
-def _texts(value: Any) -> tuple[str, ...]:
-    _require(isinstance(value, list) and all(map(_is_text, value)), 'a list such as ["a", "b"]')
+def _parse_strings(value: Any) -> tuple[str, ...]:
+    _require(
+        isinstance(value, list) and all(map(_is_string_without_nul, value)),
+        'a list such as ["a", "b"]',
+    )
     return tuple(value)
 
 
-def _argv(value: Any) -> tuple[str, ...]:
-    _require(_texts(value) and value[0], 'a program and its arguments, such as ["ls", "-l"]')
+def _parse_argv(value: Any) -> tuple[str, ...]:
+    _require(
+        _parse_strings(value) and value[0], 'a program and its arguments, such as ["ls", "-l"]'
+    )
     return tuple(value)
 
 
-def _directory(value: Any) -> Any:
-    _require(f"{_text(value)}/".startswith(("/", "~/")), "an absolute path, ~, or a path below ~/")
+def _parse_directory(value: Any) -> Any:
+    _require(
+        f"{_parse_string(value)}/".startswith(("/", "~/")),
+        "an absolute path, ~, or a path below ~/",
+    )
     return value
 
 
-def _variables(value: Any) -> Any:
-    for name, text in _table(value).items():
+def _parse_env(value: Any) -> Any:
+    for name, text in _parse_table(value).items():
         if not name or "=" in name or "\0" in name:
             raise ValueError(f"{name!r} is not the name of a variable")
-        if not _is_text(text):
+        if not _is_string_without_nul(text):
             raise ValueError(f"{name} must be a string in quotes, without NUL")
     return value
 
 
-def _duration(value: Any) -> float:
+def _parse_duration(value: Any) -> float:
     seconds = 0.0
     if type(value) in {int, float}:
         seconds = value
@@ -181,33 +203,33 @@ def _duration(value: Any) -> float:
     return seconds
 
 
-def _exit_codes(value: Any) -> tuple[int, ...]:
+def _parse_exit_codes(value: Any) -> tuple[int, ...]:
     valid = isinstance(value, list) and all(type(n) is int and 0 <= n < 256 for n in value)
     _require(valid and value, "a list of exit codes from 0 to 255, such as [0, 24]")
     return tuple(sorted(set(value)))
 
 
-def _patterns(value: Any) -> tuple[re.Pattern[str], ...]:
+def _parse_patterns(value: Any) -> tuple[re.Pattern[str], ...]:
     try:
-        return tuple(map(re.compile, _texts(value)))
+        return tuple(map(re.compile, _parse_strings(value)))
     except re.error as error:
         raise ValueError(f"{error.pattern!r} is not a regular expression: {error}") from error
 
 
 _PARSERS: dict[str, Callable[[Any], Any]] = {
-    "script": _text,
-    "argv": _argv,
-    "shell": _text,
-    "user": _text,
-    "group": _text,
-    "directory": _directory,
-    "stdin": _input,
-    "env": _variables,
-    "timeout": _duration,
-    "kill_after": _duration,
-    "success_codes": _exit_codes,
-    "keep_background": _flag,
-    "allow_args": _patterns,
-    "allow_env": _texts,
-    "allow_stdin": _flag,
+    "script": _parse_string,
+    "argv": _parse_argv,
+    "shell": _parse_string,
+    "user": _parse_string,
+    "group": _parse_string,
+    "directory": _parse_directory,
+    "stdin": _parse_stdin,
+    "env": _parse_env,
+    "timeout": _parse_duration,
+    "kill_after": _parse_duration,
+    "success_codes": _parse_exit_codes,
+    "keep_background": _parse_bool,
+    "allow_args": _parse_patterns,
+    "allow_env": _parse_strings,
+    "allow_stdin": _parse_bool,
 }

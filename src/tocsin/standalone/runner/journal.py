@@ -18,18 +18,18 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 SLOTS = 512
-"""A reported run stays in its slot until the slot is the oldest, so that it is recognized."""
+"""The oldest free slot is reused first, so the runner recognizes a recent run offered again."""
 
 _SLOT_SIZE = 4_096
 _IDENTITY_SIZE = 512
 """A slot's first sector never changes during a run, so a power cut cannot tear it."""
-_ACCESS_OFFSET = SLOTS * _SLOT_SIZE
-_ACCESS_SIZE = 16_384
-_SIZE = _ACCESS_OFFSET + _ACCESS_SIZE
+_SETTINGS_OFFSET = SLOTS * _SLOT_SIZE
+_SETTINGS_SIZE = 16_384
+_SIZE = _SETTINGS_OFFSET + _SETTINGS_SIZE
 
 
 class State(enum.Enum):
-    """How far a run has come."""
+    """The stage of a run on this host."""
 
     CLAIMED = "claimed"
     STARTED = "started"
@@ -38,7 +38,7 @@ class State(enum.Enum):
 
 
 class Entry(NamedTuple):
-    """A run in its slot."""
+    """The journal's record of one run."""
 
     slot: int
     sequence: int
@@ -47,11 +47,11 @@ class Entry(NamedTuple):
     boot_id: str
     state: State = State.CLAIMED
     details: dict[str, Any] = {}  # noqa: RUF012  # never changed
-    """While started, how to find the processes; afterwards, the result."""
+    """The identity of the command's process while it runs, and its result afterwards."""
 
 
-class Access(NamedTuple):
-    """The addresses of the nodes, and the key or the file that holds it."""
+class ConnectionSettings(NamedTuple):
+    """The addresses of the nodes, and the runner's key or the file that holds it."""
 
     addresses: list[str]
     key: str
@@ -62,13 +62,13 @@ class Access(NamedTuple):
         key = self.key
         if self.key_file:
             with suppress(OSError, ValueError):
-                key = Path(self.key_file).read_text("ascii")
+                key = Path(self.key_file).read_text("utf-8-sig")
         key = key.strip()
         return key if key.isascii() and key.isprintable() else ""
 
 
 class Journal:
-    """The journal file and the output files in a state directory."""
+    """The on-disk record of this host's runs, and the files that hold their unsent output."""
 
     def __init__(self, directory: Path) -> None:
         """Open or create the journal; raise ``BlockingIOError`` if another runner uses it."""
@@ -86,21 +86,21 @@ class Journal:
                     _sync_directory(parent)
 
     def read(self, slot: int) -> Entry | None:
-        """Return a slot's entry, or ``None`` if it is empty."""
+        """Return the run recorded in one slot of the journal, or ``None`` if the slot is empty."""
         data = os.pread(self.descriptor, _SLOT_SIZE, slot * _SLOT_SIZE)
         try:
             sequence, run_id, claim, boot_id = json.loads(data[:_IDENTITY_SIZE])
         except (ValueError, TypeError):
             return None
         entry = Entry(slot, sequence, run_id, claim, boot_id, State.STARTED)
-        with suppress(ValueError, TypeError):  # torn, so the command may have started
+        with suppress(ValueError, TypeError):  # a partial write; the command may have started
             owner, state, details = json.loads(data[_IDENTITY_SIZE:])
             if owner == claim:
                 return entry._replace(state=State(state), details=details)
         return entry
 
     def write(self, entry: Entry) -> None:
-        """Write an entry. It survives this process at once, and a power cut after ``sync``."""
+        """Write an entry. It survives a power cut only after ``sync``."""
         identity = json.dumps([entry.sequence, entry.run_id, entry.claim, entry.boot_id])
         progress = json.dumps([entry.claim, entry.state.value, entry.details])
         data = f"{identity:{_IDENTITY_SIZE}}{progress}".ljust(_SLOT_SIZE - 1).encode() + b"\n"
@@ -109,16 +109,18 @@ class Journal:
         if os.pwrite(self.descriptor, data, entry.slot * _SLOT_SIZE) != _SLOT_SIZE:
             raise OSError("the entry was written only in part")
 
-    def write_access(self, access: Access) -> None:
-        """Publish the servers and key to the supervisors that earlier runners started."""
-        data = json.dumps(access).ljust(_ACCESS_SIZE).encode()
-        with suppress(OSError):  # they keep what they have
-            os.pwrite(self.descriptor, data[:_ACCESS_SIZE], _ACCESS_OFFSET)
+    def write_settings(self, settings: ConnectionSettings) -> None:
+        """Save the server addresses and key, so that supervisors already running can use them."""
+        data = json.dumps(settings).ljust(_SETTINGS_SIZE).encode()
+        with suppress(OSError):  # they keep using the old settings
+            os.pwrite(self.descriptor, data[:_SETTINGS_SIZE], _SETTINGS_OFFSET)
 
-    def read_access(self) -> Access | None:
-        """Return the servers and key of the latest runner."""
+    def read_settings(self) -> ConnectionSettings | None:
+        """Return the server addresses and key that the most recently started runner saved."""
         try:
-            return Access(*json.loads(os.pread(self.descriptor, _ACCESS_SIZE, _ACCESS_OFFSET)))
+            return ConnectionSettings(
+                *json.loads(os.pread(self.descriptor, _SETTINGS_SIZE, _SETTINGS_OFFSET))
+            )
         except (OSError, ValueError, TypeError):
             return None
 
@@ -127,7 +129,7 @@ class Journal:
         os.fdatasync(self.descriptor)
 
     def lock(self, slot: int) -> None:
-        """Wait for a slot's lock. A forked child does not inherit it."""
+        """Lock a run's journal slot, waiting if needed; forked children do not inherit the lock."""
         fcntl.lockf(self.descriptor, fcntl.LOCK_EX, 1, slot * _SLOT_SIZE)
 
     def unlock(self, slot: int) -> None:

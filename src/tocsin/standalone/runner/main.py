@@ -14,41 +14,43 @@ import tocsin.client.tls  # noqa: F401  # an upgrade may replace the single file
 from tocsin.client.logins import is_this_machine
 from tocsin.standalone.connection import normalize_address, tls_context
 from tocsin.standalone.runner.config import Config, ConfigError, read_config
-from tocsin.standalone.runner.journal import Access, Journal
+from tocsin.standalone.runner.journal import ConnectionSettings, Journal
 from tocsin.standalone.runner.log import log
 from tocsin.standalone.runner.options import DEFAULT_MAX_RUNS, HELP, MAX_RUNS, OPTIONS
-from tocsin.standalone.runner.policy import NotStarted, Policy, find_account
-from tocsin.standalone.runner.server import Server
+from tocsin.standalone.runner.policy import NotStarted, Policy, ProcessSpec
+from tocsin.standalone.runner.server import RunnerClient
 
 
 def main(args: Sequence[str], version: str) -> int:
-    """Run until stopped. Return 2 if an option or the file is wrong, and 1 for other failures."""
+    """Run until stopped; return 2 for an invalid option or configuration, 1 for other failures."""
     options = _build_parser().parse_args(args)
     try:
         path = _find_config(options)
         config = read_config(path)
         if options.check:
-            return _check(path, config)
+            return _check_commands(path, config)
         if sys.platform != "linux":
             raise ConfigError("the runner needs Linux, to find all processes of a command")
         max_runs = _parse_max_runs(options.max_runs)
-        access = _find_access(options, config)
+        settings = _find_connection_settings(options, config)
     except ConfigError as error:
-        return _fail(str(error), 2)
+        return _print_error(str(error), 2)
     from tocsin.standalone.runner.loop import Runner
 
-    _prepare_process()
+    _set_up_stdio_and_signals()
     directory = Path(options.state_dir or _default_state_directory()).absolute()
     try:
         journal = Journal(directory)
     except BlockingIOError:
-        return _fail(f"another runner uses {directory}; stop it, or pass another --state-dir", 1)
+        return _print_error(
+            f"another runner uses {directory}; stop it, or pass another --state-dir", 1
+        )
     except OSError as error:
-        return _fail(f"cannot use the state directory {directory}: {error.strerror}", 1)
-    journal.write_access(access)
+        return _print_error(f"cannot use the state directory {directory}: {error.strerror}", 1)
+    journal.write_settings(settings)
     log("runner.started", version=version, config=str(path), commands=len(config.commands))
-    policy = Policy(config.commands, options.allow_any_command)
-    return Runner(Server(access, version), journal, policy, path, max_runs).run()
+    policy = Policy(path, config.commands, free_form=options.allow_any_command)
+    return Runner(RunnerClient(settings, version), journal, policy, max_runs).run()
 
 
 def _build_parser() -> argparse.ArgumentParser:
@@ -68,7 +70,7 @@ def _find_config(options: argparse.Namespace) -> Path:
     elif os.geteuid() == 0:
         path = Path("/etc/tocsin/runner.toml")
     else:
-        path = _user_directory("XDG_CONFIG_HOME", ".config") / "runner.toml"
+        path = _xdg_directory("XDG_CONFIG_HOME", ".config") / "runner.toml"
     optional = options.allow_any_command and not (options.config or options.check)
     if not optional and not os.path.exists(path):  # noqa: PTH110  # does not raise
         raise ConfigError(
@@ -81,25 +83,38 @@ def _find_config(options: argparse.Namespace) -> Path:
 def _default_state_directory() -> Path:
     if os.geteuid() == 0:
         return Path("/var/lib/tocsin-runner")
-    return _user_directory("XDG_STATE_HOME", ".local/state") / "runner"
+    return _xdg_directory("XDG_STATE_HOME", ".local/state") / "runner"
 
 
-def _user_directory(variable: str, default: str) -> Path:
+def _xdg_directory(variable: str, default: str) -> Path:
     return Path(os.environ.get(variable) or os.path.expanduser(f"~/{default}"), "tocsin")  # noqa: PTH111
 
 
-def _check(path: Path, config: Config) -> int:
+def _check_commands(path: Path, config: Config) -> int:
     status, width = 0, max(map(len, config.commands), default=0)
-    for name, command in config.commands.items():
+    policy = Policy(path, config.commands, free_form=False)
+    for name in config.commands:
         try:
-            user = find_account(command.user, command.group).name
+            spec = policy.build_process_spec({"id": "", "command": name})
+            _check_paths(spec)
         except NotStarted as error:
-            status = _fail(f"{path}: commands.{name}: {error}", 2)
+            status = _print_error(f"{path}: commands.{name}: {error}", 2)
         else:
-            print(f"{name:{width}}  runs as {user}")
+            print(f"{name:{width}}  runs as {spec.account.name}")
     if not config.commands:
         print(f"{path} has no commands")
     return status
+
+
+def _check_paths(spec: ProcessSpec) -> None:
+    """Raise ``NotStarted`` unless a command's directory and its program or shell exist."""
+    if not os.path.isdir(spec.directory):  # noqa: PTH112  # does not raise
+        raise NotStarted(f"this host has no directory {spec.directory}")
+    program, search_path = spec.argv[0], spec.env["PATH"]
+    folders = [""] if "/" in program else search_path.split(":")
+    if not any(os.access(Path(spec.directory, one, program), os.X_OK) for one in folders):
+        where = "" if "/" in program else f" in PATH={search_path}"
+        raise NotStarted(f"there is no executable file {program}{where}")
 
 
 def _parse_max_runs(text: str | None) -> int:
@@ -111,9 +126,9 @@ def _parse_max_runs(text: str | None) -> int:
 
 
 def _find_servers(options: argparse.Namespace, config: Config) -> list[str]:
-    given = ",".join(options.server or ()) or os.environ.get("TOCSIN_SERVER")
+    override = ",".join(options.server or ()) or os.environ.get("TOCSIN_SERVER")
     addresses = list(
-        filter(None, map(normalize_address, given.split(",") if given else config.servers))
+        filter(None, map(normalize_address, override.split(",") if override else config.servers))
     )
     if not addresses:
         raise ConfigError(
@@ -128,7 +143,7 @@ def _find_servers(options: argparse.Namespace, config: Config) -> list[str]:
         if not valid:
             raise ConfigError(f"{address} is not an address such as https://tocsin.example.com")
         if address.lower().startswith("https:"):
-            _load_authorities()
+            _load_ca_certificates()
         elif not (options.allow_http or is_this_machine(address)):
             raise ConfigError(
                 f"{address} has no TLS, so others on the network could read the key and start "
@@ -137,41 +152,41 @@ def _find_servers(options: argparse.Namespace, config: Config) -> list[str]:
     return addresses
 
 
-def _load_authorities() -> None:
+def _load_ca_certificates() -> None:
     try:
         tls_context()
     except OSError as error:
         raise ConfigError(f"cannot load SSL_CERT_FILE or SSL_CERT_DIR: {error}") from error
 
 
-def _find_access(options: argparse.Namespace, config: Config) -> Access:
+def _find_connection_settings(options: argparse.Namespace, config: Config) -> ConnectionSettings:
     addresses = _find_servers(options, config)
     if options.key_file:
-        access = Access(addresses, "", str(Path(options.key_file).absolute()))
+        settings = ConnectionSettings(addresses, "", str(Path(options.key_file).absolute()))
         problem = f"--key-file: {options.key_file} must be readable and hold only the key"
     else:
-        access = Access(addresses, os.environ.get("TOCSIN_KEY", ""), None)
+        settings = ConnectionSettings(addresses, os.environ.get("TOCSIN_KEY", ""), None)
         problem = "no key: pass --key-file FILE or set TOCSIN_KEY; tocsin runners add prints one"
-    if not access.read_key():
+    if not settings.read_key():
         raise ConfigError(problem)
-    return access
+    return settings
 
 
-def _prepare_process() -> None:
+def _set_up_stdio_and_signals() -> None:
     while (descriptor := os.open(os.devnull, os.O_RDWR)) <= 2:
         pass  # a closed standard stream must not become the journal
     os.close(descriptor)
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     signal.signal(signal.SIGHUP, signal.SIG_IGN)  # the file is read again without it
     for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, _stop)
+        signal.signal(number, _exit_on_signal)
 
 
-def _stop(*_: object) -> None:
+def _exit_on_signal(*_: object) -> None:
     log("runner.stopped", note="running commands continue and report their results")
     os._exit(0)
 
 
-def _fail(message: str, status: int) -> int:
+def _print_error(message: str, status: int) -> int:
     print(f"tocsin runner: {message}", file=sys.stderr)
     return status

@@ -1,4 +1,4 @@
-"""The options of ``tocsin runner``, from which both command lines build their parsers."""
+"""The options of ``tocsin runner``, shared by the full CLI and the standalone archive."""
 
 HELP = "Run the commands of jobs on this host."
 

@@ -1,4 +1,4 @@
-"""A command's output on its way to the server: masked, bounded, and spooled while it waits."""
+"""Secret masking and size-limited buffering of a command's output before it is sent."""
 
 from __future__ import annotations
 
@@ -16,28 +16,28 @@ TAIL = 768 * 1_024
 """Bytes of unsent output that are kept from the start and from the end, as on the server."""
 
 CHUNK = 256 * 1_024
-"""Bytes in one request."""
+"""Bytes of output that one request sends at most."""
 
 _MIN_SECRET_LINE = 8
 _HEADER = struct.Struct("!QQQ")
 
 
 class Masker:
-    """Replaces secrets in a stream, also where they overlap or span two reads."""
+    """Masks secrets in a byte stream, even if they overlap or are split between two chunks."""
 
     def __init__(self, secrets: Iterable[str]) -> None:
         values = {secret.encode(errors="replace").strip() for secret in secrets}
         # Programs often print a key or certificate line by line, with a prefix.
         lines = {line.strip() for value in values for line in value.splitlines()}
         self._secrets = (values | {one for one in lines if len(one) >= _MIN_SECRET_LINE}) - {b""}
-        self._held = b""
+        self._pending = b""
         self._masked = 0
-        """How many of the held bytes belong to a mask that was already returned."""
+        """How many of the pending bytes are part of a secret that was already replaced."""
 
     def feed(self, chunk: bytes, *, final: bool = False) -> bytes:
-        """Return the masked output, holding back an end that may be the start of a secret."""
-        data = self._held + chunk
-        cut = len(data) if final else self._find_incomplete(data)
+        """Return a chunk with secrets masked, holding back final bytes that may begin a secret."""
+        data = self._pending + chunk
+        cut = len(data) if final else self._find_partial_secret(data)
         spans = []
         for secret in self._secrets:
             start = -1
@@ -48,10 +48,10 @@ class Masker:
             if start >= at:
                 parts += [data[at:start], MASK]
             at = max(at, end)
-        self._held, self._masked = data[cut:], max(0, at - cut)
+        self._pending, self._masked = data[cut:], max(0, at - cut)
         return b"".join([*parts, data[at:cut]])
 
-    def _find_incomplete(self, data: bytes) -> int:
+    def _find_partial_secret(self, data: bytes) -> int:
         cut = len(data)
         for secret in self._secrets:
             start = max(0, len(data) - len(secret) + 1) - 1
@@ -62,7 +62,7 @@ class Masker:
 
 
 class OutputBuffer:
-    """The unsent part of the output's first ``HEAD`` and last ``TAIL`` bytes; thread-safe."""
+    """A thread-safe buffer of unsent output, which drops the middle of very long output."""
 
     def __init__(self, spool: Path) -> None:
         """Start with the contents of the spool file, if there is one."""
@@ -73,7 +73,7 @@ class OutputBuffer:
         self.size = 0
         """Bytes of output so far. The tail ends here."""
         self._sent = 0
-        """The offset below which nothing is left to send. The head starts here."""
+        """The offset of the first unsent byte. The head starts here."""
         with suppress(OSError, struct.error):
             data = spool.read_bytes()
             self._sent, self.size, length = _HEADER.unpack_from(data)
@@ -82,23 +82,23 @@ class OutputBuffer:
         self._spooled = self.size
 
     def append(self, data: bytes) -> None:
-        """Add output, dropping the oldest part of the tail if it is full."""
+        """Add output; if the buffer is full, drop the oldest bytes after the first ``HEAD``."""
         with self._lock:
-            room = max(0, HEAD - self.size)
-            self._head += data[:room]
-            self._tail += data[room:]
+            free = max(0, HEAD - self.size)
+            self._head += data[:free]
+            self._tail += data[free:]
             del self._tail[:-TAIL]
             self.size += len(data)
 
     def next_chunk(self) -> tuple[int, bytes]:
-        """Return the first unsent bytes and their offset; no bytes if all were sent."""
+        """Return the next chunk of unsent output with its offset; it is empty if all was sent."""
         with self._lock:
             if self._head:
                 return self._sent, bytes(self._head[:CHUNK])
             return self.size - len(self._tail), bytes(self._tail[:CHUNK])
 
     def acknowledge(self, end: int) -> None:
-        """Drop the bytes below an offset."""
+        """Drop the bytes below an offset, because the server has received them."""
         with self._lock:
             del self._head[: end - self._sent]
             del self._tail[: max(0, end - (self.size - len(self._tail)))]

@@ -1,4 +1,4 @@
-"""The host's decision whether a job may run a command, and as which process."""
+"""The host's rules for which commands a job may run, and with which user and environment."""
 
 from __future__ import annotations
 
@@ -6,11 +6,13 @@ import grp
 import os
 import pwd
 from collections.abc import Mapping
+from contextlib import suppress
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from tocsin.standalone.runner.config import Command
+from tocsin.standalone.runner.config import Command, ConfigError, read_config
+from tocsin.standalone.runner.log import log
 
 Assignment = Mapping[str, Any]
 """The server's description of a run that this runner has taken."""
@@ -24,7 +26,7 @@ _VARIABLES = ("execution_id", "job_id", "job_name", "fire_time", "attempt")
 
 
 class NotStarted(Exception):
-    """The command is refused or cannot start. The message quotes no argument or value."""
+    """A command is not allowed or cannot start. The message never includes its arguments."""
 
 
 class Account(NamedTuple):
@@ -38,8 +40,8 @@ class Account(NamedTuple):
     """``None`` if the process keeps the runner's identity."""
 
 
-class Launch(NamedTuple):
-    """A process to start. Durations are in seconds."""
+class ProcessSpec(NamedTuple):
+    """The arguments, environment and limits of a process to start; durations are in seconds."""
 
     argv: list[str]
     env: dict[str, str]
@@ -52,18 +54,44 @@ class Launch(NamedTuple):
     keep_background: bool
 
 
-class Policy(NamedTuple):
-    """What this host allows."""
+class Policy:
+    """The commands that this host allows: those configured, or any if ``free_form`` is set."""
 
-    commands: Mapping[str, Command]
-    free_form: bool
+    def __init__(self, path: Path, commands: Mapping[str, Command], *, free_form: bool) -> None:
+        self._path = path
+        self._file_version: object = None
+        self.commands = commands
+        self.free_form = free_form
 
-    def plan(self, run: Assignment) -> Launch:
+    def reload(self) -> bool:
+        """Reload the configuration file if it changed; return whether the command names changed."""
+        version = None
+        with suppress(OSError):
+            info = self._path.stat()
+            version = (info.st_ino, info.st_size, info.st_mtime_ns, info.st_ctime_ns)
+        if version == self._file_version:
+            return False
+        self._file_version, before = version, self.commands
+        try:
+            self.commands = read_config(self._path).commands
+        except ConfigError as error:
+            log("runner.config_rejected", reason=f"{error}; the previous commands stay in force")
+        if self.commands != before:
+            log("runner.config_loaded", commands=len(self.commands))
+        return self.commands.keys() != before.keys()
+
+    def warm_up(self) -> None:
+        """Build a throwaway ``ProcessSpec``, because the first build in a new process is slow."""
+        self.reload()
+        with suppress(NotStarted):
+            self.build_process_spec({"id": "", "command": next(iter(self.commands), "")})
+
+    def build_process_spec(self, run: Assignment) -> ProcessSpec:
         """Return the process for a run; raise ``NotStarted`` if this host does not allow it."""
         if run.get("shell"):
-            command, zeroth = self._free_form_command(run), run["job_name"]
+            command, script_name = self._free_form_command(run), run["job_name"]
         else:
-            command, zeroth = self._named_command(run), run["command"]
+            command, script_name = self._named_command(run), run["command"]
         account = find_account(command.user, command.group)
         env = {
             "HOME": account.home,
@@ -80,15 +108,15 @@ class Policy(NamedTuple):
         directory = command.directory or (home if _is_directory(home) else "/")
         if f"{directory}/".startswith("~/"):
             directory = home + directory[1:]
-        argv = command.argv or (command.shell, "-c", command.script or "", zeroth)
-        return Launch(
+        argv = command.argv or (command.shell, "-c", command.script or "", script_name)
+        return ProcessSpec(
             argv=[*argv, *(run.get("args") or ())],
             env=env,
             account=account,
             directory=directory,
             stdin=command.stdin if run.get("stdin") is None else run["stdin"],
-            timeout=_shortest(command.timeout, run.get("timeout_ms"), None),
-            kill_after=_shortest(command.kill_after, run.get("kill_after_ms"), KILL_AFTER),
+            timeout=_shorter_duration(command.timeout, run.get("timeout_ms"), None),
+            kill_after=_shorter_duration(command.kill_after, run.get("kill_after_ms"), KILL_AFTER),
             success_codes=command.success_codes,
             keep_background=command.keep_background,
         )
@@ -111,18 +139,18 @@ class Policy(NamedTuple):
         command = self.commands.get(name)
         if command is None:
             raise NotStarted(f"the runner's file has no command {name}")
-        place = f"of command {name} in the runner's file"
+        location = f"of command {name} in the runner's file"
         for number, argument in enumerate(run.get("args") or (), 1):
             if not any(pattern.fullmatch(argument) for pattern in command.allow_args):
-                raise NotStarted(f"argument {number} matches no pattern in allow_args {place}")
+                raise NotStarted(f"argument {number} matches no pattern in allow_args {location}")
         for variable in run.get("env") or ():
             if "=" in variable or not any(fnmatchcase(variable, one) for one in command.allow_env):
-                raise NotStarted(f"variable {variable} is not in allow_env {place}")
+                raise NotStarted(f"variable {variable} is not in allow_env {location}")
         if run.get("stdin") is not None and not command.allow_stdin:
-            raise NotStarted(f"standard input needs allow_stdin = true {place}")
+            raise NotStarted(f"standard input needs allow_stdin = true {location}")
         for field in ("user", "directory"):
             if run.get(field) is not None:
-                raise NotStarted(f"a job cannot change the {field} {place}")
+                raise NotStarted(f"a job cannot change the {field} {location}")
         return command
 
 
@@ -134,27 +162,29 @@ def find_account(user: str | None, group: str | None) -> Account:
             entry = pwd.getpwuid(uid if user is None else int(user))
         else:
             entry = pwd.getpwnam(user)
-        own = Account(entry.pw_name, entry.pw_dir, entry.pw_uid, entry.pw_gid, None)
+        account = Account(entry.pw_name, entry.pw_dir, entry.pw_uid, entry.pw_gid, None)
     except KeyError:
         if user is not None:
             raise NotStarted(f"this host has no user {user}") from None
-        own = Account(str(uid), "/", uid, gid, None)  # as in a container
-    if own.uid == uid and group is None:
-        return own._replace(gid=gid)
+        account = Account(str(uid), "/", uid, gid, None)  # as in a container
+    if account.uid == uid and group is None:
+        return account._replace(gid=gid)
     if group is not None:
         try:
-            own = own._replace(gid=int(group) if group.isdecimal() else grp.getgrnam(group).gr_gid)
+            account = account._replace(
+                gid=int(group) if group.isdecimal() else grp.getgrnam(group).gr_gid
+            )
         except KeyError:
             raise NotStarted(f"this host has no group {group}") from None
     if uid == 0:
-        return own._replace(groups=os.getgrouplist(own.name, own.gid))
-    if (own.uid, own.gid) != (uid, gid):
-        wanted = f"user {user}" if own.uid != uid else f"group {group}"
-        raise NotStarted(f"only a runner that runs as root can change to {wanted}")
-    return own
+        return account._replace(groups=os.getgrouplist(account.name, account.gid))
+    if (account.uid, account.gid) != (uid, gid):
+        identity = f"user {user}" if account.uid != uid else f"group {group}"
+        raise NotStarted(f"only a runner that runs as root can change to {identity}")
+    return account
 
 
-def _shortest(seconds: float | None, milliseconds: float | None, default: Any) -> Any:
+def _shorter_duration(seconds: float | None, milliseconds: float | None, default: Any) -> Any:
     limits = (seconds, None if milliseconds is None else milliseconds / 1_000)
     return min((limit for limit in limits if limit is not None), default=default)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import marshal
 import os
 import signal
 import threading
@@ -11,25 +12,33 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple, NoReturn
 
-from tocsin.standalone.runner.policy import RUN_VARIABLE, Launch, NotStarted
+from tocsin.standalone.runner.policy import RUN_VARIABLE, Account, NotStarted, ProcessSpec
+
+_READ_SIZE = 65_536
 
 _PR_SET_NAME = 15
 _PR_SET_CHILD_SUBREAPER = 36
 
 _IGNORED_SIGNALS = [n for n in signal.valid_signals() if signal.getsignal(n) is signal.SIG_IGN]
-"""Ignored by Python or by whatever started the runner. Unlike handlers, that survives ``exec``."""
+"""Signals that Python or the runner's parent ignores. A command would inherit that setting."""
+
+_REHEARSAL = marshal.dumps((["/"], {"PATH": "/"}, ("", "", 0, 0, None), ".", False))
+"""A request that changes nothing and fails at its last step, since a directory cannot be executed.
+
+A forked process copies each page of memory on first use, which takes longer than the work itself.
+"""
 
 _prctl = ctypes.CDLL(None, use_errno=True).prctl
 
 
 class Process(NamedTuple):
-    """A process. Its id may be used again, but not with the same start time."""
+    """The identity of a process. The start time tells apart processes that had the same id."""
 
     pid: int
     start_time: int
 
 
-class _Status(NamedTuple):
+class _ProcessStat(NamedTuple):
     parent: int
     group: int
     session: int
@@ -37,9 +46,9 @@ class _Status(NamedTuple):
 
 
 def become_supervisor() -> None:
-    """Leave the runner's session, and adopt every descendant whose parent ends.
+    """Start a new session, and become the parent of any descendant process that is orphaned.
 
-    A command can then change its session or fork twice, and still remains in this process's tree.
+    A command that daemonizes itself therefore remains a descendant of this process.
     """
     os.setsid()
     _prctl(_PR_SET_NAME, b"tocsin-run", 0, 0, 0)
@@ -48,98 +57,131 @@ def become_supervisor() -> None:
 
 
 def close_descriptors(*, keep: int) -> None:
-    """Close all file descriptors but the standard streams and one other."""
+    """Close all file descriptors except the standard streams and ``keep``."""
     for name in os.listdir("/proc/self/fd"):  # noqa: PTH208
         if int(name) > 2 and int(name) != keep:
-            with suppress(OSError):  # that of the listing
+            with suppress(OSError):  # the listing's own descriptor is closed already
                 os.close(int(name))
 
 
-def spawn(launch: Launch) -> tuple[int, int]:
-    """Start a command; return its process id and the pipe with its output and errors.
+class Launcher:
+    """A child process that is forked in advance, so that it can execute a command without delay."""
 
-    Raises ``NotStarted``. It forks, so the caller must have no other threads.
-    """
-    output, output_end = os.pipe()
-    failure, failure_end = os.pipe()
-    stdin, stdin_end = os.pipe() if launch.stdin else (os.open(os.devnull, os.O_RDONLY), None)
-    pid = os.fork()
-    if pid == 0:
-        _execute(launch, stdin, output_end, failure_end)
-    for descriptor in (stdin, output_end, failure_end):
-        os.close(descriptor)
-    with os.fdopen(failure, "rb") as file:
-        reason = file.read()  # a successful exec closes the pipe
-    if reason:
-        os.waitpid(pid, 0)
-        raise NotStarted(reason.decode(errors="replace"))
-    if stdin_end is not None:
-        threading.Thread(target=_feed, args=(stdin_end, launch.stdin), daemon=True).start()
-    return pid, output
+    def __init__(self) -> None:
+        """Fork the child. The caller must have no other threads."""
+        request, self._request = os.pipe()
+        self._failure, failure = os.pipe()
+        stdin, self._stdin = os.pipe()
+        self.output, output = os.pipe()
+        """The pipe with the command's standard output and standard error."""
+        self.pid = os.fork()
+        if self.pid == 0:
+            os.close(self._request)  # the child exits when the parent's end is closed too
+            _exec_on_request(request, stdin, output, failure)
+        for descriptor in (request, stdin, output, failure):
+            os.close(descriptor)
+        self.process = find_process(self.pid)
+
+    def start(self, spec: ProcessSpec) -> None:
+        """Start the command; raise ``NotStarted`` or ``OSError`` if that fails."""
+        account, has_input = tuple(spec.account), bool(spec.stdin)
+        request = marshal.dumps((spec.argv, spec.env, account, spec.directory, has_input))
+        while request:
+            request = request[os.write(self._request, request) :]
+        os.close(self._request)
+        reason = os.read(self._failure, _READ_SIZE)  # a successful exec closes the pipe
+        if reason:
+            raise NotStarted(reason.decode(errors="replace"))
+        if spec.stdin:
+            arguments = (self._stdin, spec.stdin)
+            threading.Thread(target=_write_input, args=arguments, daemon=True).start()
+
+    def close(self) -> None:
+        """Kill the child process if no command is going to be started in it."""
+        os.kill(self.pid, signal.SIGKILL)
+        os.waitpid(self.pid, 0)
 
 
-def _execute(launch: Launch, stdin: int, output: int, failure: int) -> NoReturn:
-    account = launch.account
-    step = f"cannot change to user {account.name}"
+def _exec_on_request(request: int, stdin: int, output: int, failure: int) -> NoReturn:
+    """In the forked child, wait for the parent to send a command, and then execute it."""
     try:
         os.setsid()
-        for source, target in ((stdin, 0), (output, 1), (output, 2)):
+        for source, target in ((os.open(os.devnull, os.O_RDONLY), 0), (output, 1), (output, 2)):
             os.dup2(source, target)
-        if account.groups is not None:
-            for pipe in (0, 1) if launch.stdin else (1,):
-                os.fchown(pipe, account.uid, account.gid)  # for commands that open /dev/stdout
-            os.setgroups(account.groups)
-            os.setgid(account.gid)
-            os.setuid(account.uid)
-        step = f"cannot enter the directory {launch.directory}"
-        os.chdir(launch.directory)
-        step = f"cannot run {launch.argv[0]}"
         for number in _IGNORED_SIGNALS:
             signal.signal(number, signal.SIG_DFL)
-        # As UTF-8, whatever the runner's locale is.
-        argv = [word.encode() for word in launch.argv]
-        env = {name.encode(): value.encode() for name, value in launch.env.items()}
-        os.execvpe(argv[0], argv, env)  # noqa: S606
-    except (OSError, ValueError) as error:
-        reason = getattr(error, "strerror", None) or "an argument or variable is not valid text"
-        os.write(failure, f"{step}: {reason.lower()}".encode(errors="replace"))
+        _execute(_REHEARSAL, stdin)
+        data = b""
+        while part := os.read(request, _READ_SIZE):
+            data += part
+        os.write(failure, _execute(data, stdin).encode(errors="replace"))
+    except OSError as error:
+        os.write(failure, _describe_failure("cannot start", error).encode())
     finally:
         os._exit(127)
 
 
-def _feed(pipe: int, text: str) -> None:
+def _execute(request: bytes, stdin: int) -> str:
+    """Replace this process with the requested command, or return why that failed."""
+    step = "cannot start"
+    try:
+        words, variables, identity, directory, has_input = marshal.loads(request)  # noqa: S302
+        account = Account(*identity)
+        if has_input:
+            os.dup2(stdin, 0)
+        step = f"cannot change to user {account.name}"
+        if account.groups is not None:
+            for pipe in (0, 1) if has_input else (1,):
+                os.fchown(pipe, account.uid, account.gid)  # for commands that open /dev/stdout
+            os.setgroups(account.groups)
+            os.setgid(account.gid)
+            os.setuid(account.uid)
+        step = f"cannot enter the directory {directory}"
+        os.chdir(directory)
+        step = f"cannot run {words[0]}"
+        # As UTF-8, whatever the runner's locale is.
+        argv = [word.encode() for word in words]
+        env = {name.encode(): value.encode() for name, value in variables.items()}
+        os.execvpe(argv[0], argv, env)  # noqa: S606
+    except (OSError, ValueError) as error:
+        return _describe_failure(step, error)
+
+
+def _describe_failure(step: str, error: Exception) -> str:
+    reason = getattr(error, "strerror", None) or "an argument or variable is not valid text"
+    return f"{step}: {reason.lower()}"
+
+
+def _write_input(pipe: int, text: str) -> None:
     with suppress(OSError), os.fdopen(pipe, "wb") as file:  # the command need not read it
         file.write(text.encode(errors="replace"))
 
 
-def identify(pid: int) -> Process | None:
-    """Return the process that has an id now."""
-    found = _read_status(pid)
+def find_process(pid: int) -> Process | None:
+    """Return the process that currently has this id, if there is one."""
+    found = _read_stat(pid)
     return found[0] if found else None
 
 
-def find_descendants() -> set[Process]:
-    """Return the living descendants of this process."""
-    return _with_descendants(_list_processes(), {os.getpid()})
-
-
-def kill_descendants() -> set[Process]:
-    """Send KILL to the descendants of this process, and return them."""
+def signal_descendants(*numbers: int) -> list[Process]:
+    """Send signals to the process groups of this process's descendants, and return the latter."""
     table, own = _list_processes(), os.getpid()
-    # A process that keeps forking and exiting outruns the scan, but not a signal to its group.
-    for group in {status.group for status in table.values() if status.parent == own} - {own}:
-        with suppress(ProcessLookupError, PermissionError):
-            os.killpg(group, signal.SIGKILL)
     living = _with_descendants(table, {own})
-    send_signals(living, signal.SIGKILL)
+    # A process that keeps forking and exiting outruns the scan, but not a signal to its group.
+    children = [process for process, status in table.items() if status.parent == own]
+    for group in dict.fromkeys(table[one].group for one in living + children):
+        if group != own:
+            with suppress(ProcessLookupError, PermissionError):
+                for number in numbers:
+                    os.killpg(group, number)
     return living
 
 
-def find_orphans(run_id: str, known: Collection[Process]) -> set[Process]:
-    """Return the living processes of a run whose supervisor is gone.
+def find_orphans(run_id: str, known: Collection[Process]) -> list[Process]:
+    """Return the processes that are still running for a run whose supervisor has died.
 
-    They are those that are ``known`` or have the run's id in their environment, the members of
-    their sessions, and the descendants of all these.
+    The search starts from the ``known`` processes and those with the run's id in their environment.
+    It adds all processes in the same sessions, and all their descendants.
     """
     table = _list_processes()
     marker = f"{RUN_VARIABLE}={run_id}".encode()
@@ -164,7 +206,11 @@ def send_signals(processes: Iterable[Process], *numbers: int) -> None:
                 os.kill(process.pid, number)
 
 
-def _with_descendants(table: dict[Process, _Status], roots: set[int]) -> set[Process]:
+def _with_descendants(table: dict[Process, _ProcessStat], roots: set[int]) -> list[Process]:
+    """Return the living processes from ``roots`` down, in the order in which to signal them.
+
+    Parents come first, because a shell that sees its child die starts its next command.
+    """
     children: dict[int, list[int]] = {}
     for process, status in table.items():
         children.setdefault(status.parent, []).append(process.pid)
@@ -173,21 +219,30 @@ def _with_descendants(table: dict[Process, _Status], roots: set[int]) -> set[Pro
         found.add(pid := pending.pop())
         pending += children.pop(pid, ())
     found.discard(os.getpid())
-    return {one for one, status in table.items() if one.pid in found and not status.is_zombie}
+    parents = {one.pid: status.parent for one, status in table.items() if one.pid in found}
+
+    def depth(process: Process) -> int:
+        pid, steps = process.pid, 0
+        while pid in parents and steps < len(parents):  # a reused id can close a loop
+            pid, steps = parents[pid], steps + 1
+        return steps
+
+    living = (one for one, status in table.items() if one.pid in found and not status.is_zombie)
+    return sorted(living, key=depth)
 
 
-def _list_processes() -> dict[Process, _Status]:
+def _list_processes() -> dict[Process, _ProcessStat]:
     pids = map(int, filter(str.isdecimal, os.listdir("/proc")))  # noqa: PTH208
-    return dict(filter(None, map(_read_status, pids)))
+    return dict(filter(None, map(_read_stat, pids)))
 
 
-def _read_status(pid: int) -> tuple[Process, _Status] | None:
+def _read_stat(pid: int) -> tuple[Process, _ProcessStat] | None:
     try:
         with open(f"/proc/{pid}/stat", "rb", buffering=0) as file:  # noqa: PTH123  # faster
             fields = file.read().rpartition(b")")[2].split()
         # A process whose first thread has exited shows as a zombie while the others run.
         is_zombie = fields[0] == b"Z" and fields[17] == b"1"
         parent, group, session = map(int, fields[1:4])
-        return Process(pid, int(fields[19])), _Status(parent, group, session, is_zombie)
+        return Process(pid, int(fields[19])), _ProcessStat(parent, group, session, is_zombie)
     except (OSError, IndexError):
         return None

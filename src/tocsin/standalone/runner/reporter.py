@@ -11,17 +11,17 @@ from typing import Any
 from tocsin.standalone.runner.journal import Entry
 from tocsin.standalone.runner.log import log
 from tocsin.standalone.runner.output import CHUNK, OutputBuffer
-from tocsin.standalone.runner.server import Refused, Server, Unavailable
+from tocsin.standalone.runner.server import Refused, RunnerClient, StoreUnavailable, Unavailable
 
 OUTPUT_INTERVAL = 0.5
-"""Seconds between two looks at the output."""
+"""Seconds between checks for new output."""
 
 OUTPUT_RATE = CHUNK
 """Bytes a second that are sent while the command runs. Faster output is sent with gaps."""
 
 MAX_OUTPUT_FAILURES = 5
 """Output is dropped after failing this often while heartbeats pass, as when a firewall rejects its
-content. It would otherwise hold back the result."""
+content. It would otherwise hold back the result. Failures of the server's database do not count."""
 
 
 class Reporter(threading.Thread):
@@ -29,7 +29,7 @@ class Reporter(threading.Thread):
 
     def __init__(
         self,
-        server: Server,
+        server: RunnerClient,
         entry: Entry,
         output: OutputBuffer,
         heartbeat_interval: float,
@@ -61,7 +61,7 @@ class Reporter(threading.Thread):
         while not self.delivered:
             self._finished.wait(min(OUTPUT_INTERVAL, self._heartbeat_interval))
             try:
-                self._report()
+                self._send_due_reports()
             except Unavailable as error:
                 if not failing:
                     log("run.report_delayed", run=self._entry.run_id, reason=str(error))
@@ -70,7 +70,7 @@ class Reporter(threading.Thread):
                 time.sleep(self._server.backoff)
         self._wake()
 
-    def _report(self) -> None:
+    def _send_due_reports(self) -> None:
         result = self._result
         if result is None:
             if time.monotonic() >= self._output_due:
@@ -97,7 +97,8 @@ class Reporter(threading.Thread):
                 self._output_failures = 0
             except Unavailable as error:
                 self._send_heartbeat()
-                self._output_failures += 1
+                if not isinstance(error, StoreUnavailable):
+                    self._output_failures += 1
                 if self._output_failures < MAX_OUTPUT_FAILURES:
                     return False
                 log("run.output_dropped", run=self._entry.run_id, reason=str(error))

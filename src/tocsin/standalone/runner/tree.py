@@ -1,4 +1,4 @@
-"""A running command with all its descendants: their output, their end, and what they used."""
+"""A running command and its descendants: their output, exit status and resource use."""
 
 from __future__ import annotations
 
@@ -11,13 +11,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-from tocsin.standalone.runner.policy import Launch
-from tocsin.standalone.runner.processes import (
-    find_descendants,
-    kill_descendants,
-    send_signals,
-    spawn,
-)
+from tocsin.standalone.runner.policy import ProcessSpec
+from tocsin.standalone.runner.processes import Launcher, signal_descendants
 
 LEFTOVER_GRACE = 2.0
 """Seconds for which other processes may outlive the main one, such as a ``tee`` of its output."""
@@ -31,71 +26,85 @@ _F_GETPIPE_SZ = 1032
 
 
 class Waker:
-    """Ends a wait when a signal arrives, a child exits, or another thread asks for it."""
+    """A wait that is interrupted by a signal, a child's exit or a call from another thread."""
 
     def __init__(self) -> None:
-        self._woken, self._waker = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        self._wake_reader, self._waker = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
         signal.set_wakeup_fd(self._waker, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda *_: None)
 
     def wake(self) -> None:
-        """End the current wait, or the next one."""
+        """Interrupt the current call of ``wait``, or the next call if none is in progress."""
         with suppress(BlockingIOError):
             os.write(self._waker, b"!")
 
     def wait(self, seconds: float, readable: int | None = None) -> None:
         """Wait until woken or a descriptor is readable, for up to a minute."""
-        watched = [self._woken] if readable is None else [self._woken, readable]
-        if self._woken in select.select(watched, [], [], max(0, min(seconds, 60)))[0]:
-            os.read(self._woken, 4_096)
+        descriptors = [self._wake_reader] if readable is None else [self._wake_reader, readable]
+        if self._wake_reader in select.select(descriptors, [], [], max(0, min(seconds, 60)))[0]:
+            os.read(self._wake_reader, 4_096)
 
 
 class ProcessTree:
-    """The children of a supervisor, which adopts all of the command's orphans."""
+    """The process of a running command and all its descendants, including orphaned ones."""
 
-    def __init__(self, launch: Launch, waker: Waker, write: Callable[[bytes], None]) -> None:
+    def __init__(
+        self, launcher: Launcher, spec: ProcessSpec, waker: Waker, write: Callable[[bytes], None]
+    ) -> None:
         """Start the command, and pass its output to ``write``; raise ``NotStarted``."""
-        self._launch = launch
+        self._spec = spec
         self._waker = waker
         self._write = write
-        self.pid, pipe = spawn(launch)
+        launcher.start(spec)
+        self.pid, pipe = launcher.pid, launcher.output
         self.started_at_ms = time.time_ns() // 1_000_000
         self._began = time.monotonic()
         os.set_blocking(pipe, False)
         self._pipe: int | None = pipe
         self._status: int | None = None
         self._is_empty = False
+        self._emptied_at: float | None = None
         self._cpu_seconds = 0.0
         self._peak_memory = 0
 
+    def leave_alone(self, seconds: float) -> None:
+        """Use no CPU for a fixed time, except to note when the command ends."""
+        until = time.monotonic() + seconds
+        self._waker.wait(seconds)
+        woken_at = time.monotonic()
+        time.sleep(max(0, until - woken_at))
+        self._reap()
+        if self._is_empty:
+            self._emptied_at = woken_at
+
     def wait(self, is_cancelled: Callable[[], bool]) -> dict[str, Any]:
         """Relay output until the run has ended, stopping it if necessary; return the result."""
-        launch, stopped = self._launch, None
-        remaining = (launch.timeout or float("inf")) - (time.monotonic() - self._began)
+        spec, stopped = self._spec, None
+        remaining = (spec.timeout or float("inf")) - (time.monotonic() - self._began)
         self._relay_until(lambda: self._status is not None or is_cancelled(), remaining)
         if self._status is None:
             stopped = "cancel" if is_cancelled() else "timeout"
-            self._stop()
+            self._terminate()
         else:
             self._relay_until(lambda: self._is_empty, LEFTOVER_GRACE)
-            if not (self._is_empty or launch.keep_background) and (count := self._stop()):
+            if not (self._is_empty or spec.keep_background) and (count := self._terminate()):
                 processes = "1 process" if count == 1 else f"{count} processes"
-                self._note(f"stopped {processes} that the command left running")
-        self._read_rest()
+                self._write_notice(f"stopped {processes} that the command left running")
+        self._drain_output()
         code = os.waitstatus_to_exitcode(self._status or 0)
         return {
             "exit_code": code if code >= 0 else None,
             "signal": _signal_name(-code) if code < 0 else None,
             "stopped": stopped,
             "started_at_ms": self.started_at_ms,
-            "duration_ms": round((time.monotonic() - self._began) * 1_000),
+            "duration_ms": round(((self._emptied_at or time.monotonic()) - self._began) * 1_000),
             "cpu_ms": round(self._cpu_seconds * 1_000),
             "peak_memory_bytes": self._peak_memory,
-            "success_codes": launch.success_codes,
+            "success_codes": spec.success_codes,
         }
 
-    def discard_until(self, done: Callable[[], bool]) -> None:
-        """Discard the output of background processes, which a closed pipe would kill."""
+    def discard_output_until(self, done: Callable[[], bool]) -> None:
+        """Read and discard output until ``done()``, so background processes get no SIGPIPE."""
         self._write = lambda _: None
         self._relay_until(done, float("inf"))
 
@@ -103,17 +112,16 @@ class ProcessTree:
         """Return whether a process of the command may still write output."""
         return self._pipe is not None and not self._is_empty
 
-    def _stop(self) -> int:
-        """Send TERM, then KILL until no process is left; return how many there were."""
-        processes = find_descendants()
-        send_signals(processes, signal.SIGTERM, signal.SIGCONT)
-        self._relay_until(lambda: self._is_empty, self._launch.kill_after)
+    def _terminate(self) -> int:
+        """Stop all processes with SIGTERM and then SIGKILL; return how many were running."""
+        processes = signal_descendants(signal.SIGTERM, signal.SIGCONT)
+        self._relay_until(lambda: self._is_empty, self._spec.kill_after)
         note_at, interval = time.monotonic() + UNKILLABLE_AFTER, KILL_INTERVAL
         while not self._is_empty:
-            living = kill_descendants()
+            living = signal_descendants(signal.SIGKILL)
             if time.monotonic() > note_at:
                 pids = ", ".join(str(process.pid) for process in sorted(living)[:10])
-                self._note(f"cannot kill process {pids}; the run ends when it does")
+                self._write_notice(f"cannot kill process {pids}; the run ends when it does")
                 note_at, interval = float("inf"), 1.0
             self._relay_until(lambda: self._is_empty, interval)
         return len(processes)
@@ -126,7 +134,7 @@ class ProcessTree:
             if done() or left <= 0:
                 return
             self._waker.wait(left, self._pipe)
-            self._read()
+            self._read_output()
 
     def _reap(self) -> None:
         try:
@@ -138,8 +146,9 @@ class ProcessTree:
                     self._status = status
         except ChildProcessError:
             self._is_empty = True
+            self._emptied_at = self._emptied_at or time.monotonic()
 
-    def _read(self) -> int:
+    def _read_output(self) -> int:
         if self._pipe is None:
             return 0
         try:
@@ -153,14 +162,14 @@ class ProcessTree:
             self._pipe = None
         return len(data)
 
-    def _read_rest(self) -> None:
-        """Read what is in the pipe now. A background process may never stop writing."""
+    def _drain_output(self) -> None:
+        """Read only the output already in the pipe, as a background process may write forever."""
         left = 0 if self._pipe is None else fcntl.fcntl(self._pipe, _F_GETPIPE_SZ)
-        while left > 0 and (count := self._read()):
+        while left > 0 and (count := self._read_output()):
             left -= count
 
-    def _note(self, text: str) -> None:
-        self._read_rest()
+    def _write_notice(self, text: str) -> None:
+        self._drain_output()
         self._write(f"\ntocsin: {text}\n".encode())
 
 

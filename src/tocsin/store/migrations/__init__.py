@@ -26,6 +26,7 @@ REVISIONS = (
     "0013",
     "0014",
     "0015",
+    "0016",
 )
 """All revision ids, oldest first."""
 
@@ -44,7 +45,7 @@ def current_revision(conn: Connection) -> str | None:
     return None if revision is None else str(revision)
 
 
-def require_head(conn: Connection, name: str) -> None:
+def require_current_schema(conn: Connection, name: str) -> None:
     """Raise ``SchemaMismatch`` unless a database is at the newest revision."""
     revision = current_revision(conn)
     if revision is None:

@@ -24,18 +24,18 @@ from tocsin.store.port.claims import (
     ClaimStore,
     Planner,
     RecordResult,
-    newest_share,
+    newest_work_quota,
 )
 from tocsin.store.port.deferred import DeferredStore
 from tocsin.store.port.documents import DocumentStore
 from tocsin.store.port.executions import AdmissionCheck, BucketCount, ExecutionQuery, ExecutionStore
 from tocsin.store.port.jobs import (
     CreateOutcome,
+    JobBatch,
     JobQuery,
     JobSort,
     JobStore,
-    NewJobs,
-    Rewinder,
+    RewindPlanner,
     RewindResult,
     ScheduledJobList,
     StorageLimits,
@@ -56,7 +56,6 @@ from tocsin.store.port.secrets import SecretStore, StoredSecret
 __all__ = [
     "AccessStore",
     "AdmissionCheck",
-    "AlertStore",
     "AuditQuery",
     "BucketCount",
     "CancelCheck",
@@ -66,27 +65,25 @@ __all__ = [
     "ClaimStore",
     "CreateOutcome",
     "Cursor",
-    "DocumentStore",
     "ExecutionQuery",
     "ExecutionStore",
     "IdempotentRequest",
+    "JobBatch",
     "JobQuery",
     "JobSort",
     "JobStore",
     "JobView",
     "KeyCount",
     "MaintenanceStore",
-    "MonitorStore",
     "NewJob",
-    "NewJobs",
     "Node",
     "NodeStore",
     "Page",
     "Planner",
     "RecordResult",
     "Rescuer",
+    "RewindPlanner",
     "RewindResult",
-    "Rewinder",
     "ScheduledJobList",
     "SecretStore",
     "Stats",
@@ -94,7 +91,7 @@ __all__ = [
     "StorageUsage",
     "Store",
     "StoredSecret",
-    "newest_share",
+    "newest_work_quota",
 ]
 
 

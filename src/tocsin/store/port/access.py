@@ -34,8 +34,8 @@ class AuditQuery:
 class KeyCount:
     """Counts of valid and invalid API keys."""
 
-    working: int
-    ended: int
+    valid: int
+    invalid: int
     """Revoked or expired."""
 
 
@@ -64,7 +64,7 @@ class AccessStore(Protocol):
     async def count_keys(self, now: Millis) -> KeyCount:
         """Count the keys that are valid and invalid at ``now``."""
 
-    async def delete_ended_keys(self, now: Millis, *, keep: int) -> int:
+    async def delete_invalid_keys(self, now: Millis, *, keep: int) -> int:
         """Delete revoked and expired keys except the newest ``keep``; return the count."""
 
     async def replace_key(
@@ -72,18 +72,18 @@ class AccessStore(Protocol):
         key: ApiKey,
         *,
         if_hash: str,
-        if_another: bool = False,
+        if_other_admin: bool = False,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
         """Replace an API key if it is not revoked and its hash is still ``if_hash``.
 
-        With ``if_another``, another unrestricted, non-expiring key must exist, even under
+        With ``if_other_admin``, another unrestricted, non-expiring key must exist, even under
         concurrent replacements. Returns whether the key was replaced. ``last_used_at`` is
         unchanged.
         """
 
-    async def note_key_use(self, used: Mapping[str, Millis]) -> None:
-        """Advance the keys' ``last_used_at``, ignoring unknown ids and older times."""
+    async def record_key_use(self, used: Mapping[str, Millis]) -> None:
+        """Store when API keys were last used, ignoring unknown keys and outdated times."""
 
     async def add_session(self, session: Session, *, audit: Sequence[AuditEntry] = ()) -> None:
         """Store a new login session, and delete all expired sessions."""
@@ -103,7 +103,7 @@ class AccessStore(Protocol):
     async def list_pauses(
         self, namespace: str, *, until: Millis, limit: int
     ) -> Sequence[AuditEntry]:
-        """Return the last ``limit`` audited job pauses and resumes before ``until``, in order."""
+        """Return the last ``limit`` audit entries of job pauses and resumes, oldest first."""
 
     async def delete_audit(self, *, before: Millis, limit: int, entry: AuditEntry) -> int:
         """Delete up to ``limit`` audit entries older than ``before``; return the count.

@@ -55,10 +55,11 @@ class AlertProcessingResult:
     """Jobs to pause; each further failure repeats the request."""
 
 
+# `rename` keeps the stored format.
 class Delivery(
     Value, frozen=True, kw_only=True, omit_defaults=True, rename={"notification_type": "telling"}
 ):
-    """The result of one attempt to notify a channel. ``rename`` keeps its stored format."""
+    """The result of one attempt to send an alert message to a channel."""
 
     id: str
     namespace: str
@@ -81,27 +82,28 @@ class AlertStore(Protocol):
     saved for ``process_alerts`` to retry.
     """
 
-    def on_alerts(self, listener: Callable[[], None]) -> None:
+    def set_alert_listener(self, listener: Callable[[], None]) -> None:
         """Set the callback to run after this node queues a notification or a job pause."""
 
     async def process_alerts(
         self, *, now: Millis, paused: Sequence[str] = ()
     ) -> AlertProcessingResult:
-        """Retry deferred health changes, re-evaluate due incidents, and return jobs to pause.
+        """Retry postponed health changes, re-evaluate due incidents, and return jobs to pause.
 
         Runs on one node at a time. Changes that fail again stay stored. A pause request is returned
         by every call until its job id is passed in ``paused``.
         """
 
-    async def sweep(self, now: Millis, *, full: bool) -> None:
+    async def reconcile_alerts(self, now: Millis, *, full: bool) -> None:
         """Raise alerts for overdue jobs, and upgrade alert rows written by version 0.1.
 
-        With ``full``, also apply the current alert rules to jobs and monitors that are down without
-        an incident. Uses several transactions, and writes nothing if there is nothing to do.
+        With ``full``, or once ``PendingWork.sweep_at`` has passed, also apply the current alert
+        rules to jobs and monitors that are down without an incident, and clear ``sweep_at``. Uses
+        several transactions, and writes nothing if there is nothing to do.
         """
 
     async def refresh_policies(self) -> Mapping[str, AlertPolicy]:
-        """Return each namespace's alert policy, and cache the lateness and run time limits."""
+        """Load each namespace's alert policy, and cache its thresholds for late and slow runs."""
 
     async def record_overruns(self, found: Mapping[str, Signal]) -> None:
         """Raise alerts for executions (by id) that run too long, unless they have finished."""
@@ -116,14 +118,14 @@ class AlertStore(Protocol):
         """Find an incident by id or number."""
 
     async def incident_subjects(self, incident_id: str) -> Sequence[Subject]:
-        """Return all jobs and monitors of an incident, however many."""
+        """Return all jobs and monitors of an incident; ``IncidentView`` lists only some."""
 
     async def retry_candidates(
         self, periods: Mapping[str, tuple[Millis, Millis]]
     ) -> Sequence[RetryCandidate]:
-        """Return each job's failures that ended in its period, and its manual retries since.
+        """Return the executions that failed in given periods, and any later manual retries.
 
-        ``periods`` maps job ids to their first and last instant, both included.
+        ``periods`` maps each job id to the start and end of its period, both inclusive.
         """
 
     async def change_incident(
@@ -160,7 +162,7 @@ class AlertStore(Protocol):
     async def incident_deliveries(
         self, state: IncidentState, *, limit: int = 100
     ) -> Sequence[Delivery]:
-        """Return the deliveries about an incident, digests included, newest first."""
+        """Return the attempts to send any message that mentions an incident, newest first."""
 
     async def failing_channels(self, namespace: str | None) -> Mapping[tuple[str, str], str]:
         """Return the error of each channel (namespace, name) whose last delivery failed."""

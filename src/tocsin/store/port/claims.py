@@ -1,6 +1,6 @@
 """The store contract for claiming executions and recording results."""
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import Protocol, TypeAlias
 
@@ -24,17 +24,19 @@ class Claim(Value, frozen=True, kw_only=True):
     """The current job; it may still appear active after its last fire was planned."""
     report_url: str | None = None
     """Where a deferred target reports; set by the engine just before the call."""
+    save_tokens: Callable[[str], Awaitable[None]] | None = None
+    """Stores a deferred attempt's ``encrypted_tokens``; the caller awaits it before it sends."""
 
 
-NEWEST_SHARE_DIVISOR = 4
+NEWEST_QUOTA_DIVISOR = 4
 
 
-def newest_share(limit: int) -> int:
-    """Return how many of ``limit`` executions to take from the newest end of a backlog.
+def newest_work_quota(limit: int) -> int:
+    """Return how many of the ``limit`` slots in a claim request are reserved for the newest work.
 
-    These are claimed first, so that a backlog does not delay newly due executions.
+    The reservation keeps a backlog of old executions from delaying those that just became due.
     """
-    return (limit + NEWEST_SHARE_DIVISOR // 2) // NEWEST_SHARE_DIVISOR
+    return (limit + NEWEST_QUOTA_DIVISOR // 2) // NEWEST_QUOTA_DIVISOR
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -54,7 +56,7 @@ class ClaimRequest:
     busy_jobs: frozenset[str] = frozenset()
     """Up to 100 jobs with too many calls in progress, which the claim skips."""
     capabilities: frozenset[str] = frozenset()
-    """Jobs that need any other ``Target.capability`` are left untouched, for other nodes."""
+    """Jobs with any other ``Target.required_capability`` are left for other nodes."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -76,7 +78,7 @@ class ClaimResult:
     After skipping about 1,000 timers in saturated lanes, a store may return the instant it reached.
     """
     exact_at: Millis | None
-    """Like ``wake_at``, but for exact fires only."""
+    """Like ``wake_at``, but only for work that cannot be claimed ahead."""
     pools_waiting: bool = False
     """Whether executions may be waiting for a pool; known only if ``exact_limit`` was positive."""
 
@@ -97,14 +99,14 @@ class ClaimStore(Protocol):
     async def claim(self, request: ClaimRequest, plan: Planner) -> ClaimResult:
         """Assign due scheduled runs and retries to a node, in one transaction.
 
-        Work is claimed oldest first, except for ``newest_share``. It must be due by
+        Work is claimed oldest first, except for ``newest_work_quota``. It must be due by
         ``ahead_until``, or by ``now`` if it is ``exact`` (not claimable in advance). ``busy_jobs``
         and ``busy_lanes`` are skipped. A request with no ``ahead_limit`` runs before all queued
         writes, because its work is already due.
 
         For each due timer of an active job, ``plan`` receives the job, its counts of unfinished
         executions (zero if overlap is ``allow``), the already planned fire times if any may be
-        skipped, and a window whose ``room`` is the remaining limit. Planned rows are inserted
+        skipped, and a window whose ``capacity`` is the remaining limit. Planned rows are inserted
         unless their id exists, and the timer moves to ``plan.next``. If there is no next fire, the
         job completes with its version and ``updated_at`` unchanged. Replaced executions are
         cancelled before the insert, and only if the plan has a new execution to run. That execution
@@ -124,13 +126,13 @@ class ClaimStore(Protocol):
         skipping fire times, is also bounded and sets ``more``. If ``plan`` raises or a definition
         is unreadable, the error is logged and only that job is postponed by a minute.
 
-        Raises ``Revoked`` if the node is no longer registered.
+        Raises ``LeaseRevoked`` if the node is no longer registered.
         """
 
-    async def owned_versions(self, incarnation: str) -> dict[str, int]:
-        """Map a node's claimed execution ids to their current job versions (0 if purged).
+    async def owned_job_versions(self, incarnation: str) -> dict[str, int]:
+        """Return the job's current version for each execution that a node has claimed, by id.
 
-        Cheaper than ``owned_claims`` if the node already has most of the claims.
+        The version is 0 if the job was purged. This is cheaper than ``owned_claims``.
         """
 
     async def owned_claims(
@@ -141,19 +143,24 @@ class ClaimStore(Protocol):
     async def still_owned(self, incarnation: str, ids: Sequence[str]) -> set[str]:
         """Return the execution ``ids`` (at most 1,000) that this node still has claimed."""
 
-    async def give_back(self, incarnation: str, ids: Sequence[str], *, now: Millis) -> None:
-        """Release this node's claims, making them pending with their old ``available_at``."""
+    async def release_claims(self, incarnation: str, ids: Sequence[str], *, now: Millis) -> None:
+        """Return executions that this node has claimed to the pending state, due as before."""
 
     async def record(
-        self, incarnation: str, results: Sequence[Execution], *, now: Millis, void: CancelCheck
+        self,
+        incarnation: str,
+        results: Sequence[Execution],
+        *,
+        now: Millis,
+        cancel_check: CancelCheck,
     ) -> RecordResult:
         """Store the results of this node's executions, finished or pending a retry.
 
         A result is accepted only if the node still owns the execution, and the result either adds
         one attempt or ends the execution without one. A result whose last attempt (by number, start
         and node) is already stored succeeds without changes, so a batch can safely be resent.
-        ``void`` may return a reason to cancel a pending retry. Also updates the per-minute counts
-        and job health. A bad row, such as an unstorable response, is rejected individually.
+        ``cancel_check`` may return a reason to cancel a pending retry. Also updates the per-minute
+        counts and job health. A bad row, such as an unstorable response, is rejected individually.
 
-        Raises ``Revoked`` if the node is no longer registered.
+        Raises ``LeaseRevoked`` if the node is no longer registered.
         """

@@ -1,34 +1,82 @@
-"""The store contract for deferred attempts and the output of executions."""
+"""The store contract for the output of executions, and for deferred attempts.
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from typing import Protocol, TypeAlias
+A deferred attempt continues outside Tocsin, until its worker reports the result.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple, Protocol, TypeAlias
 
 from tocsin.domain.deferred import DeferredAttempt, DeferredRun, Phase
 from tocsin.domain.execution import Attempt, Execution
 from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job
 from tocsin.domain.output import OutputChunk
+from tocsin.domain.runners import Runner
 
 RunTransition: TypeAlias = Callable[[DeferredRun], DeferredRun]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RunUpdate:
-    """A deferred run after a transition."""
+    """A deferred attempt with its execution and job, as stored after a state change."""
 
     run: DeferredRun
     changed: Sequence[Execution]
-    """Its execution, if the transition changed that execution's state."""
+    """The attempt's execution if its state changed; otherwise empty."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class UpcomingAttempt:
+    """An attempt to run a job that is expected to start soon, unless it is cancelled first."""
+
+    execution_id: str
+    number: int
+    job: Job
+    due_at: Millis
+
+
+class RunRequest(NamedTuple):
+    """A runner's request for one attempt of a command; ``key_hash`` identifies the runner."""
+
+    key_hash: str
+    execution_id: str
+    number: int
+    claim: str
+
+
+RunAnswers: TypeAlias = Mapping[RunRequest, tuple[DeferredRun, Runner]]
+"""By request, the run as stored, which may belong to another runner, and the runner that asked."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class HandOverResult:
+    """The outcome of storing deferred attempts."""
+
+    executions: Sequence[Execution | None]
+    """The execution of each attempt; ``None`` if the attempt was rejected."""
+    answers: RunAnswers = field(default_factory=dict)
+    """The answers to the requests for those attempts that were assigned to a runner."""
 
 
 class DeferredStore(Protocol):
-    """Storage for attempts that belong to no node, and for their output."""
+    """Storage for attempts that continue outside Tocsin, and for their output."""
 
-    async def hand_over(self, incarnation: str, attempt: DeferredAttempt) -> Execution | None:
-        """Store a new deferred attempt; its execution stays claimed, but loses its owner.
+    async def defer_attempts(
+        self,
+        incarnation: str,
+        attempts: Sequence[tuple[DeferredAttempt, int]],
+        requests: Sequence[RunRequest] = (),
+    ) -> HandOverResult:
+        """Store attempts that will continue outside Tocsin, each with the job version it uses.
 
-        Returns that execution, or ``None`` unless the node owns it and this is its next attempt.
-        Repeating the call with the same token is safe.
+        The execution of each attempt stays claimed, but has no owner node any more. An attempt is
+        rejected if the node does not own the execution, or if this is not its next attempt. An
+        execution that a later change of the job rules out is cancelled instead. The call can safely
+        be repeated with the same attempts.
+
+        To save a commit, new attempts are assigned to the runners whose ``requests`` are granted.
+        Requests that get no answer, as on a follower of a replicated store, need ``assign_runs``.
         """
 
     async def record_response(
@@ -40,7 +88,7 @@ class DeferredStore(Protocol):
         retry_after: Millis | None,
         now: Millis,
     ) -> Sequence[Execution]:
-        """Apply ``deferred.record_response``; return the execution if its state changed."""
+        """Store the target's response to a deferred attempt; return any changed execution."""
 
     async def get_run(self, execution_id: str, number: int) -> DeferredRun | None:
         """Return a deferred attempt, open or ended, with its execution and job."""
@@ -48,29 +96,45 @@ class DeferredStore(Protocol):
     async def list_runs(
         self, namespace: str, phase: Phase, *, worker: str | None = None, limit: int = 1_000
     ) -> Sequence[DeferredRun]:
-        """Return the open attempts in a phase, oldest first, optionally those of one worker."""
+        """Return the deferred attempts in a phase, oldest first, optionally for one worker."""
 
     async def update_run(
         self, execution_id: str, number: int, decide: RunTransition, *, now: Millis
     ) -> RunUpdate | None:
-        """Lock a run and store what ``decide`` returns, with its output and alerts.
+        """Lock a deferred attempt, and store the state, output and alerts that ``decide`` gives.
 
-        An execution that ends is counted as by ``record``. Returns ``None`` for an unknown attempt.
+        If the execution ends, updates counts and job health. Returns ``None`` for an unknown
+        attempt.
         """
 
-    async def check_runs(self, *, now: Millis, limit: int) -> Sequence[RunUpdate]:
-        """Apply ``check_timeouts`` to up to ``limit`` attempts that are due.
+    async def assign_runs(
+        self, requests: Sequence[RunRequest], *, now: Millis
+    ) -> tuple[RunAnswers, Sequence[Execution]]:
+        """Assign each waiting command to the first runner that requests it and may run it.
 
-        Does nothing while an outage of Tocsin has ended but is not yet recorded.
+        Returns the answers, and the executions that were cancelled because of their job's status.
+        A request gets no answer if its key is unknown, or if its attempt is not waiting. A command
+        for all runners stays waiting.
+        """
+
+    async def upcoming_attempts(
+        self, lane: int, *, after: Millis, until: Millis, limit: int
+    ) -> Sequence[UpcomingAttempt]:
+        """Return the attempts due in a period for one lane (group of targets), earliest first."""
+
+    async def check_run_timeouts(self, *, now: Millis, limit: int) -> Sequence[RunUpdate]:
+        """Check up to ``limit`` deferred attempts for expired timeouts, and store the results.
+
+        After Tocsin itself was down, does nothing until that outage has been recorded.
         """
 
     async def read_output(
         self, execution_id: str, *, offset: int, limit: int
     ) -> Sequence[OutputChunk]:
-        """Return up to ``limit`` chunks of output in order, without the bytes before ``offset``."""
+        """Return up to ``limit`` chunks of an execution's output, starting at byte ``offset``."""
 
     async def delete_run_history(self, *, before: Millis, limit: int) -> int:
-        """Delete output, then deferred attempts, of deleted executions fired before an instant.
+        """Delete the output and deferred attempts that deleted executions have left behind.
 
-        Deletes up to ``limit`` rows, and returns their number.
+        Covers executions fired before ``before``. Deletes up to ``limit`` rows; returns the count.
         """

@@ -36,7 +36,7 @@ class Document:
     enabled: bool = True
     data: Mapping[str, Json]
     sealed: str | None = None
-    """Its credentials, encrypted."""
+    """The document's credentials, encrypted."""
 
 
 class DocumentStore(Protocol):

@@ -88,12 +88,12 @@ class ExecutionStore(Protocol):
         starts: Sequence[Millis],
         *,
         until: Millis,
-        most: int,
+        limit: int,
         state: State | None = None,
     ) -> Sequence[BucketCount]:
         """Count each job's executions by fire time, in buckets that begin at ``starts``.
 
-        The last bucket ends at ``until``. Empty buckets are omitted. Counts are capped at ``most``
+        The last bucket ends at ``until``. Empty buckets are omitted. Counts are capped at ``limit``
         to bound the cost. ``state`` filters by current state.
         """
 

@@ -56,7 +56,7 @@ class JobQuery:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ScheduledJobList:
-    """A large list of jobs with their next fire times, without execution details."""
+    """A list of jobs with their next fire times, without details of their executions."""
 
     jobs: Sequence[tuple[Job, Millis | None]]
     """Jobs ordered by next fire time, then jobs without a timer, newest first."""
@@ -81,7 +81,7 @@ class StorageUsage:
     by_status: dict[JobStatus, int]
 
 
-class NewJobs(Value, frozen=True, kw_only=True):
+class JobBatch(Value, frozen=True, kw_only=True):
     """A batch of jobs to create atomically."""
 
     jobs: Sequence[NewJob]
@@ -94,7 +94,7 @@ CreateOutcome: TypeAlias = IdempotentRequest | Exception | None
 """The outcome for new jobs: stored (``None``), replayed (the stored request), or rejected."""
 
 
-Rewinder: TypeAlias = Callable[[Job, Timer | None, Sequence[Execution]], RewindPlan]
+RewindPlanner: TypeAlias = Callable[[Job, Timer | None, Sequence[Execution]], RewindPlan]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -131,7 +131,7 @@ class JobStore(Protocol):
         """
 
     async def create_job_batches(
-        self, sets: Sequence[NewJobs], *, limits: StorageLimits
+        self, sets: Sequence[JobBatch], *, limits: StorageLimits
     ) -> Sequence[CreateOutcome]:
         """Store the new jobs of several callers, normally in one transaction.
 
@@ -144,9 +144,6 @@ class JobStore(Protocol):
         self, namespace: str, operation: str, key: str
     ) -> IdempotentRequest | None:
         """Find a stored request by idempotency key."""
-
-    async def operations_with_requests(self, namespace: str, operations: Sequence[str]) -> set[str]:
-        """Return the operations that have a stored request under any idempotency key."""
 
     async def get_job(self, namespace: str, ref: str, *, now: Millis) -> JobView | None:
         """Find a job by id or name; deleted jobs are found by id only."""
@@ -186,20 +183,20 @@ class JobStore(Protocol):
 
         ``job.version`` is the new version. An active job without a timer counts as completed.
         ``cancel_waiting`` cancels pending executions and those that wait for a worker; other
-        claimed ones are left to their nodes. Overlap ``allow`` unqueues executions. ``closing``
-        holds finished executions to insert if absent. A deleted job becomes a tombstone and frees
-        its name.
+        claimed ones are left to their nodes. A concurrent ``defer_attempts`` commits first, or sees
+        the change. Overlap ``allow`` unqueues executions. ``closing`` holds finished executions to
+        insert if absent. A deleted job becomes a tombstone and frees its name.
 
         Returns the ended executions, or ``None`` if a condition failed. Raises ``InvalidInput`` if
         the name is taken (field ``name``, code ``name_taken``), and ``CapacityExceeded`` if the
         ``bytes`` limit would be exceeded.
         """
 
-    async def last_planned(self, job_id: str, *, until: Millis = MAX_INSTANT) -> Millis | None:
+    async def last_planned_fire(self, job_id: str, *, until: Millis = MAX_INSTANT) -> Millis | None:
         """Return the job's latest fire time up to ``until`` that was claimed, run or skipped."""
 
     async def rewind(
-        self, *, now: Millis, decide: Rewinder, after: Cursor | None = None, limit: int = 500
+        self, *, now: Millis, decide: RewindPlanner, after: Cursor | None = None, limit: int = 500
     ) -> RewindResult:
         """Replan one batch of jobs after the clock was set back to ``now``.
 
@@ -212,5 +209,5 @@ class JobStore(Protocol):
         timestamps to ``now``, and deletes future per-minute counts.
         """
 
-    async def usage(self) -> StorageUsage:
+    async def storage_usage(self) -> StorageUsage:
         """Return the storage usage across all namespaces, at constant cost."""

@@ -18,7 +18,7 @@ class Stats:
     jobs: dict[JobStatus, int]
     pending: int
     claimed: int
-    tally: ExecutionCounters
+    totals: ExecutionCounters
     """Executions that ended since the requested minute, across all nodes."""
     minutes: Sequence[tuple[Millis, ExecutionCounters]]
     """Execution counts per minute, oldest first, omitting empty minutes."""
@@ -28,24 +28,27 @@ class Stats:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PendingWork:
-    """A poll result: when each maintenance task is due, and whether configuration has changed."""
+    """When each maintenance task is next due, and numbers that reveal configuration changes."""
 
-    look_at: Millis | None = None
-    alarm_at: Millis | None = None
-    notice_at: Millis | None = None
-    """The results of ``next_monitor_check``, ``next_alert_due`` and ``next_due``."""
+    monitors_at: Millis | None = None
+    alerts_at: Millis | None = None
+    outbox_at: Millis | None = None
+    """The results of ``next_monitor_check``, ``next_alert_due`` and ``next_message_due``."""
+    sweep_at: Millis | None = None
+    """The requested time of the next full ``reconcile_alerts``."""
     deferred_at: Millis | None = None
-    """When a deferred attempt is next due for ``check_runs``."""
-    lapse_at: Millis | None = None
+    """When a deferred attempt is next due for ``check_run_timeouts``."""
+    lease_end_at: Millis | None = None
     """When the first lease ends."""
     orphans: bool = False
-    """Whether executions are claimed by a node that is gone."""
+    """Whether executions are claimed by a node that is no longer registered."""
     documents: int = 0
-    """Changes whenever a document does."""
+    """A number that changes whenever a document changes."""
     secrets: int = 0
-    """Changes whenever a secret does."""
+    """A number that changes whenever a secret changes."""
     boards: bool = False
-    fact: str | None = None
+    metadata: str | None = None
+    """The value of the metadata key that was passed to ``pending_work``."""
 
 
 class UpcomingFire(Value, frozen=True, kw_only=True):
@@ -63,8 +66,8 @@ class MaintenanceStore(Protocol):
     async def ping(self) -> None:
         """Raise ``StoreError`` unless the store is reachable and writable."""
 
-    async def pending_work(self, now: Millis, *, fact: str) -> PendingWork:
-        """Return when maintenance tasks are due, and the value of the metadata key ``fact``.
+    async def pending_work(self, now: Millis, *, key: str) -> PendingWork:
+        """Return when maintenance tasks are due, and the value of the metadata key ``key``.
 
         The cost is independent of table size.
         """
@@ -72,28 +75,29 @@ class MaintenanceStore(Protocol):
     async def upcoming_fires(
         self, *, after: Millis, until: Millis, skip_lanes: frozenset[int], per_lane: int, limit: int
     ) -> Sequence[UpcomingFire]:
-        """Return timers that are due in ``(after, until]``, earliest first; nothing is locked.
+        """Return the next fires that are due in ``(after, until]``, earliest first.
 
-        Each lane contributes its earliest ``per_lane``, chosen at random among equals. Beyond
-        ``limit``, the lanes with the most give way. Only the earliest 20,000 may be examined. A
-        job may be of an earlier version with the same lane and exactness.
+        Nothing is locked. Each lane (group of target hosts) contributes its earliest ``per_lane``
+        fires; ties are broken at random. If they exceed ``limit``, the largest lanes are cut first.
+        Only the earliest 20,000 timers may be examined. A returned job may be an earlier version
+        that has the same ``lane`` and ``exact`` values.
         """
 
-    async def get_fact(self, name: str) -> str | None:
+    async def get_metadata(self, name: str) -> str | None:
         """Return the value of a global metadata key, or ``None`` if unset."""
 
-    async def set_fact(self, name: str, value: str, *, if_value: str | None) -> bool:
-        """Set a metadata key if its value is ``if_value`` (``None``: unset); return success."""
+    async def set_metadata(self, name: str, value: str, *, if_value: str | None) -> bool:
+        """Set a metadata key if it holds ``if_value`` (``None`` if unset); return success."""
 
-    async def plan_anew(
+    async def replan_timers(
         self,
         moves: Sequence[tuple[Timer, Millis]],
         *,
-        fact: str,
+        key: str,
         value: str,
         if_value: str | None,
     ) -> bool:
-        """Compare and set a metadata key as in ``set_fact``, and on success replace timers.
+        """Replace timers and set the metadata ``key``, only if the key's value is ``if_value``.
 
         Each of ``moves`` is a new timer and the ``fire_at`` that the old timer must still have.
         """

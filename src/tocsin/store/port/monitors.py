@@ -20,14 +20,14 @@ DeadlineChecker: TypeAlias = Callable[
 
 
 LAST_AVAILABLE_AT = "heard_at"
-"""The ``facts`` key for when a node could last receive reports."""
+"""The metadata key for when a node could last receive reports."""
 
 
 class MonitorWithState(Value, frozen=True, kw_only=True):
     """A monitor with its current state."""
 
     monitor: Monitor
-    watch: MonitorState
+    state: MonitorState
     reports: int = 0
     """Total reports received; only the newest are kept."""
 
@@ -91,12 +91,12 @@ class MonitorStore(Protocol):
     """Storage for monitors and their reports."""
 
     async def add_monitor(
-        self, watched: MonitorWithState, *, most: int, audit: Sequence[AuditEntry] = ()
+        self, current: MonitorWithState, *, limit: int, audit: Sequence[AuditEntry] = ()
     ) -> None:
         """Store a new monitor.
 
         Raises ``InvalidInput`` (code ``name_taken``) if its name, ping id or scheduler id is taken,
-        and ``CapacityExceeded`` if ``most`` monitors exist.
+        and ``CapacityExceeded`` if ``limit`` monitors exist.
         """
 
     async def find_monitor(self, namespace: str, ref: str) -> MonitorWithState | None:
@@ -105,7 +105,7 @@ class MonitorStore(Protocol):
     async def find_by_scheduler_id(
         self, namespace: str, scheduler_id: str
     ) -> MonitorWithState | None:
-        """Find the monitor registered with this scheduler id."""
+        """Find the monitor that a program registered under its own ``scheduler_id``."""
 
     async def find_by_ping_ids(
         self, ping_ids: Sequence[str]
@@ -172,7 +172,7 @@ class MonitorStore(Protocol):
         """
 
     async def record_availability(self, now: Millis, *, gap: Millis) -> Outage | None:
-        """Record that a node can receive reports now.
+        """Record that Tocsin is up and can receive monitor reports at ``now``.
 
         If the previous record is older than ``gap``, store and return the interval as an outage.
         """
@@ -185,7 +185,7 @@ class MonitorStore(Protocol):
     ) -> Sequence[Report]:
         """List a monitor's reports without bodies, newest first; ``before`` is an id cursor."""
 
-    async def report_body(self, monitor_id: str, report_id: str) -> bytes | None:
+    async def load_report_body(self, monitor_id: str, report_id: str) -> bytes | None:
         """Return a report's body, or ``None`` if it has none."""
 
     async def list_transitions(

@@ -28,7 +28,7 @@ class Node:
 
     @property
     def capabilities(self) -> frozenset[str] | None:
-        """The ``Target.capability`` values that the node supports; ``None`` for version 0.1.0."""
+        """The capabilities that jobs can require and this node has; ``None`` for version 0.1.0."""
         found = self.load.get("capabilities") if isinstance(self.load, dict) else None
         return frozenset(map(str, found)) if isinstance(found, list) else None
 
@@ -43,7 +43,7 @@ class NodeStore(Protocol):
         the round trip. Returns ``None`` if all nodes run on one machine and need no shared clock.
 
         A store with a clock uses it instead of ``now`` for leases: ``register`` keeps the length of
-        the given lease, and ``renew`` and ``revoke_lapsed`` ignore ``now``.
+        the given lease, and ``renew`` and ``revoke_expired_leases`` ignore ``now``.
         """
 
     async def register(self, node: Node) -> None:
@@ -55,15 +55,15 @@ class NodeStore(Protocol):
         """Extend a lease to ``now + ttl``; return its new end, or ``None`` if it was revoked."""
 
     async def leave(self, incarnation: str) -> None:
-        """Remove a node's own row at shutdown, if it still exists."""
+        """Unregister a node at shutdown, if it is still registered."""
 
     async def nodes(self) -> Sequence[Node]:
         """List all nodes by name and start time."""
 
-    async def revoke_lapsed(self, *, now: Millis, by: str) -> Sequence[Node]:
+    async def revoke_expired_leases(self, *, now: Millis, by: str) -> Sequence[Node]:
         """Delete the rows of nodes, other than ``by``, whose lease ended before ``now``."""
 
     async def rescue(
         self, *, now: Millis, decide: Rescuer, limit: int = 1_000
     ) -> Sequence[Execution]:
-        """Update the executions claimed by dead nodes using ``decide``; return the results."""
+        """Let ``decide`` update each execution that a dead node had claimed; return the results."""

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from tocsin.domain.alerts.notification import Summary
+from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.alerts.reconcile import NotifiedState, OutboxEntry
 from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.period import Day
@@ -24,21 +24,21 @@ class MessagePart:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class QueuedSummary:
-    """The pending message of a reliability digest."""
+    """A scheduled reliability report that is queued for sending to a channel."""
 
     name: str
     period_end: Day
     due_at: Millis
     tries: int
-    """The attempts before this one."""
-    summary: Summary
+    """The number of earlier attempts to send the message."""
+    summary: ReportSummary
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Message:
-    """An alert message leased for sending.
+    """An alert message that one node has claimed for sending.
 
-    It reports one incident, a digest of several, or that a digest has no incidents left.
+    It reports one incident, or several as a digest, or that all incidents of a digest have ended.
     """
 
     namespace: str
@@ -54,7 +54,7 @@ class Message:
 class OutboxStore(Protocol):
     """The alert message queue; each channel is rate limited and sends one message at a time."""
 
-    async def next_due(self) -> Millis | None:
+    async def next_message_due(self) -> Millis | None:
         """Return the earliest time at which a channel may have a message to send."""
 
     async def claim_messages(

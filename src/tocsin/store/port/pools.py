@@ -29,27 +29,27 @@ class PoolEntry:
     job_id: str
     job_name: str
     since: Millis
-    """When it got its slot, or began to wait."""
+    """When the execution got its slot, or began to wait."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PoolWait:
-    """What a waiting execution waits for."""
+    """Why an execution is waiting for a pool, and its position in the queue."""
 
     pool: str
     reason: WaitReason
     since: Millis
     position: int
-    """Its place in the queue, from 1."""
+    """The execution's position in the queue, from 1."""
     holders: Sequence[PoolEntry]
-    """Up to ``SHOWN_HOLDERS``, oldest first."""
+    """The executions that hold the pool's slots: up to ``SHOWN_HOLDERS``, oldest first."""
 
 
 SHOWN_HOLDERS = 10
 
 
 class PoolStore(Protocol):
-    """Store methods that show the use of pools."""
+    """Store methods that report which executions run in a pool or wait for it."""
 
     async def pool_usage(self, namespace: str) -> Mapping[str, PoolUsage]:
         """Return the usage of a namespace's pools by name, omitting idle ones."""
@@ -60,7 +60,7 @@ class PoolStore(Protocol):
         """Return a pool's first ``limit`` running and ``limit`` waiting executions, in order."""
 
     async def pool_wait(self, execution_id: str, *, now: Millis) -> PoolWait | None:
-        """Return what an execution waits for, or ``None`` if it does not wait for a pool."""
+        """Return why an execution is waiting for its pool, or ``None`` if it is not."""
 
-    async def pool_users(self, namespace: str, name: str, *, limit: int) -> Sequence[str]:
+    async def jobs_using_pool(self, namespace: str, name: str, *, limit: int) -> Sequence[str]:
         """Return the names of a pool's jobs that are active or paused, or have unfinished runs."""

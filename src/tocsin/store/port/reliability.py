@@ -2,7 +2,7 @@
 
 from typing import Protocol
 
-from tocsin.domain.alerts.notification import Summary
+from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.instant import HOUR, Millis
 from tocsin.domain.reliability.period import Day
 from tocsin.domain.reliability.report import ReliabilityQuery, ReliabilityReport
@@ -14,11 +14,12 @@ ROLL_UP_AFTER: Millis = HOUR
 
 
 class ReliabilityStore(Protocol):
-    """Daily counts of jobs and monitors, which outlive executions, monitor history and incidents.
+    """Storage for the daily counts (rollups) from which reliability reports are built.
 
-    Every method that ends executions also appends their results to a journal. Reports include the
-    journal, so they are current whenever it was last rolled up. Rolling up reads in one transaction
-    and writes in a second, which changes nothing if another node was faster.
+    The counts outlive executions, monitor history and incidents. Every method that ends executions
+    also appends their results to a journal, which is later added to the counts. Reports read both,
+    so they are always current. A rollup reads in one transaction and writes in a second, which
+    changes nothing if another node wrote first.
     """
 
     async def reliability_report(
@@ -27,13 +28,17 @@ class ReliabilityStore(Protocol):
         """Build a report from one consistent snapshot."""
 
     async def begin_rollups(self, *, now: Millis) -> Millis | None:
-        """Fix the instant from which the journal is complete, unless nodes of 0.1.0 are running.
+        """Record the time since which all nodes write execution results to the journal.
 
-        Returns that instant while ``backfill_rollups`` has work, or else ``None``.
+        Does nothing while nodes of version 0.1.0, which keep no journal, are running. Returns that
+        time if older executions still need ``backfill_rollups``, and otherwise ``None``.
         """
 
     async def backfill_rollups(self, *, limit: int) -> bool:
-        """Count up to ``limit`` executions that ended before the journal; return if more remain."""
+        """Add executions that ended before the journal began to the daily counts.
+
+        Counts up to ``limit`` executions, and returns whether more may remain.
+        """
 
     async def roll_up_results(self, *, before: Millis) -> bool:
         """Move results from the journal to the daily counts; return whether to call again.
@@ -43,21 +48,27 @@ class ReliabilityStore(Protocol):
         """
 
     async def roll_up_uptime(self, *, now: Millis, keep: Millis) -> bool:
-        """Count up to a day of the monitors' uptime, if due; return whether to call again.
+        """Add up to one day of monitor uptime to the daily counts; return whether more is due.
 
-        ``keep`` is the retention of monitor history.
+        ``keep`` is how long monitor history is retained.
+        """
+
+    async def roll_up_weeks(self, *, before: Day) -> bool:
+        """Compute weekly totals for a batch of finished weeks; return whether more may remain.
+
+        Weekly totals make reports faster, and do not change their figures.
         """
 
     async def expire_rollups(self, *, before: Day) -> None:
         """Delete the counts and incident records of the days before ``before``."""
 
     async def last_digest_period(self, digest: Document) -> Day:
-        """Return the end of the newest period for which a digest was queued, or 0."""
+        """Return the end of the latest period for which a scheduled report was queued, or 0."""
 
     async def queue_digest(
-        self, digest: Document, summary: Summary, *, period_end: Day, now: Millis
+        self, digest: Document, summary: ReportSummary, *, period_end: Day, now: Millis
     ) -> bool:
-        """Put a digest's message in the outbox, replacing an unsent one of an earlier period.
+        """Queue a scheduled report (digest) for sending, replacing an older unsent one.
 
         Returns ``False`` if this period already has a message, or if the digest has been edited.
         """

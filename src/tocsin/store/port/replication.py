@@ -27,7 +27,7 @@ class ConsensusResponse:
 
 
 class LogTrimmed(StoreUnavailable):
-    """The log has been compacted up to ``revision``."""
+    """Raised if requested log entries were deleted; ``revision`` is the oldest that remains."""
 
     def __init__(self, revision: int) -> None:
         super().__init__(f"the log is trimmed up to position {revision}")
@@ -37,11 +37,11 @@ class LogTrimmed(StoreUnavailable):
 class Consensus(Protocol):
     """A key-value store whose writes are ordered by consensus, such as etcd.
 
-    Methods raise ``StoreUnavailable`` if the service does not respond, and ``change`` raises
-    ``StoreFull`` at the quota. A write that raised may still be applied later.
+    Methods raise ``StoreUnavailable`` if the service does not respond, and ``compare_and_set``
+    raises ``StoreFull`` at the quota. A write that raised may still be applied later.
     """
 
-    async def change(
+    async def compare_and_set(
         self,
         put: Mapping[str, bytes],
         *,
@@ -56,7 +56,7 @@ class Consensus(Protocol):
         """
 
     async def read(self, prefix: str, *, at: int = 0) -> ConsensusResponse:
-        """Read the keys with a prefix, now or ``at`` a revision."""
+        """Read the keys that start with a prefix, as of revision ``at`` if it is given."""
 
     def watch(self, prefix: str, *, start: int) -> AsyncIterator[Sequence[KeyValue]]:
         """Stream the changes to keys under a prefix, from revision ``start``.
@@ -69,10 +69,10 @@ class Consensus(Protocol):
 class Peers(Protocol):
     """An RPC client for the other nodes of a cluster; failed requests raise ``StoreError``."""
 
-    async def fetch(self, address: str, into: Path) -> None:
+    async def download_snapshot(self, address: str, into: Path) -> None:
         """Download a complete snapshot of a node's replica and sync it to disk."""
 
-    async def ask(self, address: str, what: str, given: Any, *, timeout: float) -> Any:
+    async def call(self, address: str, method: str, params: Any, *, timeout: float) -> Any:
         """Make a JSON RPC call to a node; if ``NotLeader`` is raised, the call had no effect."""
 
 
@@ -86,18 +86,18 @@ class ReplicaInfo:
     """``leader``, ``follower``, ``restoring`` while it has no usable copy, or ``stopped``."""
     position: int = 0
     lag_ms: int = 0
-    """The age of the oldest entry that it knows of and has not applied."""
+    """The age of the oldest announced log entry that the replica has not applied."""
     knows: str = ""
     """The newest schema revision that the node supports."""
     problem: str = ""
     checked: int = 0
     digest: str = ""
-    """The hash of all its rows at the position ``checked``."""
+    """The hash of all rows at the log position ``checked``."""
     stopping: bool = False
     degraded: str = ""
-    """Why it leads only if no healthy node can. Unlike a ``problem``, this leaves it ready."""
+    """Why the node should lead only as a last resort. Unlike a ``problem``, it stays ready."""
     has_fingerprint: bool = False
-    """Whether its version takes part in the comparison of etcd members."""
+    """Whether the node's version supports comparing the histories of etcd members."""
 
     @property
     def usable(self) -> bool:

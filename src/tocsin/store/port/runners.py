@@ -1,15 +1,15 @@
 """The store contract for runners."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Protocol
 
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis
-from tocsin.domain.runners import Host, Runner
+from tocsin.domain.runners import Runner, RunnerHost
 
 
 class RunnerStore(Protocol):
-    """Storage for runners. Their runs are deferred attempts."""
+    """Storage for registered runners, the programs that execute commands on users' hosts."""
 
     async def list_runners(
         self, namespace: str | None, *, name: str | None = None
@@ -19,8 +19,8 @@ class RunnerStore(Protocol):
     async def count_runners(self, namespace: str) -> int:
         """Count a namespace's runners."""
 
-    async def find_runner(self, key_hash: str) -> Runner | None:
-        """Return the runner that has this key."""
+    async def find_runners(self, key_hashes: Collection[str]) -> Mapping[str, Runner]:
+        """Look up runners by the hashes of their keys, and return them keyed by hash."""
 
     async def add_runner(self, runner: Runner, *, audit: Sequence[AuditEntry] = ()) -> bool:
         """Add a runner; return ``False`` if its name is taken."""
@@ -28,7 +28,7 @@ class RunnerStore(Protocol):
     async def ensure_runner(
         self, *, namespace: str, name: str, labels: Sequence[str], key_hash: str, now: Millis
     ) -> None:
-        """Add a runner, or replace only the key of one that exists. Works on a follower too."""
+        """Add a runner, or replace only its key if it exists; works on a follower node too."""
 
     async def change_runner(
         self,
@@ -37,9 +37,13 @@ class RunnerStore(Protocol):
         *,
         labels: Sequence[str] | None = None,
         key_hash: str | None = None,
+        if_revision: int | None = None,
         audit: Sequence[AuditEntry] = (),
     ) -> Runner | None:
-        """Set a runner's labels, its key or both; return it, or ``None`` if it is unknown."""
+        """Set a runner's labels, its key or both, and return it. Labels increment its revision.
+
+        Returns ``None`` if the runner is unknown, or if ``if_revision`` is given and differs.
+        """
 
     async def delete_runner(
         self, namespace: str, name: str, *, audit: Sequence[AuditEntry] = ()
@@ -47,6 +51,6 @@ class RunnerStore(Protocol):
         """Delete a runner; return whether it existed."""
 
     async def mark_runners_seen(
-        self, key_hashes: Collection[str], now: Millis, *, host: Host | None = None
+        self, key_hashes: Collection[str], now: Millis, *, host: RunnerHost | None = None
     ) -> None:
-        """Record that the runners with these keys are connected, and ``host`` if given."""
+        """Set ``last_seen_at`` of the runners with these keys, and their ``host`` if given."""

@@ -26,7 +26,7 @@ class SearchStore(Protocol):
     """Search among jobs and monitors. Deleted jobs are ignored."""
 
     async def search(self, query: SearchQuery) -> Sequence[SearchHit]:
-        """Return the best matches of all terms, in the order of ``domain.search.rank``."""
+        """Return the jobs or monitors that match all search terms, best match first."""
 
     async def count_tags(
         self, namespace: str, kind: SubjectKind, *, any_tags: tuple[str, ...] | None, limit: int

@@ -18,7 +18,7 @@ class StoredSecret:
     namespace: str
     name: str
     version: int
-    """Grows by one with each change."""
+    """Incremented by each change."""
     created_at: Millis
     updated_at: Millis
     """When its value was last set; re-encryption does not count."""
@@ -32,7 +32,7 @@ class StoredSecret:
 
     @property
     def source(self) -> str | None:
-        """The location of the value, if the secret is external."""
+        """Where an external secret's value is kept, such as in Vault; ``None`` if not external."""
         return self.sealed.removeprefix(EXTERNAL) if self.sealed.startswith(EXTERNAL) else None
 
 
@@ -62,10 +62,10 @@ class SecretStore(Protocol):
     ) -> bool:
         """Delete a secret; return whether it existed."""
 
-    async def credential_users(self, namespace: str, name: str, *, limit: int) -> list[str]:
-        """Return the first names of the active and paused jobs that use a named credential."""
+    async def jobs_using_credential(self, namespace: str, name: str, *, limit: int) -> list[str]:
+        """Return up to ``limit`` names of active and paused jobs that use a credential, sorted."""
 
-    async def secret_uses(self, namespace: str) -> dict[str, int]:
+    async def count_secret_uses(self, namespace: str) -> dict[str, int]:
         """Count the non-deleted jobs that reference each secret in ``Target.secret_refs``.
 
         Omits unused secrets and unreadable jobs. The cost grows only with jobs that use secrets.

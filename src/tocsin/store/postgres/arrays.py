@@ -39,7 +39,7 @@ def array_literal(values: Iterable[Any]) -> str:
 def column_arrays(rows: Sequence[Sequence[Any]], *, json_at: int | None = None) -> list[str]:
     """Encode one or more rows of equal length as one array literal per column.
 
-    The column at ``json_at`` holds compact JSON and is encoded for ``JSON_LINES``.
+    The column at index ``json_at`` holds JSON texts, and is encoded as one text per line instead.
     """
     found = list(zip(*rows, strict=True))
     lines = None if json_at is None else found[json_at]
@@ -50,7 +50,7 @@ def _join_lines(column: tuple[str | None, ...]) -> str:
     return "\n".join([text or "null" for text in column])
 
 
-def validate_and_join(column: tuple[str, ...]) -> str:
+def join_with_nul(column: tuple[str, ...]) -> str:
     """Join strings with NUL; raise ``ValueError`` if any contains NUL or a lone surrogate."""
     joined = "\0".join(column)
     if joined.count("\0") != len(column) - 1:
@@ -67,7 +67,7 @@ def validate_integers(column: tuple[int, ...]) -> None:
 
 
 def _encode_text_array(column: tuple[str, ...]) -> str:
-    joined = validate_and_join(column)
+    joined = join_with_nul(column)
     if "\\" in joined:
         joined = joined.replace("\\", "\\\\")
     if '"' in joined:

@@ -8,7 +8,7 @@ round trips and has no ``ON CONFLICT``. See https://www.postgresql.org/docs/curr
 from collections.abc import Sequence
 from typing import Any, Final
 
-from tocsin.store.postgres.arrays import validate_and_join, validate_integers
+from tocsin.store.postgres.arrays import join_with_nul, validate_integers
 
 MIN_COPY_ROWS: Final = 100
 """The row count from which ``COPY`` is faster."""
@@ -42,11 +42,11 @@ def _encode_column(values: tuple[Any, ...]) -> Sequence[str]:
 
 
 def _escape_texts(values: tuple[str, ...]) -> Sequence[str]:
-    whole = joined = validate_and_join(values)
+    original = joined = join_with_nul(values)
     for plain, escaped in _ESCAPES:
         if plain in joined:
             joined = joined.replace(plain, escaped)
-    return values if joined is whole else joined.split("\0")
+    return values if joined is original else joined.split("\0")
 
 
 def _encode_field(value: Any) -> str:

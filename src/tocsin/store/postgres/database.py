@@ -26,11 +26,12 @@ from tocsin.domain.instant import Millis
 from tocsin.store import migrations
 from tocsin.store.postgres.errors import is_conflict, is_read_only, translate_error
 from tocsin.store.postgres.statements import database_time, raw_connection
+from tocsin.store.sql.base import WriteKind
 
 T = TypeVar("T")
 
-THREADS = {"write": 2, "engine": 2, "at_once": 1, "read": 3, "lease": 1}
-"""Thread counts for user writes, engine writes, exact claims, reads and lease renewal."""
+THREADS = {"user": 2, "engine": 2, "urgent": 1, "lease": 1, "read": 3}
+"""Thread counts for each ``WriteKind``, and for reads."""
 
 CLOSE_TIMEOUT = 5.0
 """Seconds before ``close`` aborts work in progress, in case the server hangs."""
@@ -108,12 +109,12 @@ def make_engine(url: str, *, prepare: bool = True) -> Engine:
     parameters = build_conninfo(url)
 
     def connect() -> psycopg.Connection[Any]:
-        made = psycopg.connect(
+        driver = psycopg.connect(
             parameters, autocommit=True, prepare_threshold=1 if prepare else None
         )
         # Ids are text in this program.
-        made.adapters.register_loader("uuid", TextLoader)
-        return made
+        driver.adapters.register_loader("uuid", TextLoader)
+        return driver
 
     return create_engine(
         "postgresql+psycopg://",
@@ -156,6 +157,8 @@ class PostgresDatabase:
         self._busy: set[Connection] = set()
         self._outdated: set[Connection] = set()
         """Busy connections to close when they are released."""
+        self._reserved: Connection | None = None
+        """The connection of urgent writes, on which their statements are already planned."""
         self._is_aborted = False
         self._lock = Lock()
         self._threads: dict[str, ThreadPoolExecutor] = {}
@@ -188,44 +191,32 @@ class PostgresDatabase:
         # Shutdown must finish even if the caller is cancelled.
         await asyncio.shield(asyncio.get_running_loop().run_in_executor(None, finish))
 
-    def prepare(self, conn: Connection) -> None:
+    def ensure_schema(self, conn: Connection) -> None:
         """Raise ``SchemaMismatch`` unless the database has the current schema."""
-        migrations.require_head(conn, self.name)
+        migrations.require_current_schema(conn, self.name)
 
-    async def write(self, work: Callable[[Connection], T]) -> T:
-        """Run a write transaction."""
-        return await self._run("write", lambda: self._write_with_retries(work))
-
-    async def write_first(self, work: Callable[[Connection], T]) -> T:
-        """Run a write transaction on the threads reserved for the scheduling engine."""
-        return await self._run("engine", lambda: self._write_with_retries(work))
-
-    async def write_at_once(self, work: Callable[[Connection], T]) -> T:
-        """Run a short, latency-critical write on a dedicated connection."""
-        return await self._run("at_once", lambda: self._write_with_retries(work))
+    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
+        """Run a write transaction; each ``kind`` of write has its own threads."""
+        return await self._run(kind, lambda: self._write_with_retries(work, kind == "urgent"))
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction on a consistent snapshot."""
         return await self._run("read", lambda: self._run_transaction(BEGIN_READ, work))
 
-    async def renew(self, work: Callable[[Connection], T]) -> T:
-        """Run a lease renewal on a dedicated connection."""
-        return await self._run("lease", lambda: self._write_with_retries(work))
-
     async def time(self) -> Millis:
         """Read the server's clock in a single round trip, to keep the timing error small."""
-        return await self._run("lease", lambda: self._on_connection(database_time))
+        return await self._run("lease", lambda: self._run_on_connection(database_time))
 
     async def _run(self, name: str, work: Callable[[], T]) -> T:
         if not self._threads:
             raise StoreUnavailable(f"the database {self.name} is not open")
         return await asyncio.get_running_loop().run_in_executor(self._threads[name], work)
 
-    def _write_with_retries(self, work: Callable[[Connection], T]) -> T:
+    def _write_with_retries(self, work: Callable[[Connection], T], urgent: bool) -> T:
         was_read_only = False
         for _ in range(MAX_TRANSACTION_ATTEMPTS - 1):
             try:
-                return self._run_transaction(self._begin_write, work)
+                return self._run_transaction(self._begin_write, work, urgent)
             except StoreError as error:
                 cause = error.__cause__
                 if cause is None or not (is_conflict(cause) or is_read_only(cause)):
@@ -234,48 +225,54 @@ class PostgresDatabase:
                 if is_read_only(cause) and was_read_only:
                     raise
                 was_read_only = is_read_only(cause)
-        return self._run_transaction(self._begin_write, work)
+        return self._run_transaction(self._begin_write, work, urgent)
 
-    def _run_transaction(self, begin: str, work: Callable[[Connection], T]) -> T:
-        def whole(conn: Connection) -> T:
+    def _run_transaction(
+        self, begin: str, work: Callable[[Connection], T], urgent: bool = False
+    ) -> T:
+        def in_transaction(conn: Connection) -> T:
             with transaction(conn, begin):
                 return work(conn)
 
-        return self._on_connection(whole)
+        return self._run_on_connection(in_transaction, urgent)
 
-    def _on_connection(self, work: Callable[[Connection], T]) -> T:
+    def _run_on_connection(self, work: Callable[[Connection], T], urgent: bool = False) -> T:
         conn: Connection | None = None
         try:
-            conn = self._connection()
+            conn = self._acquire_connection(urgent)
             result = work(conn)
         except BaseException as error:
             translated = translate_error(error, self.name) if isinstance(error, Exception) else None
             if conn is not None:
                 if is_read_only(error):
                     self._retire_connections()
-                of_session = isinstance(translated, StoreError) and not is_conflict(error)
-                self._release_connection(conn, fit=not of_session)
+                is_broken = isinstance(translated, StoreError) and not is_conflict(error)
+                self._release_connection(conn, reusable=not is_broken)
             if translated is None:
                 raise
             raise translated from error
         self._release_connection(conn)
         return result
 
-    def _connection(self) -> Connection:
-        conn = self._take_idle_connection() or self._engine.connect()
+    def _acquire_connection(self, urgent: bool) -> Connection:
+        conn = self._take_idle_connection(urgent) or self._engine.connect()
         with self._lock:
             if not self._is_aborted:
                 self._busy.add(conn)
+                if urgent:
+                    self._reserved = conn
                 return conn
         _close_connection(conn)
         raise StoreUnavailable(f"the database {self.name} is closed")
 
-    def _take_idle_connection(self) -> Connection | None:
+    def _take_idle_connection(self, urgent: bool) -> Connection | None:
         while True:
             with self._lock:
-                if not self._idle:
+                shared = (one for one in reversed(self._idle) if one is not self._reserved)
+                own = urgent and self._reserved in self._idle
+                if (idle := self._reserved if own else next(shared, None)) is None:
                     return None
-                idle = self._idle.pop()
+                self._idle.remove(idle)
             if not _has_pending_input(idle):
                 return idle
             _close_connection(idle)
@@ -287,9 +284,9 @@ class PostgresDatabase:
             for conn in self._busy:
                 with (
                     suppress(Exception),
-                    socket.socket(fileno=os.dup(raw_connection(conn).fileno())) as ours,
+                    socket.socket(fileno=os.dup(raw_connection(conn).fileno())) as sock,
                 ):
-                    ours.shutdown(socket.SHUT_RDWR)
+                    sock.shutdown(socket.SHUT_RDWR)
 
     def _retire_connections(self) -> None:
         """Close idle connections, and mark busy ones to be closed on release."""
@@ -299,15 +296,15 @@ class PostgresDatabase:
         for conn in idle:
             _close_connection(conn)
 
-    def _release_connection(self, conn: Connection, *, fit: bool = True) -> None:
+    def _release_connection(self, conn: Connection, *, reusable: bool = True) -> None:
         with self._lock:
             self._busy.discard(conn)
-            fit = fit and conn not in self._outdated
+            reusable = reusable and conn not in self._outdated
             self._outdated.discard(conn)
         # Accessing the driver of an invalidated connection would raise.
         driver = None if conn.invalidated else conn.connection.driver_connection
         if (
-            not fit
+            not reusable
             or driver is None
             or driver.closed
             or driver.info.transaction_status is not TransactionStatus.IDLE

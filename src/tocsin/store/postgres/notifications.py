@@ -15,6 +15,7 @@ import structlog
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.store.postgres.database import build_conninfo, redact_dsn
 from tocsin.store.postgres.errors import translate_error
+from tocsin.store.sql.errors import translated_errors
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -62,22 +63,16 @@ class PostgresNotifications:
     async def send(self, message: bytes) -> None:
         """Broadcast a message of less than 8,000 bytes; raises ``StoreError`` on failure."""
         async with self._in_use:
-            await self._send(message)
-
-    async def _send(self, message: bytes) -> None:
-        try:
-            if self._sending is None:
-                self._sending = await self._connect()
-            await self._sending.execute("SELECT pg_notify(%s, %s)", (CHANNEL, message.decode()))
-        except BaseException as error:
-            # Also on cancellation, which would leave an unread response.
-            await self._close_send_connection()
-            translated = (
-                translate_error(error, self._name) if isinstance(error, Exception) else None
-            )
-            if translated is None:
-                raise
-            raise translated from error
+            with translated_errors(translate_error, self._name):
+                try:
+                    self._sending = self._sending or await self._connect()
+                    await self._sending.execute(
+                        "SELECT pg_notify(%s, %s)", (CHANNEL, message.decode())
+                    )
+                except BaseException:
+                    # Also on cancellation, which would leave an unread response.
+                    await self._close_send_connection()
+                    raise
 
     async def _disconnect_sender(self) -> None:
         async with self._in_use:
@@ -95,7 +90,6 @@ class PostgresNotifications:
         )
 
     async def _listen_forever(self) -> None:
-        """Listen forever, reconnecting after errors."""
         first = True
         while True:
             try:
@@ -112,7 +106,7 @@ class PostgresNotifications:
                             async with asyncio.timeout(WRITABLE_CHECK_INTERVAL):
                                 await self._dispatch_messages(conn)
                         await _check_writable(conn)
-            except Exception as error:  # noqa: BLE001  # without news it would go on for ever
+            except Exception as error:  # noqa: BLE001  # the listener must survive any error
                 log.info(
                     "notices.interrupted", database=self._name, error=" ".join(str(error).split())
                 )
@@ -121,7 +115,6 @@ class PostgresNotifications:
             await asyncio.sleep(RECONNECT_DELAY)
 
     async def _dispatch_messages(self, conn: psycopg.AsyncConnection[Any]) -> None:
-        """Pass incoming messages to ``receive`` forever."""
         while True:
             await _wait_readable(conn)
             conn.pgconn.consume_input()

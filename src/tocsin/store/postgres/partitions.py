@@ -27,7 +27,7 @@ LOCK_TIMEOUT = 100
 """Milliseconds to wait for a lock on the table."""
 
 SCAN_TIMEOUT = 1_000
-"""Milliseconds to look through the default table for rows of a new day, with the lock held."""
+"""Milliseconds allowed for scanning the default partition while the table is locked."""
 
 DEFAULT = "executions_default"
 _PREFIX = "executions_p"
@@ -48,9 +48,9 @@ def missing_partition_days(conn: Connection) -> list[Millis]:
     """Return the start of each day that still needs a partition."""
     now = database_time(conn)
     today = now - now % DAY
-    known = set(list_partition_days(conn))
-    wanted = [today + number * DAY for number in range(-1, DAYS_AHEAD + 1)]
-    return [day for day in wanted if day not in known]
+    existing = set(list_partition_days(conn))
+    needed = [today + number * DAY for number in range(-1, DAYS_AHEAD + 1)]
+    return [day for day in needed if day not in existing]
 
 
 def create_partition(conn: Connection, day: Millis, *, patient: bool = False) -> bool:
@@ -66,11 +66,11 @@ def create_partition(conn: Connection, day: Millis, *, patient: bool = False) ->
     name, start, end = _partition_name(day), min_id_at_time(day), min_id_at_time(day + DAY)
     driver.execute(f"SET LOCAL lock_timeout = {0 if patient else LOCK_TIMEOUT}")
     found = driver.execute("SELECT to_regclass(%s)", (name,)).fetchone()
-    strays = driver.execute(
+    stray_row = driver.execute(
         f"SELECT 1 FROM {DEFAULT} WHERE id >= %s AND id < %s LIMIT 1",  # noqa: S608
         (start, end),
     ).fetchone()
-    if found != (None,) or strays is not None:
+    if found != (None,) or stray_row is not None:
         return False
     # Create, then attach: PARTITION OF would lock the parent table throughout.
     driver.execute(f"CREATE TABLE {name} (LIKE executions INCLUDING ALL)")

@@ -32,8 +32,8 @@ _COLUMNS = ", ".join(f'"{name}"' for name in EXECUTION_COLUMNS)
 _E_COLUMNS = ", ".join(f'e."{name}"' for name in EXECUTION_COLUMNS)
 
 
-def _qualify_condition(condition: str) -> str:
-    """Qualify a partial index condition with the table alias ``e``."""
+def _add_table_alias(condition: str) -> str:
+    """Prefix the column names in a SQL condition with ``e``, the alias of ``executions``."""
     return condition.replace("state", "e.state").replace("queued", "e.queued")
 
 
@@ -109,7 +109,7 @@ def due_executions_sql(*, exact: bool, lanes: bool, jobs: bool, newest: bool) ->
     return f"""
         SELECT {_E_COLUMNS}, (SELECT version FROM jobs WHERE id = e.job_id)
         FROM executions e
-        WHERE {_qualify_condition(WAITING)} AND e.exact = {exact} AND e.available_at <= %s
+        WHERE {_add_table_alias(WAITING)} AND e.exact = {exact} AND e.available_at <= %s
           {_claim_filter_sql("e", lanes=lanes, jobs=jobs)}
         ORDER BY e.available_at {order}, e.id {order} LIMIT %s
         FOR UPDATE OF e SKIP LOCKED"""  # noqa: S608  # put together from constants
@@ -142,7 +142,7 @@ DUE_QUEUED = f"""
         WHERE job_id = ANY (%s::uuid[]) AND {QUEUED} ORDER BY job_id, id)
     SELECT {_E_COLUMNS}, j.version
     FROM executions e JOIN jobs j ON j.id = e.job_id
-    WHERE e.id IN (SELECT id FROM heads) AND {_qualify_condition(QUEUED)} AND e.available_at <= %s
+    WHERE e.id IN (SELECT id FROM heads) AND {_add_table_alias(QUEUED)} AND e.available_at <= %s
       AND {_NOTHING_RUNS}
     ORDER BY e.available_at, e.id
     FOR UPDATE OF e SKIP LOCKED"""  # noqa: S608  # put together from constants
@@ -228,13 +228,20 @@ MARK_CLAIMED = f"""
     UPDATE executions SET state = '{State.CLAIMED.value}', owner = %s, queued = false
     WHERE id = ANY (%s::uuid[])
       AND state = '{State.PENDING.value}'"""  # noqa: S608
+LOCK_EXECUTIONS = """
+    SELECT FROM executions WHERE id = ANY (%s::uuid[]) ORDER BY id::text COLLATE "C" FOR UPDATE"""
+LOAD_EXECUTIONS = f"""
+    SELECT {_E_COLUMNS}, (SELECT version FROM jobs WHERE id = e.job_id)
+    FROM executions e WHERE e.id = ANY (%s::uuid[]) ORDER BY e.id::text COLLATE "C"
+    """  # noqa: S608
+MARK_DEFERRED = "UPDATE executions SET owner = NULL WHERE id = ANY (%s::uuid[])"
 
 _SET_SUCCESS = f"""
     state = '{State.SUCCEEDED.value}', finished_at = v.finished_at, available_at = NULL,
     reason = NULL, attempt_count = v.attempt_count, error_kind = NULL, attempts = v.attempts"""
 
 
-def _store_results_sql(what: str, names: Sequence[str]) -> str:
+def _store_results_sql(assignments: str, names: Sequence[str]) -> str:
     """Build the ``UPDATE`` that stores a batch of execution results in the given columns.
 
     The ``state`` comparison references the batch only to influence the planner. PostgreSQL assumes
@@ -246,7 +253,7 @@ def _store_results_sql(what: str, names: Sequence[str]) -> str:
     arrays[names.index("attempts")] = JSON_LINES
     return f"""
     WITH stored AS (
-        UPDATE executions e SET {what}
+        UPDATE executions e SET {assignments}
         FROM unnest({", ".join(arrays)})
             AS v ({", ".join(names)}, claimed_by, at_least, at_most)
         WHERE e.id = v.id AND e.id = ANY (%s::uuid[]) AND e.id BETWEEN %s::uuid AND %s::uuid
@@ -269,11 +276,11 @@ ADD_TO_COUNTERS = f"""
     INSERT INTO counters (shard, name, value)
     SELECT %s, name, change FROM {_unnest_sql(["text", "bigint"])} AS v (name, change)
     ON CONFLICT (shard, name) DO UPDATE SET value = counters.value + excluded.value"""  # noqa: S608
-READ_COUNTERS = """
+READ_MINUTE_COUNTS = """
     INSERT INTO tallies (minute, node, data) VALUES (%s, %s, '')
     ON CONFLICT (minute, node) DO UPDATE SET data = tallies.data RETURNING data"""
 """A no-op upsert that locks the row, creating it if needed."""
-WRITE_COUNTERS = "UPDATE tallies SET data = %s WHERE minute = %s AND node = %s"
+WRITE_MINUTE_COUNTS = "UPDATE tallies SET data = %s WHERE minute = %s AND node = %s"
 APPEND_JOURNAL = "INSERT INTO reliability_journal VALUES (%s, %s, %s, %s) ON CONFLICT DO NOTHING"
 ONE_OFF_JOBS = "SELECT id, spec FROM jobs WHERE id = ANY(%s::uuid[]) AND kind = 'at'"
 SET_HEALTH = f"""

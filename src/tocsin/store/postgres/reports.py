@@ -32,12 +32,8 @@ class PostgresReportStatements:
 
     def lock_monitors(self, conn: Connection, ids: Sequence[str]) -> Sequence[MonitorStateRow]:
         """Load monitors by id and lock their states."""
-        return list(
-            starmap(
-                MonitorStateRow,
-                _driver_connection(conn).execute(_LOCK, (array_literal(ids),)).fetchall(),
-            )
-        )
+        rows = _driver_connection(conn).execute(_LOCK, (array_literal(ids),)).fetchall()
+        return list(starmap(MonitorStateRow, rows))
 
     def insert_reports(self, conn: Connection, rows: Sequence[Sequence[Any]]) -> None:
         """Insert rows into the ``reports`` table."""

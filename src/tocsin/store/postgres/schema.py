@@ -10,6 +10,7 @@ from tocsin.store.postgres import partitions
 from tocsin.store.postgres.database import make_engine, redact_dsn, transaction
 from tocsin.store.postgres.errors import translate_error
 from tocsin.store.postgres.statements import raw_connection
+from tocsin.store.sql.errors import translated_errors
 
 MIGRATION_LOCK = 8_389_209_319_006_466_419
 """The advisory lock that serializes migrations."""
@@ -38,19 +39,14 @@ def migrate(url: str) -> bool:
 def check_schema(url: str) -> None:
     """Raise ``SchemaMismatch`` unless the database has the current schema."""
     with _open_connection(url) as conn:
-        migrations.require_head(conn, redact_dsn(url))
+        migrations.require_current_schema(conn, redact_dsn(url))
 
 
 @contextmanager
 def _open_connection(url: str) -> Iterator[Connection]:
     engine = make_engine(url)
     try:
-        with engine.connect() as conn:
+        with translated_errors(translate_error, redact_dsn(url)), engine.connect() as conn:
             yield conn
-    except Exception as error:
-        translated = translate_error(error, redact_dsn(url))
-        if translated is None:
-            raise
-        raise translated from error
     finally:
         engine.dispose()

@@ -34,30 +34,33 @@ from tocsin.store.postgres.queries import (
     INSERT_TAGS,
     INSERT_TIMERS,
     LIVE_COUNTS,
+    LOAD_EXECUTIONS,
+    LOCK_EXECUTIONS,
     LOCK_JOBS,
     LOCK_LIVE,
     MARK_CLAIMED,
+    MARK_DEFERRED,
     MOVE_TIMERS,
     NEXT_DUE,
     NEXT_DUE_PAST_BUSY,
     NODE_EXISTS,
     ONE_OFF_JOBS,
     PLANNED_FIRES,
-    READ_COUNTERS,
     READ_JOBS,
+    READ_MINUTE_COUNTS,
     REPLACE_JOB,
     SET_HEALTH,
     STORE_RESULTS,
     STORE_SUCCESSES,
     TIME,
-    WRITE_COUNTERS,
+    WRITE_MINUTE_COUNTS,
     due_executions_sql,
     due_timers_sql,
     lock_queued_jobs_sql,
 )
 from tocsin.store.postgres.reports import PostgresReportStatements
 from tocsin.store.sql.ids import duplicate_ids, is_id, min_id_at_time
-from tocsin.store.sql.rows import JOB_COLUMNS, Row, claimed_row, execution_row, is_first_claim
+from tocsin.store.sql.rows import JOB_COLUMNS, Row, execution_row, first_claim_row, is_first_claim
 from tocsin.store.sql.statements import (
     ClaimExclusions,
     DueTimer,
@@ -100,7 +103,7 @@ class PostgresStatements(PostgresReportStatements):
     """The ``Statements`` implementation for PostgreSQL, safe for concurrent writers."""
 
     def add_to_counters(self, conn: Connection, changes: Mapping[str, int]) -> None:
-        """Increment counters in this connection's shard, locking their rows until commit."""
+        """Add to named counters. Each has several rows, so that connections rarely contend."""
         rows = [(name, change) for name, change in sorted(changes.items()) if change]
         if rows:
             driver = raw_connection(conn)
@@ -129,7 +132,7 @@ class PostgresStatements(PostgresReportStatements):
         return raw_connection(conn).execute(NODE_EXISTS, (incarnation,)).fetchone() is not None
 
     def begin_claim(self, conn: Connection, incarnation: str) -> bool | None:
-        """Return whether any pool has entries, or ``None`` if the node's row does not exist."""
+        """Return ``None`` if the node is not registered, or else whether any job pool is in use."""
         row = raw_connection(conn).execute(BEGIN_CLAIM, (incarnation,)).fetchone()
         return None if row is None else bool(row[0])
 
@@ -167,17 +170,17 @@ class PostgresStatements(PostgresReportStatements):
         excluded, flags = _exclusion_params(busy)
         statement = due_executions_sql(exact=exact, **flags, newest=newest)
         found = driver.execute(statement, (until, *excluded, limit)).fetchall()
-        of_jobs = {row[1] for row in found if row[-1] is not None}
-        if not of_jobs:
+        job_ids = {row[1] for row in found if row[-1] is not None}
+        if not job_ids:
             return found
-        versions = dict(driver.execute(LOCK_JOBS, (array_literal(of_jobs),)).fetchall())
+        versions = dict(driver.execute(LOCK_JOBS, (array_literal(job_ids),)).fetchall())
         return [
             (*row[:-1], versions.get(row[1]))
             for row in found
             if row[-1] is None or row[1] in versions
         ]
 
-    def due_queued(
+    def due_queued_executions(
         self, conn: Connection, *, now: Millis, busy: ClaimExclusions, limit: int
     ) -> Sequence[Row]:
         """Return the oldest queued execution of each job that has none running."""
@@ -205,11 +208,11 @@ class PostgresStatements(PostgresReportStatements):
             lambda statement: _fetch_single_row(driver.execute(statement, parameters)),
         )
 
-    def lock_live(self, conn: Connection, job_ids: Sequence[str]) -> None:
+    def lock_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> None:
         """Lock the jobs' unfinished executions in id order."""
         raw_connection(conn).execute(LOCK_LIVE, (array_literal(job_ids),))
 
-    def live_counts(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
+    def count_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
         """Count each job's running and queued executions."""
         rows = raw_connection(conn).execute(LIVE_COUNTS, (array_literal(job_ids),))
         return {
@@ -228,25 +231,18 @@ class PostgresStatements(PostgresReportStatements):
         """Insert executions; return the ids that already existed."""
         if not executions:
             return set()
+        driver = raw_connection(conn)
         # Insert in a fixed order to avoid deadlocks.
         if all(map(is_first_claim, executions)):
-            rows = sorted(map(claimed_row, executions))
-            batch = column_arrays(rows)
-            if len(rows) >= OPTIMISTIC_INSERT_ROWS and _try_insert_executions(
-                raw_connection(conn), batch
-            ):
+            batch = column_arrays(sorted(map(first_claim_row, executions)))
+            if len(executions) >= OPTIMISTIC_INSERT_ROWS and _try_insert_executions(driver, batch):
                 return set()
-            (added,) = _fetch_single_row(
-                raw_connection(conn).execute(INSERT_CLAIMED, (*batch, len(rows)))
-            )
+            (added,) = _fetch_single_row(driver.execute(INSERT_CLAIMED, (*batch, len(executions))))
             if added is None:
                 return set()
         else:
-            rows = sorted(map(execution_row, executions))
-            added = [
-                row[0]
-                for row in raw_connection(conn).execute(INSERT_EXECUTIONS, column_arrays(rows))
-            ]
+            batch = column_arrays(sorted(map(execution_row, executions)))
+            added = [row[0] for row in driver.execute(INSERT_EXECUTIONS, batch)]
         ids = [execution.id for execution in executions]
         return set(ids).difference(added) | duplicate_ids(ids)
 
@@ -267,6 +263,19 @@ class PostgresStatements(PostgresReportStatements):
         """Mark pending executions as claimed."""
         raw_connection(conn).execute(MARK_CLAIMED, (incarnation, array_literal(ids)))
 
+    # --- hand-over
+
+    def lock_executions(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
+        """Lock executions in id order; return their rows, with the job version last."""
+        driver, parameters = raw_connection(conn), (array_literal(ids),)
+        driver.execute(LOCK_EXECUTIONS, parameters)
+        # A statement that waited for a pause would still see the job's version from before it.
+        return driver.execute(LOAD_EXECUTIONS, parameters).fetchall()
+
+    def mark_deferred(self, conn: Connection, ids: Sequence[str]) -> None:
+        """Remove the owner of claimed executions, whose work continues outside the nodes."""
+        raw_connection(conn).execute(MARK_DEFERRED, (array_literal(ids),))
+
     # --- record
 
     def store_results(
@@ -276,61 +285,74 @@ class PostgresStatements(PostgresReportStatements):
 
         Unstorable rows are filtered out first, because a single one would fail the whole statement.
         """
-        outcomes = [WriteOutcome.NOT_OURS] * len(results)
-        places: dict[str, int] = {}
-        for place, result in enumerate(results):
+        outcomes = [WriteOutcome.NOT_OWNED] * len(results)
+        positions: dict[str, int] = {}
+        for position, result in enumerate(results):
             execution_id = result.after.id
-            if execution_id not in places and is_id(execution_id):
-                places[execution_id] = place  # A duplicate is later found already stored.
+            if execution_id not in positions and is_id(execution_id):
+                positions[execution_id] = position  # A duplicate is later found already stored.
         # One statement in a fixed order, to avoid deadlocks.
-        ids = sorted(places)
+        ids = sorted(positions)
         plain = all(result.is_plain_success for result in results)
         row_of = ExecutionUpdate.success_row if plain else ExecutionUpdate.row
+
+        def encode() -> list[str]:
+            rows = [row_of(results[positions[one]]) for one in ids]
+            return column_arrays(rows, json_at=_ATTEMPTS) if rows else []
+
         try:
-            batch = (
-                column_arrays([row_of(results[places[one]]) for one in ids], json_at=_ATTEMPTS)
-                if ids
-                else []
-            )
+            batch = encode()
         except _BAD_ROW:
             for one in ids:
-                result = results[places[one]]
+                result = results[positions[one]]
                 try:
                     column_arrays([row_of(result)])
                 except _BAD_ROW:
                     log.exception("result.rejected", execution_id=one, job=result.after.job_name)
-                    outcomes[places.pop(one)] = WriteOutcome.BAD
-            ids = sorted(places)
-            batch = (
-                column_arrays([row_of(results[places[one]]) for one in ids], json_at=_ATTEMPTS)
-                if ids
-                else []
-            )
+                    outcomes[positions.pop(one)] = WriteOutcome.INVALID
+            ids = sorted(positions)
+            batch = encode()
         if ids:
             if len(batch[_ATTEMPTS]) >= COMPRESSED_FROM:
-                _enable_lz4(conn)
+                self.use_fast_compression(conn)
             statement = STORE_SUCCESSES if plain else STORE_RESULTS
             parameters = (*batch, array_literal(ids), ids[0], ids[-1], len(ids))
             (stored,) = _fetch_single_row(raw_connection(conn).execute(statement, parameters))
             for one in ids if stored is None else stored:
-                outcomes[places[one]] = WriteOutcome.YES
+                outcomes[positions[one]] = WriteOutcome.STORED
         return outcomes
 
-    def read_counters(self, conn: Connection, minute: Millis, node: str) -> str | None:
+    def read_minute_counts(self, conn: Connection, minute: Millis, node: str) -> str | None:
         """Lock and return a node's execution counts for one minute."""
-        data = _fetch_single_row(raw_connection(conn).execute(READ_COUNTERS, (minute, node)))[0]
+        data = _fetch_single_row(raw_connection(conn).execute(READ_MINUTE_COUNTS, (minute, node)))[
+            0
+        ]
         return str(data) or None
 
-    def write_counters(self, conn: Connection, minute: Millis, node: str, data: str) -> None:
-        """Update the per-minute counts locked by ``read_counters``."""
-        raw_connection(conn).execute(WRITE_COUNTERS, (data, minute, node))
+    def write_minute_counts(self, conn: Connection, minute: Millis, node: str, data: str) -> None:
+        """Update the per-minute counts locked by ``read_minute_counts``."""
+        raw_connection(conn).execute(WRITE_MINUTE_COUNTS, (data, minute, node))
+
+    def use_fast_compression(self, conn: Connection) -> None:
+        """Use LZ4 compression in this transaction if the server supports it.
+
+        With the default method, compressing a 4 KiB response costs more than the rest of an
+        execution.
+        """
+        driver = raw_connection(conn)
+        if "lz4" not in conn.info:
+            conn.info["lz4"] = driver.execute(HAS_LZ4).fetchone() is not None
+        if conn.info["lz4"]:
+            driver.execute("SET LOCAL default_toast_compression = lz4")
 
     def append_journal(self, conn: Connection, row: Row) -> None:
         """Insert a row of ``reliability_journal``, unless its id exists."""
+        if len(row[-1]) >= COMPRESSED_FROM:
+            self.use_fast_compression(conn)
         raw_connection(conn).execute(APPEND_JOURNAL, row)
 
     def one_off_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
-        """Return the id and definition of those jobs that fire once, including deleted ones."""
+        """Return the id and definition of each given job that fires once, even if deleted."""
         return raw_connection(conn).execute(ONE_OFF_JOBS, (array_literal(ids),)).fetchall()
 
     def set_health(self, conn: Connection, rows: Sequence[JobHealth]) -> None:
@@ -339,7 +361,7 @@ class PostgresStatements(PostgresReportStatements):
 
     # --- jobs
 
-    def jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
+    def load_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
         """Return job rows by id, including deleted jobs."""
         return raw_connection(conn).execute(READ_JOBS, (array_literal(ids),)).fetchall()
 
@@ -383,18 +405,6 @@ class PostgresStatements(PostgresReportStatements):
         raw_connection(conn).execute(INSERT_AUDIT, column_arrays(rows))
 
 
-def _enable_lz4(conn: Connection) -> None:
-    """Use LZ4 compression in this transaction if the server supports it.
-
-    With the default method, compressing a 4 KiB response costs more than the rest of an execution.
-    """
-    driver = raw_connection(conn)
-    if "lz4" not in conn.info:
-        conn.info["lz4"] = driver.execute(HAS_LZ4).fetchone() is not None
-    if conn.info["lz4"]:
-        driver.execute("SET LOCAL default_toast_compression = lz4")
-
-
 def _try_insert_executions(driver: psycopg.Connection[Any], batch: Sequence[str]) -> bool:
     """Insert newly claimed executions atomically; return ``False`` if any exists."""
     try:
@@ -408,7 +418,6 @@ def _try_insert_executions(driver: psycopg.Connection[Any], batch: Sequence[str]
 def _insert_or_copy(
     driver: psycopg.Connection[tuple[Any, ...]], insert: str, copy: str, rows: Sequence[Row]
 ) -> None:
-    """Insert rows, using ``COPY`` for large batches."""
     if len(rows) < MIN_COPY_ROWS:
         driver.execute(insert, column_arrays(rows))
         return
@@ -424,14 +433,13 @@ def database_time(conn: Connection) -> Millis:
 def raw_connection(conn: Connection) -> psycopg.Connection[tuple[Any, ...]]:
     """Return the underlying psycopg connection."""
     driver: Any = conn.connection.driver_connection
-    assert isinstance(driver, psycopg.Connection)  # noqa: S101  # tells the type
+    assert isinstance(driver, psycopg.Connection)  # noqa: S101  # narrows the type
     return driver
 
 
 def _fetch_single_row(cursor: psycopg.Cursor[tuple[Any, ...]]) -> tuple[Any, ...]:
-    """Fetch the row of a query that always returns exactly one."""
     row = cursor.fetchone()
-    assert row is not None  # noqa: S101  # tells the type
+    assert row is not None  # noqa: S101  # narrows the type
     return row
 
 

@@ -9,7 +9,7 @@ from tocsin.store.postgres import partitions
 from tocsin.store.postgres.database import IDLE_TRANSACTION_TIMEOUT, PostgresDatabase
 from tocsin.store.postgres.statements import PostgresStatements
 from tocsin.store.sql.history import delete_history
-from tocsin.store.sql.store import CACHED_JOBS, SqlStore
+from tocsin.store.sql.store import SqlStore
 
 
 class PostgresStore(SqlStore):
@@ -25,13 +25,10 @@ class PostgresStore(SqlStore):
         *,
         prepare: bool = True,
         stall: Millis = IDLE_TRANSACTION_TIMEOUT,
-        cached_jobs: int = CACHED_JOBS,
         statements: PostgresStatements | None = None,
     ) -> None:
         self._database = PostgresDatabase(url, prepare=prepare, stall=stall)
-        super().__init__(
-            self._database, statements or PostgresStatements(), cached_jobs=cached_jobs
-        )
+        super().__init__(self._database, statements or PostgresStatements())
 
     async def time(self) -> Millis | None:
         """Return the database server's time."""
@@ -39,18 +36,18 @@ class PostgresStore(SqlStore):
 
     async def delete_history(self, *, before: Millis, limit: int) -> int:
         """Delete old executions, drop fully expired partitions and create upcoming ones."""
-        known = await self._database.read(partitions.list_partition_days)
+        days = await self._database.read(partitions.list_partition_days)
         for day in await self._database.read(partitions.missing_partition_days):
             if day + DAY > before:
                 await self._try_partition_change(partitions.create_partition, day)
-        old = [day for day in known if day + DAY <= before]
+        old = [day for day in days if day + DAY <= before]
         for day in old:
             await self._try_partition_change(partitions.drop_partition, day)
         # Skip row deletes in the partly expired partition, which is dropped later.
-        cut = [day for day in known if day <= before < day + DAY]
+        partial = [day for day in days if day <= before < day + DAY]
         return await self._database.write(
             lambda conn: delete_history(
-                conn, before=before, limit=limit, rows_before=cut[0] if cut else before
+                conn, before=before, limit=limit, rows_before=partial[0] if partial else before
             )
         )
 

@@ -31,19 +31,19 @@ def has_diverged(own: ReplicaInfo, copies: Sequence[ReplicaInfo]) -> bool:
 
     If no hash has a majority, the leader's hash is the reference.
     """
-    everybody = [own, *(one for one in copies if one.address != own.address)]
-    hashed = [one for one in everybody if one.checked == own.checked and one.digest]
+    replicas = [own, *(one for one in copies if one.address != own.address)]
+    hashed = [one for one in replicas if one.checked == own.checked and one.digest]
     if own not in hashed:
         return False
-    commonest, count = Counter(one.digest for one in hashed).most_common(1)[0]
-    if 2 * count > len(everybody):
-        return commonest != own.digest
-    if own.role == "leader" or any(one not in hashed for one in usable_replicas(everybody)):
+    most_common, count = Counter(one.digest for one in hashed).most_common(1)[0]
+    if 2 * count > len(replicas):
+        return most_common != own.digest
+    if own.role == "leader" or any(one not in hashed for one in usable_replicas(replicas)):
         return False
     return any(one.role == "leader" and one.digest != own.digest for one in hashed)
 
 
-def trim_position(copies: Sequence[ReplicaInfo], *, crowded: bool) -> int:
+def safe_trim_position(copies: Sequence[ReplicaInfo], *, crowded: bool) -> int:
     """Return the position up to which the replication log may be trimmed.
 
     An entry is kept until every reachable replica, and a majority of all replicas, has applied it.

@@ -23,17 +23,17 @@ def hash_all_rows(driver: sqlite3.Connection, *, wanted: Callable[[], bool]) -> 
 
     Raises ``ReplicaUnusable`` if the file is damaged.
     """
-    verdict = driver.execute("PRAGMA quick_check(1)").fetchone()[0]
-    if verdict != "ok":
-        raise ReplicaUnusable(f"its file is damaged ({verdict.splitlines()[-1]})")
-    whole = hashlib.sha256()
+    result = driver.execute("PRAGMA quick_check(1)").fetchone()[0]
+    if result != "ok":
+        raise ReplicaUnusable(f"its file is damaged ({result.splitlines()[-1]})")
+    checksum = hashlib.sha256()
     for table in table_names(driver):
-        whole.update(table.encode())
+        checksum.update(table.encode())
         for text in _serialize_rows(driver, table):
             if not wanted():
                 return ""
-            whole.update(text)
-    return whole.hexdigest()[:16]
+            checksum.update(text)
+    return checksum.hexdigest()[:16]
 
 
 def _serialize_rows(driver: sqlite3.Connection, table: str) -> Iterator[bytes]:
@@ -41,7 +41,7 @@ def _serialize_rows(driver: sqlite3.Connection, table: str) -> Iterator[bytes]:
     columns = driver.execute(
         """SELECT printf('"%w"', name), pk FROM pragma_table_info(?) ORDER BY pk, cid""", (table,)
     ).fetchall()
-    key = ", ".join(name for name, place in columns if place) or "rowid"
+    key = ", ".join(name for name, pk in columns if pk) or "rowid"
     row = " || ',' || ".join(f"quote({name})" for name, _ in columns)
     last: tuple[object, ...] | None = ()
     while last is not None:

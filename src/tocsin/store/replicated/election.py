@@ -1,4 +1,7 @@
-"""Leader election and fenced log writes. Safety relies on etcd, not on timing."""
+"""Leader election, and log writes that only the current leader can make.
+
+Safety relies on etcd's transactions, not on timing.
+"""
 
 import asyncio
 from collections.abc import Callable, Mapping
@@ -39,11 +42,11 @@ async def _set_leader(
     consensus: Consensus, roster: Roster, leader: Leader, when: Mapping[str, int]
 ) -> None:
     data = encode_record(leader)
-    response = await consensus.change(
+    response = await consensus.compare_and_set(
         {LEADER: data}, when=when, otherwise=STATE, timeout=INITIAL_TIMEOUT
     )
     named = KeyValue(key=LEADER, data=data, revision=response.revision)
-    roster.apply_values([named] if response.done else response.found)
+    roster.apply_key_updates([named] if response.done else response.found)
 
 
 class Term:
@@ -71,18 +74,18 @@ class Term:
 
     @property
     def is_confirmed(self) -> bool:
-        """Whether the last heartbeat is too recent for another node to have been elected."""
+        """Whether this leader's last heartbeat is too recent for another node to be elected."""
         return not self.ended and self._monotonic() - self._heartbeat_at < 0.9 * self._timeout
 
-    def end(self, why: str) -> None:
-        """Mark the term as ended, keeping the first reason."""
-        self.ended = self.ended or why
+    def end(self, reason: str) -> None:
+        """Mark the leadership term as ended; if it already ended, keep the original reason."""
+        self.ended = self.ended or reason
 
     async def send_heartbeat(self, position: int, also: Mapping[str, bytes]) -> None:
         """Write a leader heartbeat to etcd; raises ``StoreError`` on failure or if deposed."""
         requested_at = self._monotonic()
         try:
-            response = await self._consensus.change(
+            response = await self._consensus.compare_and_set(
                 {HEARTBEAT: b"%d" % position, **also},
                 when={LEADER: self.fence},
                 timeout=self._timeout / 2,
@@ -96,7 +99,7 @@ class Term:
             raise StoreUnavailable(DEPOSED)
         self._heartbeat_at = max(self._heartbeat_at, requested_at)
 
-    async def confirm(self, position: int) -> None:
+    async def confirm_leadership(self, position: int) -> None:
         """Raise ``StoreError`` unless this node still leads."""
         if not self.is_confirmed:
             await self.send_heartbeat(position, {})
@@ -128,7 +131,7 @@ class Term:
         while True:
             requested_at = self._monotonic()
             try:
-                return await self._consensus.change(
+                return await self._consensus.compare_and_set(
                     {LOG: chunk}, when=when, otherwise=LOG, timeout=timeout
                 )
             except (StoreUnavailable, StoreFull) as error:

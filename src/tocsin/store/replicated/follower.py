@@ -15,7 +15,7 @@ from tocsin.store.replicated.replica_file import ReplicaFile
 from tocsin.store.replicated.roster import LEADER, Leader
 from tocsin.store.replicated.session import ReplicaUnusable
 from tocsin.store.replicated.status import POLL_INTERVAL, ReplicaStatus
-from tocsin.store.sqlite.runner import Runner
+from tocsin.store.sqlite.runner import BlockingRunner
 
 READ_AHEAD_CHUNKS = 64
 """Maximum log chunks buffered before they are applied."""
@@ -32,7 +32,7 @@ class FollowerLoop:
     status: ReplicaStatus
     hashes: BackgroundHasher
     consensus: Consensus
-    runner: Runner
+    runner: BlockingRunner
     monotonic: Callable[[], float]
     own: Leader
     _last_fence: int = 0
@@ -54,7 +54,7 @@ class FollowerLoop:
         async def read_ahead() -> None:
             async for one in read_log(self.consensus, copy.position):
                 await queue.put(one)
-                status.changed()
+                status.notify_waiters()
 
         reading = asyncio.create_task(read_ahead(), name="log")
         try:
@@ -62,9 +62,9 @@ class FollowerLoop:
                 status.require_usable()
                 if not queue.empty():
                     await self._wait_for_batch(queue)
-                    reads = [queue.get_nowait() for _ in range(queue.qsize())]
-                    await self._apply_log_records(reads)
-                    head = reads[-1].revision
+                    records = [queue.get_nowait() for _ in range(queue.qsize())]
+                    await self._apply_log_records(records)
+                    head = records[-1].revision
                 if reading.done():
                     reading.result()
                 if (term := self._begin_term_if_elected(head)) is not None:
@@ -91,10 +91,10 @@ class FollowerLoop:
                 min(left, COMMIT_INTERVAL),
             )
 
-    async def _apply_log_records(self, reads: list[LogRecord]) -> None:
+    async def _apply_log_records(self, records: list[LogRecord]) -> None:
         try:
-            while await self.runner.write(partial(self.copy.apply, reads)):
-                await self.hashes.begin(self.copy.position)
+            while await self.runner.write(partial(self.copy.apply, records)):
+                await self.hashes.start(self.copy.position)
         except (ReplicaUnusable, StoreFull, StoreUnavailable):
             raise
         except StoreError as error:
@@ -102,7 +102,7 @@ class FollowerLoop:
             raise ReplicaUnusable(f"its tables differ ({error.__cause__})") from error
         self._applied_at = self.monotonic()
         self.status.last_error = None
-        self.status.changed()
+        self.status.notify_waiters()
 
     def _begin_term_if_elected(self, head: int) -> Term | None:
         """Return a new term if this node was elected and has not yet begun it."""
@@ -111,7 +111,7 @@ class FollowerLoop:
         if elected.instance != self.own.instance or fence <= self._last_fence:
             return None
         if head < elected.head:
-            return None  # An older snapshot has replaced the copy that stood for election.
+            return None  # An older snapshot has replaced the replica since the election.
         self._last_fence = fence
         return Term(
             self.consensus,
@@ -125,8 +125,8 @@ class FollowerLoop:
         """Return the seconds until this node may try to become the leader."""
         status, options = self.status, self.status.options
         is_other = status.roster.leader.address not in {"", options.address}
-        reluctant = status.stopping or status.last_error or status.newest_schema > options.knows
-        wait = (options.leader_timeout if is_other else 0) + (CAMPAIGN_DELAY if reluctant else 0)
-        if status.should_yield:
+        is_unfit = status.stopping or status.last_error or status.newest_schema > options.knows
+        wait = (options.leader_timeout if is_other else 0) + (CAMPAIGN_DELAY if is_unfit else 0)
+        if status.should_step_down:
             wait += 2 * CAMPAIGN_DELAY
-        return wait - status.roster.leader_silence
+        return wait - status.roster.heartbeat_age

@@ -1,4 +1,4 @@
-"""Scheduling of the hashes that nodes use to compare replicas."""
+"""Scheduling of the checksums with which nodes compare their replicas."""
 
 import asyncio
 from collections.abc import Callable
@@ -24,8 +24,8 @@ class BackgroundHasher:
         self.due_at = monotonic() + status.options.check_interval
         """When this node, as leader, next requests hashes."""
 
-    async def begin(self, position: int) -> None:
-        """Start hashing the replica, which must stay at ``position`` until this returns."""
+    async def start(self, position: int) -> None:
+        """Start hashing the replica at log ``position``; apply no entries until this returns."""
         status, began = self._status, self._monotonic()
         self.due_at = began + status.options.check_interval
         if self._task is not None and not self._task.done():
@@ -38,9 +38,9 @@ class BackgroundHasher:
             before, self._took = self._took, self._monotonic() - began
             self.due_at = max(self.due_at, began + min(before, self._took) / MAX_TIME_SHARE)
             status.checked = position, task.result()
-            status.changed()
+            status.notify_waiters()
 
-        self._task = await self._readers.begin_digest()
+        self._task = await self._readers.start_checksum()
         self._task.add_done_callback(done)
 
     async def close(self) -> None:

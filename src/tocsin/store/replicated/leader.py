@@ -16,7 +16,7 @@ from tocsin.store.replicated.roster import LEADER
 from tocsin.store.replicated.session import ReplicaUnusable
 from tocsin.store.replicated.status import POLL_INTERVAL, ReplicaStatus
 from tocsin.store.replicated.writer import GroupWriter
-from tocsin.store.sqlite.runner import Runner
+from tocsin.store.sqlite.runner import BlockingRunner
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 
@@ -29,21 +29,21 @@ class LeaderLoop:
     status: ReplicaStatus
     hashes: BackgroundHasher
     consensus: Consensus
-    runner: Runner
+    runner: BlockingRunner
     monotonic: Callable[[], float]
     writer: GroupWriter
 
     async def run(self, term: Term, committed: Callable[[float], None]) -> None:
-        """Commit writes until the term ends; ``committed`` gets each commit's time in seconds."""
+        """Commit writes until the term ends, passing each commit's duration to ``committed``."""
         status, roster = self.status, self.status.roster
         status.term = term
-        status.changed()
+        status.notify_waiters()
         try:
             if self.copy.schema < status.options.knows:
                 await self._migrate_schema(term)
-            status.changed()
+            status.notify_waiters()
             log.info("leader.elected", term=roster.leader.term, position=self.copy.position)
-            await self._write(term, committed)
+            await self._commit_writes(term, committed)
         except StoreError as error:
             if not term.ended or isinstance(error, ReplicaUnusable):
                 term.end(str(error))
@@ -51,7 +51,7 @@ class LeaderLoop:
         finally:
             term.end("this node is stopping")
             status.term, status.busy_since = None, float("inf")
-            status.changed()
+            status.notify_waiters()
             self.writer.reject_pending(term.ended)
             log.info("leader.resigned", reason=term.ended)
             if roster.revision(LEADER) == term.fence:
@@ -59,7 +59,7 @@ class LeaderLoop:
                     await resign_leadership(self.consensus, roster)
             await self.runner.write(self.copy.close)
 
-    async def _write(self, term: Term, committed: Callable[[float], None]) -> None:
+    async def _commit_writes(self, term: Term, committed: Callable[[float], None]) -> None:
         status, writer = self.status, self.writer
         check_at = 0.0
         while not term.ended:
@@ -67,11 +67,11 @@ class LeaderLoop:
             if began >= check_at or status.unusable:
                 check_at = began + POLL_INTERVAL / 2
                 await self._run_periodic_checks(term)
-            if writer.waiting and status.leads and await writer.commit_group(term):
+            if writer.has_queued_writes and status.is_leader and await writer.commit_group(term):
                 committed(self.monotonic() - began)
                 status.last_error = None
             status.busy_since = float("inf")
-            await status.wait_until(lambda: writer.waiting or term.ended, POLL_INTERVAL)
+            await status.wait_until(lambda: writer.has_queued_writes or term.ended, POLL_INTERVAL)
 
     async def _run_periodic_checks(self, term: Term) -> None:
         self.status.require_usable()
@@ -79,8 +79,8 @@ class LeaderLoop:
         if self.status.newest_schema > self.copy.schema and now - term.began > 2 * CAMPAIGN_DELAY:
             term.end("a node with a newer version takes over to migrate")
         elif now >= self.hashes.due_at:
-            await self._commit(term, await self.runner.write(self.copy.begin_check))
-            await self.hashes.begin(self.copy.position)
+            await self._commit(term, await self.runner.write(self.copy.begin_checksum_request))
+            await self.hashes.start(self.copy.position)
 
     async def _migrate_schema(self, term: Term) -> None:
         try:

@@ -69,7 +69,7 @@ class LogEntry:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class LogRecord:
-    """A position in the replication log, with an entry's data if this is its last chunk."""
+    """A position in the replication log; it has data only where a log entry is complete."""
 
     revision: int
     data: bytes = b""

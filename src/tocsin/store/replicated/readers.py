@@ -14,8 +14,8 @@ from tocsin.domain.errors import StoreUnavailable
 from tocsin.store.replicated.digest import hash_all_rows
 from tocsin.store.replicated.replica_file import open_reader, translate_replica_errors
 from tocsin.store.replicated.session import ReplicaUnusable
-from tocsin.store.sqlite.engine import Connections
-from tocsin.store.sqlite.runner import Runner
+from tocsin.store.sqlite.engine import ConnectionPool
+from tocsin.store.sqlite.runner import BlockingRunner
 
 T = TypeVar("T")
 
@@ -23,11 +23,11 @@ T = TypeVar("T")
 class ReplicaReaders:
     """Runs replica reads in threads, and reports file corruption to the ``damaged`` callback."""
 
-    def __init__(self, path: Path, runner: Runner, damaged: Callable[[str], None]) -> None:
+    def __init__(self, path: Path, runner: BlockingRunner, damaged: Callable[[str], None]) -> None:
         self._path = path
         self._runner = runner
         self._damaged = damaged
-        self._connections = Connections(str(path))
+        self._connections = ConnectionPool(str(path))
         self._changed = threading.Condition()
         self._busy = 0
         self._long: set[sqlite3.Connection] = set()
@@ -62,15 +62,15 @@ class ReplicaReaders:
         """Write the replica and its log position to a new file."""
 
         def write() -> None:
-            with self._closing_reader(self._open_long_reader()) as driver:
+            with self._closing_long_reader(self._open_long_reader()) as driver:
                 driver.execute("VACUUM INTO ?", (str(into),))
 
         await self._run(write)
 
-    async def begin_digest(self) -> "asyncio.Task[str]":
+    async def start_checksum(self) -> "asyncio.Task[str]":
         """Start a task that hashes a snapshot of the replica while writes continue."""
 
-        def hold() -> sqlite3.Connection:
+        def open_snapshot() -> sqlite3.Connection:
             with translate_replica_errors(self._path):
                 driver = self._open_long_reader()
                 driver.execute("BEGIN")
@@ -78,10 +78,10 @@ class ReplicaReaders:
                 return driver
 
         def hash_all() -> str:
-            with self._closing_reader(held):
-                return hash_all_rows(held, wanted=lambda: self.is_open)
+            with self._closing_long_reader(reader):
+                return hash_all_rows(reader, wanted=lambda: self.is_open)
 
-        held = await self._runner.write(hold)
+        reader = await self._runner.write(open_snapshot)
         return asyncio.create_task(self._run(hash_all), name="digest")
 
     def _open_long_reader(self) -> sqlite3.Connection:
@@ -91,7 +91,7 @@ class ReplicaReaders:
         return driver
 
     @contextmanager
-    def _closing_reader(self, driver: sqlite3.Connection) -> Iterator[sqlite3.Connection]:
+    def _closing_long_reader(self, driver: sqlite3.Connection) -> Iterator[sqlite3.Connection]:
         with closing(driver):
             try:
                 yield driver

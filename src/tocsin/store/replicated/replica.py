@@ -33,7 +33,8 @@ from tocsin.store.replicated.roster import CLUSTER, ClusterIdentity, Leader, enc
 from tocsin.store.replicated.session import ReplicaUnusable
 from tocsin.store.replicated.status import ReplicaOptions, ReplicaStatus
 from tocsin.store.replicated.writer import GroupWriter
-from tocsin.store.sqlite.runner import Runner
+from tocsin.store.sql.base import WriteKind
+from tocsin.store.sqlite.runner import BlockingRunner
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 
@@ -65,7 +66,7 @@ class Replica:
         *,
         consensus: Consensus,
         peers: Peers,
-        runner: Runner,
+        runner: BlockingRunner,
         options: ReplicaOptions,
         monotonic: Callable[[], float],
         new_secret: Callable[[], str],
@@ -148,29 +149,22 @@ class Replica:
                 await resign_leadership(self._consensus, self.roster)
         self.readers.interrupt()
 
-        def let_go() -> None:
+        def close_file() -> None:
             self.readers.close()
             self.copy.close()
 
-        await self._runner.close(let_go)
+        await self._runner.close(close_file)
 
-    def prepare(self, conn: Connection) -> None:
-        """Do nothing: ``open`` already waited for the schema."""
+    def ensure_schema(self, conn: Connection) -> None:
+        """Do nothing: ``open`` has already waited for the current schema."""
 
-    async def write(self, work: Callable[[Connection], T], *, first: bool = False) -> T:
+    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction; raises ``NotLeader`` if this node is not the leader."""
-        if not self.status.leads:
+        if not self.status.is_leader:
             raise NotLeader("this node does not lead")
-        done = self._writer.add(work, first=first)
-        self.status.changed()
+        done = self._writer.add(work, first=kind in {"urgent", "lease"})
+        self.status.notify_waiters()
         return await done
-
-    async def write_at_once(self, work: Callable[[Connection], T]) -> T:
-        """Run a write transaction ahead of queued writes."""
-        return await self.write(work, first=True)
-
-    write_first = write
-    renew = write_at_once
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read transaction on the local replica, which may lag."""
@@ -205,10 +199,10 @@ class Replica:
                     continue
                 if str(error) != str(status.last_error):
                     log.error("copy.failed", error=str(error), exc_info=not expected)  # noqa: TRY400
-                    known = error if isinstance(error, StoreError) else None
-                    status.last_error = known or StoreUnavailable(str(error))
+                    store_error = error if isinstance(error, StoreError) else None
+                    status.last_error = store_error or StoreUnavailable(str(error))
                 await asyncio.sleep(FAILURE_DELAY)
-            status.changed()
+            status.notify_waiters()
 
     async def _follow_and_lead(self) -> None:
         term = await self._following.run()
@@ -228,7 +222,7 @@ class Replica:
             # Reuse the id on retries: a timed-out request may still be accepted.
             identity = ClusterIdentity(id=self._own.instance[:16], token=self._new_secret())
             await self._runner.write(lambda: copy.bootstrap(identity.id))
-            await self._consensus.change(
+            await self._consensus.compare_and_set(
                 {CLUSTER: encode_record(identity)}, when={CLUSTER: 0}, timeout=5
             )
             await roster.refresh()
@@ -249,15 +243,15 @@ class Replica:
             self.readers.open()
         self._has_joined, status.last_error = True, None
         self._tasks += [asyncio.create_task(one.run()) for one in (roster, status)]
-        status.changed()
+        status.notify_waiters()
 
-    def _mark_unusable(self, why: str) -> None:
+    def _mark_unusable(self, reason: str) -> None:
         status = self.status
         if not status.unusable:
-            log.error("copy.unusable", reason=why, remedy="it is restored from another node")
-            status.unusable, status.checked = why, (0, "")
+            log.error("copy.unusable", reason=reason, remedy="it is restored from another node")
+            status.unusable, status.checked = reason, (0, "")
             self.readers.interrupt()
-            status.changed()
+            status.notify_waiters()
 
     async def _restore_from_snapshot(self) -> None:
         """Replace the local replica with a peer's snapshot, preferably the leader's."""
@@ -265,34 +259,34 @@ class Replica:
 
         def sources() -> list[str]:
             # A leader's problem lasts until its next commit, and its copy may be the only one.
-            whole = usable_replicas(self.roster.replicas())
-            others = [one for one in whole if one.role == "leader" or not one.problem]
+            usable = usable_replicas(self.roster.replicas())
+            others = [one for one in usable if one.role == "leader" or not one.problem]
             others.sort(key=lambda one: (one.role != "leader", -one.position))
             return [one.address for one in others if one.address != self._own.address]
 
         if copy.cluster and not copy.rejected:
             with suppress(StoreError):  # A damaged file may be unwritable.
-                await self._runner.write(copy.reject)
+                await self._runner.write(copy.mark_unusable)
         await status.wait_until(sources, self.options.leader_timeout)
         failure: StoreError = StoreUnavailable(
             "no other node has a usable copy; if none comes back, start a new cluster from a backup"
         )
-        draft = Path(f"{copy.path}.incoming")
+        incoming = Path(f"{copy.path}.incoming")
         try:
             for address in sources():
                 try:
-                    await self._peers.fetch(address, draft)
+                    await self._peers.download_snapshot(address, incoming)
                     break
                 except StoreError as error:
                     failure = error
             else:
                 raise failure
             await self._runner.write(self.readers.close)
-            await self._runner.write(lambda: copy.replace(draft))
+            await self._runner.write(lambda: copy.replace(incoming))
         finally:
-            await self._runner.write(partial(draft.unlink, missing_ok=True))
+            await self._runner.write(partial(incoming.unlink, missing_ok=True))
         self.on_rollback()
         self.readers.open()
         status.unusable, status.last_error = "", None
-        status.changed()
+        status.notify_waiters()
         log.info("copy.restored", position=copy.position)

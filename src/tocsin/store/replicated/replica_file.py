@@ -43,7 +43,7 @@ class ReplicaFile:
         self.position = 0
         self.schema = ""
         self.rejected = False
-        """Whether ``reject`` has marked the file as unusable."""
+        """Whether ``mark_unusable`` has marked the file as unusable."""
         self._tables: Sequence[str] = ()
         self._open: tuple[Connection, Session] | None = None
 
@@ -53,7 +53,7 @@ class ReplicaFile:
         if not self.path.exists():
             self.cluster, self.position, self.schema, self.rejected = "", 0, "", False
             return False
-        with self._connected() as conn:
+        with self._connection() as conn:
             return any(
                 raw_connection(conn).execute(f"SELECT 1 FROM {table} LIMIT 1").fetchall()  # noqa: S608
                 for table in _USER_TABLES
@@ -72,17 +72,17 @@ class ReplicaFile:
         """Initialize a new or existing file as the first replica of a cluster."""
         self.close()
         migrate(str(self.path))
-        with self._connected() as conn, transaction(conn, "BEGIN IMMEDIATE"):
+        with self._connection() as conn, transaction(conn, "BEGIN IMMEDIATE"):
             raw_connection(conn).execute("PRAGMA user_version = 0")
             raw_connection(conn).execute(_CREATE_REPLICA_TABLE)
             raw_connection(conn).execute("INSERT INTO replica VALUES (?, 0)", (cluster,))
             _backfill_column_defaults(raw_connection(conn))
         self.load()
 
-    def reject(self) -> None:
+    def mark_unusable(self) -> None:
         """Persistently mark the file as unusable, until it is restored from a snapshot."""
         self.close()
-        with self._connected() as conn:
+        with self._connection() as conn:
             raw_connection(conn).execute("PRAGMA user_version = 1")
         self.rejected = True
 
@@ -100,14 +100,14 @@ class ReplicaFile:
             os.close(folder)
         self.load()
 
-    # --- as the leader: begin, have the entry accepted, commit
+    # --- as the leader: begin, append the entry to the log, then commit
 
     def begin(self, work: Callable[[Connection], None]) -> bytes:
         """Run ``work`` without committing, and return its row changes as a log entry.
 
         If nothing changed, roll back and return empty bytes.
         """
-        with self._connected() as conn:
+        with self._connection() as conn:
             raw_connection(conn).execute("BEGIN IMMEDIATE")
             with closing(Session(raw_connection(conn))) as recording:
                 work(conn)
@@ -123,7 +123,7 @@ class ReplicaFile:
         Replicating the SQL lets older nodes apply migrations that they do not include.
         """
         ran: list[str] = []
-        with self._connected() as conn:
+        with self._connection() as conn:
             raw_connection(conn).execute("BEGIN IMMEDIATE")
             raw_connection(conn).set_trace_callback(ran.append)
             migrations.upgrade(conn, str(self.path))
@@ -134,27 +134,27 @@ class ReplicaFile:
             kind=EntryKind.SCHEMA, schema=self.schema, body=json.dumps(changing).encode()
         ).pack()
 
-    def begin_check(self) -> bytes:
+    def begin_checksum_request(self) -> bytes:
         """Open an empty transaction; return a log entry that asks replicas for their checksums."""
-        with self._connected() as conn:
+        with self._connection() as conn:
             raw_connection(conn).execute("BEGIN IMMEDIATE")
         return LogEntry(kind=EntryKind.CHECK, schema=self.schema).pack()
 
     def commit(self, position: int) -> None:
         """Commit the open transaction together with its log position."""
-        with self._connected() as conn:
+        with self._connection() as conn:
             raw_connection(conn).execute("UPDATE replica SET position = ?", (position,))
             raw_connection(conn).execute("COMMIT")
         self.position = position
 
     # --- as a follower
 
-    def apply(self, reads: Sequence[LogRecord]) -> bool:
+    def apply(self, records: Sequence[LogRecord]) -> bool:
         """Apply new log entries in one transaction, up to the first checksum request.
 
         Returns whether such a request was reached.
         """
-        new = [one for one in reads if one.data and one.revision > self.position]
+        new = [one for one in records if one.data and one.revision > self.position]
         if not new:
             return False
         try:
@@ -163,13 +163,13 @@ class ReplicaFile:
             return self._apply_log_records(new, self._apply_rows_deferring_uniqueness)
 
     def _apply_log_records(
-        self, reads: Sequence[LogRecord], apply_rows: Callable[[sqlite3.Connection, bytes], None]
+        self, records: Sequence[LogRecord], apply_rows: Callable[[sqlite3.Connection, bytes], None]
     ) -> bool:
-        with self._connected() as conn:
+        with self._connection() as conn:
             driver = raw_connection(conn)
             driver.execute("BEGIN IMMEDIATE")
-            for read in reads:
-                entry = LogEntry.unpack(read.data)
+            for record in records:
+                entry = LogEntry.unpack(record.data)
                 if entry.schema != self.schema:
                     raise ReplicaUnusable(
                         f"it has schema {self.schema}, and the log {entry.schema}"
@@ -182,11 +182,11 @@ class ReplicaFile:
                             driver.execute(statement)
                         self._read_metadata(conn)
                     case EntryKind.CHECK:
-                        self.commit(read.revision)
+                        self.commit(record.revision)
                         return True
                     case _:
                         assert_never(entry.kind)
-        self.commit(reads[-1].revision)
+        self.commit(records[-1].revision)
         return False
 
     def _apply_rows(self, driver: sqlite3.Connection, changes: bytes) -> None:
@@ -213,7 +213,7 @@ class ReplicaFile:
         driver.execute("RELEASE entry")
 
     @contextmanager
-    def _connected(self) -> Iterator[Connection]:
+    def _connection(self) -> Iterator[Connection]:
         try:
             with translate_replica_errors(self.path):
                 if self._open is None:
@@ -234,8 +234,8 @@ class ReplicaFile:
         self.schema = migrations.current_revision(conn) or ""
         self.rejected = bool(raw_connection(conn).execute("PRAGMA user_version").fetchall()[0][0])
         is_copy = "replica" in self._tables
-        place = raw_connection(conn).execute("SELECT * FROM replica").fetchall() if is_copy else []
-        self.cluster, self.position = place[0] if place else ("", 0)
+        rows = raw_connection(conn).execute("SELECT * FROM replica").fetchall() if is_copy else []
+        self.cluster, self.position = rows[0] if rows else ("", 0)
 
 
 def open_reader(path: Path) -> sqlite3.Connection:
@@ -255,16 +255,17 @@ def translate_replica_errors(path: Path) -> Iterator[None]:
             raise ReplicaUnusable("its file is damaged") from error
         raise
     except (sqlite3.Error, DBAPIError) as error:
-        better = translate_error(error, str(path))
-        if isinstance(better, StoreCorrupt):
+        translated = translate_error(error, str(path))
+        if isinstance(translated, StoreCorrupt):
             raise ReplicaUnusable("its file is damaged") from error
-        raise better or error from error
+        raise translated or error from error
 
 
 def _backfill_column_defaults(driver: sqlite3.Connection) -> None:
     """Write the defaults of added columns into existing rows.
 
-    Older SQLite sessions would record NULL as the old value, which conflicts on every replica.
+    Otherwise, older versions of SQLite's session extension record NULL as such a column's old
+    value, and the change then fails to apply on the other replicas.
     """
     for table in table_names(driver):
         added = driver.execute(

@@ -25,7 +25,7 @@ SILENCE_TIMEOUT = 5.0
 """Seconds without an update after which a node counts as gone."""
 
 READ_EVERY = 2.0
-"""Seconds between two reads of all keys: a watch may leave out an election."""
+"""Seconds between full reads of the state, because a watch may miss an election."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -46,7 +46,7 @@ class Leader:
     instance: str = ""
     """A random id per process start."""
     head: int = 0
-    """Where the log ended at the election."""
+    """The last position of the log at the time of the election."""
 
 
 R = TypeVar("R", ClusterIdentity, Leader, ReplicaInfo)
@@ -93,7 +93,7 @@ class Roster:
             try:
                 start = await self.refresh() + 1
                 async for values in self._consensus.watch(STATE, start=start):
-                    self.apply_values(values)
+                    self.apply_key_updates(values)
             except StoreError:
                 pass  # Writers detect and report the error.
             await asyncio.sleep(2 * RETRY_DELAY)
@@ -101,13 +101,15 @@ class Roster:
     async def refresh(self) -> int:
         """Reload the cluster state from etcd, and return the etcd revision."""
         response = await self._consensus.read(STATE)
-        gone = self._replicas.keys() - {value.key for value in response.found}
-        self.apply_values(KeyValue(key=key, data=b"", revision=response.revision) for key in gone)
-        self.apply_values(response.found)
+        removed = self._replicas.keys() - {value.key for value in response.found}
+        self.apply_key_updates(
+            KeyValue(key=key, data=b"", revision=response.revision) for key in removed
+        )
+        self.apply_key_updates(response.found)
         return response.revision
 
-    def apply_values(self, values: Iterable[KeyValue]) -> None:
-        """Apply key updates, ignoring stale revisions."""
+    def apply_key_updates(self, values: Iterable[KeyValue]) -> None:
+        """Update the cluster state from changed etcd keys, ignoring outdated revisions."""
         for value in values:
             if value.revision <= self.revision(value.key):
                 continue
@@ -133,11 +135,11 @@ class Roster:
         return self._monotonic() - self._seen[key][1] if key in self._seen else float("inf")
 
     @property
-    def leader_silence(self) -> float:
-        """Seconds since the last heartbeat or leader change."""
+    def heartbeat_age(self) -> float:
+        """Seconds since the leader's last heartbeat, or since the last election if later."""
         return min(self.age(HEARTBEAT), self.age(LEADER))
 
-    def has_stopped(self, address: str) -> bool:
+    def is_replica_stopped(self, address: str) -> bool:
         """Return whether a replica's last published role is ``stopped``."""
         return self._replicas[REPLICAS + address].role == "stopped"
 

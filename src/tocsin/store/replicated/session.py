@@ -34,11 +34,11 @@ _CONFLICTS = {1: "has other values", 2: "is missing", 3: "exists already"}
 
 
 class ReplicaUnusable(StoreError):
-    """The replica must be restored from a snapshot."""
+    """Raised if this node's replica is damaged or out of sync, and needs a snapshot."""
 
 
 class UniqueConflict(ReplicaUnusable):
-    """A replicated row change violates a unique index, possibly only until a later change."""
+    """A replicated row change violates a unique index; a later change may resolve the conflict."""
 
 
 @cache
@@ -101,21 +101,21 @@ class Session:
 
 def apply_changeset(driver: sqlite3.Connection, changes: bytes, tables: Container[str]) -> None:
     """Apply a changeset in the open transaction; the caller must roll back on error."""
-    wrong: list[ReplicaUnusable] = []
+    errors: list[ReplicaUnusable] = []
     table = ""
 
     def begins(_: object, name: bytes) -> int:
         nonlocal table
         table = name.decode()
         if table not in tables:  # SQLite would skip it silently
-            wrong.append(ReplicaUnusable(f"it has no table {table}"))
+            errors.append(ReplicaUnusable(f"it has no table {table}"))
         return 1
 
     def conflicts(_: object, kind: int, __: object) -> int:
         if kind == _CONSTRAINT:
-            wrong.append(UniqueConflict(f"a row of {table} is not unique in it"))
+            errors.append(UniqueConflict(f"a row of {table} is not unique in it"))
         else:
-            wrong.append(ReplicaUnusable(f"a row of {table} {_CONFLICTS[kind]} in it"))
+            errors.append(ReplicaUnusable(f"a row of {table} {_CONFLICTS[kind]} in it"))
         return _ABORT
 
     code = load_library().sqlite3changeset_apply_v2(
@@ -129,6 +129,6 @@ def apply_changeset(driver: sqlite3.Connection, changes: bytes, tables: Containe
         None,
         _NO_SAVEPOINT,
     )
-    if wrong:
-        raise wrong[0]
+    if errors:
+        raise errors[0]
     _check_result_code(code)

@@ -48,13 +48,13 @@ class ReplicaOptions:
     leader_timeout: float = 2.0
     check_interval: float = 600.0
     max_entry: int = 1 << 30
-    """Bytes of the largest log entry."""
+    """The maximum size of a log entry in bytes."""
     knows: str = migrations.HEAD
     """The newest schema revision that this node supports."""
 
 
 class ReplicaStatus:
-    """State shared by a replica's loops. Call ``changed`` after modifying it."""
+    """State shared by a replica's loops. Call ``notify_waiters`` after modifying it."""
 
     def __init__(
         self,
@@ -79,9 +79,9 @@ class ReplicaStatus:
         self.etcd_error: StoreError | None = None
         """The last error, if etcd writes have been failing for a leader timeout."""
         self.verified = True
-        """Whether a majority shares the history of its etcd member; only then may it lead."""
+        """Whether a majority shares the history of this node's etcd member; required to lead."""
         self.divergence = ""
-        """How its etcd member is out of sync with the others, or with the copy."""
+        """How this node's etcd member differs from the other members or from the replica."""
         self.degraded = ""
         """The reason this node is too slow to lead, if any."""
         self.awaited = 0
@@ -90,7 +90,7 @@ class ReplicaStatus:
         self.busy_since = float("inf")
         self.stopping = self.finished = False
 
-    def changed(self) -> None:
+    def notify_waiters(self) -> None:
         """Wake the waiters whose condition is now true."""
         if self.term is not None and not self.verified:
             self.term.end(self.divergence or "its etcd history is not verified")
@@ -118,14 +118,14 @@ class ReplicaStatus:
         if self._copy.position >= position:
             return True
         self.awaited += 1
-        self.changed()
+        self.notify_waiters()
         try:
             return await self.wait_until(lambda: self._copy.position >= position, timeout)
         finally:
             self.awaited -= 1
 
-    async def await_leader_response(self, leader: str, asking: Awaitable[T]) -> T:
-        """Await a leader's response, giving up shortly after its term ends."""
+    async def await_leader_response(self, leader: str, response: Awaitable[T]) -> T:
+        """Wait for the leader's response; give up shortly after that node stops being leader."""
 
         async def give_up() -> None:
             await self.wait_until(lambda: self.roster.leader.address != leader or self.etcd_error)
@@ -136,7 +136,7 @@ class ReplicaStatus:
             async with asyncio.timeout(None) as limit:
                 watching = asyncio.create_task(give_up())
                 try:
-                    return await asking
+                    return await response
                 finally:
                     watching.cancel()
         except TimeoutError:
@@ -148,7 +148,7 @@ class ReplicaStatus:
         newest = self._heads[-1][0] if self._heads else self._copy.position
         if self.roster.head > newest and len(self._heads) < 10_000:
             self._heads.append((self.roster.head, self._monotonic()))
-        self.changed()
+        self.notify_waiters()
 
     def require_usable(self) -> None:
         """Raise ``ReplicaUnusable`` if the replica needs a snapshot."""
@@ -170,8 +170,8 @@ class ReplicaStatus:
         return [copy for copy in others if not copy.degraded]
 
     @property
-    def should_yield(self) -> bool:
-        """Whether this node is degraded and a healthy one could lead instead."""
+    def should_step_down(self) -> bool:
+        """Whether this node is too slow to lead, and a healthy node could take over."""
         return bool(self.degraded and self.healthy_successors)
 
     @property
@@ -180,21 +180,21 @@ class ReplicaStatus:
         return max(0.0, self._monotonic() - self.busy_since)
 
     @property
-    def leads(self) -> bool:
+    def is_leader(self) -> bool:
         """Whether this node leads and accepts writes."""
-        lasts = self.term is not None and not self.term.ended
-        return lasts and self._copy.schema >= self.options.knows
+        in_term = self.term is not None and not self.term.ended
+        return in_term and self._copy.schema >= self.options.knows
 
     @property
     def leader(self) -> str:
         """The leader's address if it is another, live node; otherwise empty."""
         address = self.roster.leader.address
-        alive = self.roster.leader_silence < self.options.leader_timeout
+        alive = self.roster.heartbeat_age < self.options.leader_timeout
         return address if alive and address != self.options.address else ""
 
     @property
     def lag_ms(self) -> int:
-        """The replication lag: milliseconds since the oldest unapplied entry was announced."""
+        """The replication lag: milliseconds since this node learned of an entry not yet applied."""
         while self._heads and self._heads[0][0] <= self._copy.position:
             self._heads.popleft()
         return round(1_000 * (self._monotonic() - self._heads[0][1])) if self._heads else 0
@@ -205,8 +205,8 @@ class ReplicaStatus:
         if self.divergence:
             return self.divergence
         if self.unusable:
-            why = f"; {self.last_error}" if self.last_error else ""
-            return f"the copy is being restored from a snapshot, because {self.unusable}{why}"
+            cause = f"; {self.last_error}" if self.last_error else ""
+            return f"the copy is being restored from a snapshot, because {self.unusable}{cause}"
         if self.last_error is not None:
             return str(self.last_error)
         lag = self.lag_ms
@@ -215,7 +215,7 @@ class ReplicaStatus:
     @property
     def state(self) -> ReplicaInfo:
         """The replica state to publish to other nodes."""
-        role = "restoring" if self.unusable else "leader" if self.leads else "follower"
+        role = "restoring" if self.unusable else "leader" if self.is_leader else "follower"
         return ReplicaInfo(
             name=self.options.name,
             address=self.options.address,
@@ -234,10 +234,10 @@ class ReplicaStatus:
     async def run(self) -> None:
         """Publish the state periodically, and immediately after important changes."""
 
-        def gist() -> object:
+        def key_fields() -> object:
             return (
                 self.term,
-                self.leads,
+                self.is_leader,
                 self.unusable,
                 self.last_error,
                 self.checked,
@@ -245,10 +245,11 @@ class ReplicaStatus:
             )
 
         while True:
-            published = gist()
+            published = key_fields()
             if await self.publish():
-                beat = self.options.leader_timeout / 5 if self.term else PUBLISH_INTERVAL
-                await self.wait_until(lambda: gist() != published, min(beat, PUBLISH_INTERVAL))  # noqa: B023
+                interval = self.options.leader_timeout / 5 if self.term else PUBLISH_INTERVAL
+                timeout = min(interval, PUBLISH_INTERVAL)
+                await self.wait_until(lambda: key_fields() != published, timeout)  # noqa: B023
             else:
                 await asyncio.sleep(2 * RETRY_DELAY)
 
@@ -261,7 +262,7 @@ class ReplicaStatus:
         try:
             if term is None or term.ended:
                 timeout = max(PUBLISH_INTERVAL, self.options.leader_timeout / 2)
-                await self._consensus.change(values, when={}, timeout=timeout)
+                await self._consensus.compare_and_set(values, when={}, timeout=timeout)
             else:
                 await term.send_heartbeat(self._copy.position, values)
         except StoreError as error:
@@ -275,5 +276,5 @@ class ReplicaStatus:
             if self.etcd_error is not None:
                 log.info("etcd.recovered")
             self.etcd_error = self._failing_since = None
-        self.changed()
+        self.notify_waiters()
         return self._failing_since is None

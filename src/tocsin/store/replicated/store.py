@@ -7,6 +7,7 @@ of calls that the node started while it was leader. API requests are proxied by 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from functools import partial
+from operator import itemgetter
 from typing import Any, TypeVar
 
 from sqlalchemy import Connection
@@ -21,6 +22,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.domain.planning import Timer
 from tocsin.store.port import CancelCheck, Claim, Node, RecordResult
+from tocsin.store.port.deferred import HandOverResult, RunRequest
 from tocsin.store.port.replication import Peers
 from tocsin.store.replicated.log import RETRY_DELAY
 from tocsin.store.replicated.replica import Replica
@@ -38,7 +40,19 @@ from tocsin.store.sqlite.statements import SqliteStatements
 
 T = TypeVar("T")
 
-NO_LEADER = "no node leads; a majority of the nodes must run and reach each other"
+NO_LEADER = "the cluster has no leader; a majority of the nodes must run and reach each other"
+
+
+_FORWARDED = {
+    "renew": "renew",
+    "leave": "leave",
+    "give_back": "release_claims",
+    "note_key_use": "record_key_use",
+    "set_fact": "set_metadata",
+    "ensure_runner": "ensure_runner",
+}
+"""Store methods with JSON arguments, by RPC name. Older nodes use the RPC and argument names."""
+_REPEATABLE = frozenset({"renew", "time", "position"})
 
 
 class _LeaderClockStatements(SqliteStatements):
@@ -100,47 +114,53 @@ class ReplicatedStore(SqlStore):
         if self._behind:
             # A node that cannot read its claims must lose them, or nobody would run them.
             await self._catch_up_with_leader()
-        return await self._forward_call(
-            super().renew, incarnation=incarnation, now=now, ttl=ttl, load=load
+        until: Millis | None = await self._forward_call(
+            "renew", incarnation=incarnation, now=now, ttl=ttl, load=load
         )
+        return until
 
     @override
     async def leave(self, incarnation: str) -> None:
-        await self._forward_call(super().leave, incarnation=incarnation)
+        await self._forward_call("leave", incarnation=incarnation)
 
     @override
-    async def give_back(self, incarnation: str, ids: Sequence[str], *, now: Millis) -> None:
-        await self._forward_call(super().give_back, incarnation=incarnation, ids=list(ids), now=now)
+    async def release_claims(self, incarnation: str, ids: Sequence[str], *, now: Millis) -> None:
+        await self._forward_call("give_back", incarnation=incarnation, ids=list(ids), now=now)
 
     @override
-    async def note_key_use(self, used: Mapping[str, Millis]) -> None:
-        await self._forward_call(super().note_key_use, used=dict(used))
+    async def record_key_use(self, used: Mapping[str, Millis]) -> None:
+        await self._forward_call("note_key_use", used=dict(used))
 
     @override
-    async def set_fact(self, name: str, value: str, *, if_value: str | None) -> bool:
-        return await self._forward_call(super().set_fact, name=name, value=value, if_value=if_value)
+    async def set_metadata(self, name: str, value: str, *, if_value: str | None) -> bool:
+        return bool(await self._forward_call("set_fact", name=name, value=value, if_value=if_value))
 
     @override
-    async def ensure_runner(self, **given: Any) -> None:
-        await self._forward_call(super().ensure_runner, **given)
+    async def ensure_runner(self, **params: Any) -> None:
+        await self._forward_call("ensure_runner", **params)
 
     @override
-    async def plan_anew(
-        self, moves: Sequence[tuple[Timer, Millis]], *, fact: str, value: str, if_value: str | None
+    async def replan_timers(
+        self, moves: Sequence[tuple[Timer, Millis]], *, key: str, value: str, if_value: str | None
     ) -> bool:
-        facts: dict[str, Any] = {"fact": fact, "value": value, "if_value": if_value}
+        condition = {"fact": key, "value": value, "if_value": if_value}
         return await self._run_on_leader(
-            partial(super().plan_anew, moves, **facts),
+            partial(super().replan_timers, moves, key=key, value=value, if_value=if_value),
             "plan_anew",
-            lambda: [[(*timer_row(timer), was) for timer, was in moves], facts],
+            lambda: [[(*timer_row(timer), was) for timer, was in moves], condition],
         )
 
     @override
     async def record(
-        self, incarnation: str, results: Sequence[Execution], *, now: Millis, void: CancelCheck
+        self,
+        incarnation: str,
+        results: Sequence[Execution],
+        *,
+        now: Millis,
+        cancel_check: CancelCheck,
     ) -> RecordResult:
         return await self._run_on_leader(
-            partial(super().record, incarnation, results, now=now, void=void),
+            partial(super().record, incarnation, results, now=now, cancel_check=cancel_check),
             "record",
             lambda: [incarnation, list(map(execution_row, results)), now],
             lambda encoded: RecordResult(
@@ -149,12 +169,20 @@ class ReplicatedStore(SqlStore):
         )
 
     @override
-    async def hand_over(self, incarnation: str, attempt: DeferredAttempt) -> Execution | None:
+    async def defer_attempts(
+        self,
+        incarnation: str,
+        attempts: Sequence[tuple[DeferredAttempt, int]],
+        requests: Sequence[RunRequest] = (),
+    ) -> HandOverResult:
+        # Runners' requests are routed to the leader, so a follower has none to pass on.
         return await self._run_on_leader(
-            partial(super().hand_over, incarnation, attempt),
+            partial(super().defer_attempts, incarnation, attempts, requests),
             "hand_over",
-            lambda: [incarnation, encode_attempt(attempt)],
-            lambda row: row and _decode_execution(row),
+            lambda: [incarnation, [(encode_attempt(one), version) for one, version in attempts]],
+            lambda rows: HandOverResult(
+                executions=[row and _decode_execution(row) for row in rows]
+            ),
         )
 
     @override
@@ -167,20 +195,20 @@ class ReplicatedStore(SqlStore):
         retry_after: Millis | None,
         now: Millis,
     ) -> Sequence[Execution]:
-        facts: dict[str, Any] = {"written": written, "retry_after": retry_after, "now": now}
+        options: dict[str, Any] = {"written": written, "retry_after": retry_after, "now": now}
         return await self._run_on_leader(
-            partial(super().record_response, execution_id, call, **facts),
+            partial(super().record_response, execution_id, call, **options),
             "record_response",
-            lambda: [execution_id, attempts_to_json([call]), facts],
+            lambda: [execution_id, attempts_to_json([call]), options],
             lambda rows: list(map(_decode_execution, rows)),
         )
 
     # Catch up first: a lagging replica would return claims already released or recorded.
 
     @override
-    async def owned_versions(self, incarnation: str) -> dict[str, int]:
+    async def owned_job_versions(self, incarnation: str) -> dict[str, int]:
         await self._catch_up_with_leader()
-        return await super().owned_versions(incarnation)
+        return await super().owned_job_versions(incarnation)
 
     @override
     async def owned_claims(
@@ -194,85 +222,87 @@ class ReplicatedStore(SqlStore):
         await self._catch_up_with_leader()
         return await super().still_owned(incarnation, ids)
 
-    async def handle_rpc(self, what: str, given: Any) -> Any:
+    async def handle_rpc(self, method: str, params: Any) -> Any:
         """Handle a follower's RPC request; raises ``NotLeader`` if this node is not the leader."""
         term = self._status.term
-        if term is None or not self._status.leads:
+        if term is None or not self._status.is_leader:
             raise NotLeader("this node does not lead")
-        match what:
+        match method:
             case "time":
                 return self._now()
             case "position":
-                await term.confirm(self._replica.copy.position)
+                await term.confirm_leadership(self._replica.copy.position)
                 return self._replica.copy.position
             case "ping":
                 return await super().ping()
             case "register":
-                return await super().register(node_from_row(given))
-            case "renew" | "leave" | "give_back" | "note_key_use" | "set_fact" | "ensure_runner":
-                return await getattr(super(), what)(**given)
+                return await super().register(node_from_row(params))
+            case _ if method in _FORWARDED:
+                return await getattr(super(), _FORWARDED[method])(**params)
             case "plan_anew":
                 moves = [
                     (Timer(job_id=job, fire_at=fire, due_at=due, lane=lane, exact=exact), was)
-                    for job, fire, due, lane, exact, was in given[0]
+                    for job, fire, due, lane, exact, was in params[0]
                 ]
-                return await super().plan_anew(moves, **given[1])
+                key, value, old = itemgetter("fact", "value", "if_value")(params[1])
+                return await super().replan_timers(moves, key=key, value=value, if_value=old)
             case "record":
-                incarnation, rows, now = given
+                incarnation, rows, now = params
                 results = list(map(_decode_execution, rows))
                 # Callbacks cannot be sent over RPC; every engine passes this one.
                 done = await super().record(
-                    incarnation, results, now=now, void=settle.cancellation_reason
+                    incarnation, results, now=now, cancel_check=settle.cancellation_reason
                 )
                 return [list(map(execution_row, done.stored)), list(done.rejected)]
             case "hand_over":
-                stored = await super().hand_over(given[0], decode_attempt(given[1]))
-                return stored and execution_row(stored)
+                attempts = [(decode_attempt(one), version) for one, version in params[1]]
+                stored = await super().defer_attempts(params[0], attempts)
+                return [execution and execution_row(execution) for execution in stored.executions]
             case "record_response":
-                (call,) = attempts_from_json(given[1])
-                changed = await super().record_response(given[0], call, **given[2])
+                (call,) = attempts_from_json(params[1])
+                changed = await super().record_response(params[0], call, **params[2])
                 return list(map(execution_row, changed))
             case _:
-                raise NotFound(f"the leader does not know {what!r}; it runs another version")
+                raise NotFound(f"the leader does not know {method!r}; it runs another version")
 
     async def _catch_up_with_leader(self) -> None:
-        here = partial(self.handle_rpc, "position", None)
-        position = await self._run_on_leader(here, "position", lambda: None)
+        local = partial(self.handle_rpc, "position", None)
+        position = await self._run_on_leader(local, "position", lambda: None)
         self._behind = not await self._status.wait_for_position(position, self._timeout)
         if self._behind:
             raise StoreUnavailable("this node's copy is behind the leader")
 
-    async def _forward_call(self, method: Callable[..., Awaitable[T]], **given: Any) -> T:
-        return await self._run_on_leader(partial(method, **given), method.__name__, lambda: given)
+    async def _forward_call(self, method: str, **params: Any) -> Any:
+        local = partial(getattr(super(), _FORWARDED[method]), **params)
+        return await self._run_on_leader(local, method, lambda: params)
 
     async def _run_on_leader(
         self,
-        here: Callable[[], Awaitable[T]],
-        what: str,
-        given: Callable[[], Any],
+        local: Callable[[], Awaitable[T]],
+        method: str,
+        params: Callable[[], Any],
         read: Callable[[Any], T] = lambda encoded: encoded,
     ) -> T:
         """Run an operation on the leader, locally or by RPC, waiting for any election to end."""
         status, loop = self._status, asyncio.get_running_loop()
         give_up_at = loop.time() + self._timeout
         while True:
-            await status.wait_until(lambda: status.leads or status.leader, give_up_at - loop.time())
+            await status.wait_until(
+                lambda: status.is_leader or status.leader, give_up_at - loop.time()
+            )
             try:
-                if status.leads:
-                    return await here()
+                if status.is_leader:
+                    return await local()
                 if not (leader := status.leader):
                     raise NotLeader(str(status.etcd_error or NO_LEADER))
-                asking = self._peers.ask(leader, what, given(), timeout=5 * self._timeout)
-                return read(await status.await_leader_response(leader, asking))
+                response = self._peers.call(leader, method, params(), timeout=5 * self._timeout)
+                return read(await status.await_leader_response(leader, response))
             except StoreUnavailable as error:
                 # Retry, so that a lease survives a leader crash during renewal.
-                again = isinstance(error, NotLeader) or what in _REPEATABLE
+                again = isinstance(error, NotLeader) or method in _REPEATABLE
                 if not again or loop.time() + RETRY_DELAY >= give_up_at:
                     raise
                 await asyncio.sleep(RETRY_DELAY)
-
-
-_REPEATABLE = frozenset({"renew", "time", "position"})
 
 
 def _decode_execution(row: Sequence[Any]) -> Execution:

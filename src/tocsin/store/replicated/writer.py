@@ -19,7 +19,7 @@ from tocsin.domain.errors import (
 from tocsin.store.replicated.election import Term
 from tocsin.store.replicated.replica_file import ReplicaFile
 from tocsin.store.sqlite.errors import translate_error
-from tocsin.store.sqlite.runner import Runner
+from tocsin.store.sqlite.runner import BlockingRunner
 from tocsin.store.sqlite.statements import raw_connection
 
 T = TypeVar("T")
@@ -42,7 +42,12 @@ class GroupWriter:
     """Runs queued writes in one SQLite transaction, and commits after etcd stores the changes."""
 
     def __init__(
-        self, copy: ReplicaFile, runner: Runner, *, max_entry: int, on_rollback: Callable[[], None]
+        self,
+        copy: ReplicaFile,
+        runner: BlockingRunner,
+        *,
+        max_entry: int,
+        on_rollback: Callable[[], None],
     ) -> None:
         self._max_entry = max_entry
         self._on_rollback = on_rollback
@@ -55,7 +60,7 @@ class GroupWriter:
         self._group: list[_PendingWrite] = []
 
     @property
-    def waiting(self) -> bool:
+    def has_queued_writes(self) -> bool:
         """Whether any writes are queued."""
         return bool(self._first or self._others)
 
@@ -65,7 +70,7 @@ class GroupWriter:
         (self._first if first else self._others).append(pending)
         return pending.caller
 
-    def reject_pending(self, why: str) -> None:
+    def reject_pending(self, reason: str) -> None:
         """Fail all pending writes with ``NotLeader``."""
         with self._taking:
             left = [*self._group, *self._first, *self._others]
@@ -73,7 +78,7 @@ class GroupWriter:
             self._others.clear()
         for pending in left:
             if not pending.caller.done():
-                pending.caller.set_exception(NotLeader(why))
+                pending.caller.set_exception(NotLeader(reason))
 
     async def commit_group(self, term: Term) -> bool:
         """Commit a group of queued writes, and return whether any row changed.
@@ -95,7 +100,7 @@ class GroupWriter:
                 await run(lambda: copy.commit(position))
             else:
                 # Even a no-op result could be stale on a deposed leader.
-                await term.confirm(copy.position)
+                await term.confirm_leadership(copy.position)
         except BaseException as error:
             # Also fail rejected writes: their error may stem from a rolled-back change.
             kind = StoreFull if isinstance(error, StoreFull) and not entry else StoreUnavailable
@@ -128,7 +133,7 @@ class GroupWriter:
 
     def _take_next_write(self) -> _PendingWrite | None:
         with self._taking:
-            while self.waiting and not (self._group and self._group[0].alone):
+            while self.has_queued_writes and not (self._group and self._group[0].alone):
                 pending = (self._first or self._others).popleft()
                 if not pending.caller.cancelled():
                     self._group.append(pending)
@@ -143,8 +148,8 @@ class GroupWriter:
             if pending is None:
                 return
             # A savepoint copies each page that changes; with nothing to keep, none is needed.
-            keeps = driver.total_changes > before
-            if keeps:
+            has_changes = driver.total_changes > before
+            if has_changes:
                 driver.execute("SAVEPOINT turn")
             try:
                 pending.result = pending.work(conn)
@@ -153,9 +158,11 @@ class GroupWriter:
                 if not driver.in_transaction or isinstance(translated, _FILE_ERRORS):
                     raise
                 pending.error = translated or error
-                for undo in ("ROLLBACK TO turn",) if keeps else ("ROLLBACK", "BEGIN IMMEDIATE"):
+                for undo in (
+                    ("ROLLBACK TO turn",) if has_changes else ("ROLLBACK", "BEGIN IMMEDIATE")
+                ):
                     driver.execute(undo)
-            if keeps:
+            if has_changes:
                 driver.execute("RELEASE turn")
 
 

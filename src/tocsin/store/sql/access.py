@@ -1,6 +1,7 @@
 """SQL storage for API keys, login sessions and the audit log."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 
 from sqlalchemy import (
     ColumnElement,
@@ -22,16 +23,16 @@ from tocsin.domain.access import ALL_NAMESPACES, UNLIMITED
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis
 from tocsin.domain.key import ApiKey, KeyOrigin, Session
-from tocsin.store.port import AccessStore, AuditQuery, KeyCount
+from tocsin.store.port import AccessStore, KeyCount
 from tocsin.store.sql import counters
-from tocsin.store.sql.access_rows import key_from_row, key_row, session_from_row, session_row
+from tocsin.store.sql.access_rows import key_from_row, key_row
 from tocsin.store.sql.audit import (
     delete_oldest_entries,
     find_entries,
     find_pause_entries,
     write_audit,
 )
-from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.base import StoreBase, read_method, read_transaction, write_transaction
 from tocsin.store.sql.ids import is_id
 from tocsin.store.sql.monitoring_tables import documents, monitors
 from tocsin.store.sql.tables import ROTATED, api_keys, sessions
@@ -104,19 +105,19 @@ class SqlAccess(StoreBase, AccessStore):
     def count_keys(self, conn: Connection, now: Millis) -> KeyCount:
         ended = conn.scalar(select(func.count()).where(_is_revoked_or_expired(now))) or 0
         every = conn.scalar(select(func.count()).select_from(api_keys)) or 0
-        return KeyCount(working=every - ended, ended=ended)
+        return KeyCount(valid=every - ended, invalid=ended)
 
     @override
     @write_transaction
-    def delete_ended_keys(self, conn: Connection, now: Millis, *, keep: int) -> int:
+    def delete_invalid_keys(self, conn: Connection, now: Millis, *, keep: int) -> int:
         newest = (
             select(api_keys.c.id)
             .where(_is_revoked_or_expired(now))
             .order_by(api_keys.c.created_at.desc(), api_keys.c.id.desc())
             .limit(keep)
         )
-        gone = delete(api_keys).where(_is_revoked_or_expired(now), api_keys.c.id.not_in(newest))
-        return conn.execute(gone).rowcount
+        expired = delete(api_keys).where(_is_revoked_or_expired(now), api_keys.c.id.not_in(newest))
+        return conn.execute(expired).rowcount
 
     @override
     @write_transaction
@@ -126,29 +127,21 @@ class SqlAccess(StoreBase, AccessStore):
         key: ApiKey,
         *,
         if_hash: str,
-        if_another: bool = False,
+        if_other_admin: bool = False,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
-        if if_another and not set(conn.scalars(_LASTING)) - {key.id}:
+        if if_other_admin and not set(conn.scalars(_LASTING)) - {key.id}:
             return False
         row = key_row(key)
         del row["last_used_at"]
-        done = conn.execute(
-            update(api_keys)
-            .where(
-                api_keys.c.id == key.id,
-                api_keys.c.hash == if_hash,
-                api_keys.c.revoked_at.is_(None),
-            )
-            .values(row)
-        )
-        if not done.rowcount:
+        unchanged = update(api_keys).filter_by(id=key.id, hash=if_hash, revoked_at=None)
+        if not conn.execute(unchanged.values(row)).rowcount:
             return False
         write_audit(conn, self._statements, audit)
         return True
 
     @override
-    async def note_key_use(self, used: Mapping[str, Millis]) -> None:
+    async def record_key_use(self, used: Mapping[str, Millis]) -> None:
         rows = [
             {"key_id": key_id, "at": at} for key_id, at in sorted(used.items()) if is_id(key_id)
         ]
@@ -161,14 +154,14 @@ class SqlAccess(StoreBase, AccessStore):
         self, conn: Connection, session: Session, *, audit: Sequence[AuditEntry] = ()
     ) -> None:
         conn.execute(delete(sessions).where(sessions.c.expires_at <= session.created_at))
-        conn.execute(insert(sessions), session_row(session))
+        conn.execute(insert(sessions), asdict(session))
         write_audit(conn, self._statements, audit)
 
     @override
     @read_transaction
     def find_session(self, conn: Connection, hashed: str) -> Session | None:
         row = conn.execute(select(sessions).where(sessions.c.hash == hashed)).first()
-        return None if row is None else session_from_row(row._asdict())
+        return None if row is None else Session(**row._asdict())
 
     @override
     @write_transaction
@@ -194,17 +187,8 @@ class SqlAccess(StoreBase, AccessStore):
     def add_audit(self, conn: Connection, audit: Sequence[AuditEntry]) -> None:
         write_audit(conn, self._statements, audit)
 
-    @override
-    @read_transaction
-    def list_audit(self, conn: Connection, query: AuditQuery) -> Sequence[AuditEntry]:
-        return find_entries(conn, query)
-
-    @override
-    @read_transaction
-    def list_pauses(
-        self, conn: Connection, namespace: str, *, until: Millis, limit: int
-    ) -> Sequence[AuditEntry]:
-        return find_pause_entries(conn, namespace, until, limit)
+    list_audit = read_method(find_entries)
+    list_pauses = read_method(find_pause_entries)
 
     @override
     @write_transaction

@@ -1,4 +1,4 @@
-"""Row conversion for keys, sessions and audit entries."""
+"""Row conversion for API keys and audit entries."""
 
 from collections.abc import Mapping
 from dataclasses import asdict
@@ -7,7 +7,7 @@ from typing import Any
 from tocsin.domain.access import Action, Grant, Role
 from tocsin.domain.audit import Actor, AuditEntry, AuditSubject, JsonText
 from tocsin.domain.job import Json
-from tocsin.domain.key import ApiKey, KeyOrigin, Session
+from tocsin.domain.key import ApiKey, KeyOrigin
 from tocsin.store.sql.rows import dump_json, load_json, sanitize_text
 
 _ACTIONS = {action.value: action for action in Action}
@@ -15,25 +15,16 @@ _ACTIONS = {action.value: action for action in Action}
 
 def key_row(key: ApiKey) -> dict[str, Any]:
     """Encode an ``api_keys`` row."""
-    grant = key.grant
-    return {
-        "id": key.id,
+    row, grant = asdict(key), key.grant
+    del row["grant"]
+    return row | {
         "name": sanitize_text(key.name),
-        "prefix": key.prefix,
-        "hash": key.hash,
         "role": grant.role.value,
         "namespace": grant.namespace,
         "tags": None if grant.tags is None else dump_json(sorted(grant.tags)),
         "actions": None if grant.actions is None else dump_json(sorted(grant.actions)),
-        "rate_limit": key.rate_limit,
         "origin": key.origin.value,
-        "created_at": key.created_at,
         "created_by": sanitize_text(key.created_by),
-        "expires_at": key.expires_at,
-        "last_used_at": key.last_used_at,
-        "revoked_at": key.revoked_at,
-        "old_hash": key.old_hash,
-        "old_until": key.old_until,
     }
 
 
@@ -51,16 +42,6 @@ def key_from_row(row: Mapping[str, Any]) -> ApiKey:
         else frozenset(_ACTIONS[one] for one in load_json(actions) if one in _ACTIONS),
     )
     return ApiKey(grant=grant, origin=KeyOrigin(values.pop("origin")), **values)
-
-
-def session_row(session: Session) -> dict[str, Any]:
-    """Encode a ``sessions`` row."""
-    return asdict(session)
-
-
-def session_from_row(row: Mapping[str, Any]) -> Session:
-    """Decode a ``sessions`` row."""
-    return Session(**row)
 
 
 def audit_row(entry: AuditEntry) -> tuple[Any, ...]:

@@ -32,7 +32,7 @@ RECENT: Millis = 7 * DAY
 """Older edits are not mentioned."""
 
 JOIN_CANDIDATES = 100
-"""The newest open incidents of a cause that a subject is matched against."""
+"""How many of the newest open incidents with the same cause a subject may join."""
 
 
 def load_grouping_input(
@@ -46,8 +46,8 @@ def load_grouping_input(
     ids = {signal.id for signal in signals} | {one.parent for one in infos.values() if one.parent}
     within = max((one.reopen_within for one in infos.values()), default=REOPEN_WITHIN)
     states, memberships = _load_memberships(conn, ids, now - within)
-    causes = {infos[one.id].cause_of(one) for one in signals if one.id in infos}
-    causes |= {one.parent_cause for one in infos.values()}
+    causes = {infos[one.id].grouping_key(one) for one in signals if one.id in infos}
+    causes |= {one.parent_grouping_key for one in infos.values()}
     if any(one.late is not None for one in signals):
         causes.add(Trouble.LATE.value)  # An overrun by one rule may only be late by its own.
     for part in sorted_chunks(filter(None, causes)):
@@ -63,11 +63,11 @@ def load_grouping_input(
 
 
 def load_subjects(
-    conn: Connection, statements: Statements, cache: JobCache, wanted: Sequence[Signal | Subject]
+    conn: Connection, statements: Statements, cache: JobCache, refs: Sequence[Signal | Subject]
 ) -> dict[str, SubjectInfo]:
     """Load the alert settings of the given jobs and monitors by id, omitting deleted ones."""
-    job_ids = [one.id for one in wanted if one.kind is SubjectKind.JOB]
-    monitor_ids = [one.id for one in wanted if one.kind is SubjectKind.MONITOR]
+    job_ids = [one.id for one in refs if one.kind is SubjectKind.JOB]
+    monitor_ids = [one.id for one in refs if one.kind is SubjectKind.MONITOR]
     return _load_job_subjects(conn, statements, cache, job_ids) | _load_monitor_subjects(
         conn, monitor_ids
     )
@@ -80,10 +80,10 @@ def _with_last_edit(conn: Connection, info: SubjectInfo, now: Millis) -> Subject
         return info
     # Ids begin with a timestamp, so this reads only entries near the edit.
     around = (audit.c.id >= min_id_at_time(at - SECOND), audit.c.id < min_id_at_time(at + MINUTE))
-    noted = select(audit.c.actor_name, audit.c.after).where(
+    edits = select(audit.c.actor_name, audit.c.after).where(
         *around, audit.c.subject_id == info.id, audit.c.before.is_not(None)
     )
-    entry = conn.execute(noted.order_by(func.abs(audit.c.at - at)).limit(1)).first()
+    entry = conn.execute(edits.order_by(func.abs(audit.c.at - at)).limit(1)).first()
     description = format_instant(at // SECOND * SECOND)
     if entry is not None:
         fields = ", ".join(load_json(entry.after or "{}"))
@@ -96,7 +96,7 @@ def _load_job_subjects(
 ) -> dict[str, SubjectInfo]:
     found = {}
     for part in sorted_chunks(ids):
-        definitions = cache.decode_rows(statements.jobs(conn, part))
+        definitions = cache.decode_rows(statements.load_jobs(conn, part))
         found.update({key: info for key, job in definitions.items() if (info := job_info(job))})
         if unreadable := set(part) - definitions.keys():
             # A job that this node cannot decode must still raise its alert.
@@ -114,7 +114,7 @@ def _load_monitor_subjects(conn: Connection, ids: Sequence[str]) -> dict[str, Su
             try:
                 found.append(monitor_from_row(row))
             except StoreCorrupt as error:
-                log.error("monitor.unreadable", error=str(error))  # noqa: TRY400  # it says it all
+                log.error("monitor.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
     parents: dict[tuple[str, str], str] = {}
     named = {(one.namespace, one.spec.parent) for one in found if one.spec.parent is not None}
     if named:
@@ -133,7 +133,7 @@ def _load_monitor_subjects(conn: Connection, ids: Sequence[str]) -> dict[str, Su
 def _load_memberships(
     conn: Connection, ids: Collection[str], since: Millis
 ) -> tuple[dict[str, IncidentState], list[IncidentMembership]]:
-    """Load the jobs' and monitors' incidents that are still open or closed after ``since``."""
+    """Load the incidents of these jobs and monitors, except those closed before ``since``."""
     states: dict[str, IncidentState] = {}
     memberships = []
     recent = or_(incidents.c.closed_at.is_(None), incidents.c.closed_at >= since)
@@ -143,8 +143,8 @@ def _load_memberships(
     ).where(recent)
     for part in sorted_chunks(ids):
         for row in conn.execute(found.where(incident_subjects.c.subject_id.in_(part))):
-            state = states.get(row.id) or INCIDENT.read(row.data)
-            subject = SUBJECT.read(row.subject)
+            state = states.get(row.id) or INCIDENT.try_load(row.data)
+            subject = SUBJECT.try_load(row.subject)
             if state is not None and subject is not None:
                 states[state.id] = state
                 memberships.append(IncidentMembership(incident_id=state.id, subject=subject))

@@ -1,6 +1,6 @@
 """A database wrapper that commits each change together with the alerts that it causes."""
 
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from hashlib import blake2b
 from itertools import count
 from typing import TypeVar
@@ -10,21 +10,23 @@ from sqlalchemy import Connection
 from sqlalchemy.exc import SQLAlchemyError
 
 from tocsin.domain.alerts.grouping import apply_signals
+from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alert_inputs import load_grouping_input
-from tocsin.store.sql.base import Database
-from tocsin.store.sql.facts import set_fact
+from tocsin.store.sql.base import Database, WriteKind
 from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.incidents import request_review, save_incidents, save_memberships
 from tocsin.store.sql.job_cache import JobCache
+from tocsin.store.sql.metadata_keys import get_metadata, set_metadata, swap_metadata
 from tocsin.store.sql.monitoring_tables import incidents
 from tocsin.store.sql.signals import (
+    FULL_SWEEP_AT,
     LAST_INCIDENT,
     AlertWork,
     lock_incidents,
     pop_deferred_signals,
-    store_pauses,
+    store_pause_requests,
     store_signals,
 )
 from tocsin.store.sql.statements import Statements
@@ -55,36 +57,18 @@ class AlertingDatabase:
         """Close the wrapped database."""
         await self._db.close()
 
-    def prepare(self, conn: Connection) -> None:
+    def ensure_schema(self, conn: Connection) -> None:
         """Raise ``SchemaMismatch`` unless the database has the current schema."""
-        self._db.prepare(conn)
+        self._db.ensure_schema(conn)
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction."""
         return await self._db.read(work)
 
-    async def renew(self, work: Callable[[Connection], T]) -> T:
-        """Run a lease renewal."""
-        return await self._db.renew(work)
-
-    async def write(self, work: Callable[[Connection], T]) -> T:
+    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction, and store the alerts that it causes."""
-        return await self._run(self._db.write, work)
 
-    async def write_first(self, work: Callable[[Connection], T]) -> T:
-        """Run a write for the scheduling engine, and store the alerts that it causes."""
-        return await self._run(self._db.write_first, work)
-
-    async def write_at_once(self, work: Callable[[Connection], T]) -> T:
-        """Run a latency-critical write, and store the alerts that it causes."""
-        return await self._run(self._db.write_at_once, work)
-
-    async def _run(
-        self,
-        write: Callable[[Callable[[Connection], tuple[T, bool]]], Awaitable[tuple[T, bool]]],
-        work: Callable[[Connection], T],
-    ) -> T:
-        def whole(conn: Connection) -> tuple[T, bool]:
+        def with_alerts(conn: Connection) -> tuple[T, bool]:
             info = conn.info
             alerts = info[AlertWork] = AlertWork()
             try:
@@ -98,11 +82,15 @@ class AlertingDatabase:
                 for part in sorted_chunks(alerts.reviews):
                     lock_incidents(conn)
                     request_review(conn, incidents.c.id.in_(part))
+                if alerts.sweep_at < FOREVER:
+                    lock_incidents(conn)
+                    if alerts.sweep_at < int(get_metadata(conn, FULL_SWEEP_AT) or FOREVER):
+                        swap_metadata(conn, FULL_SWEEP_AT, str(alerts.sweep_at))
             finally:
                 info.pop(AlertWork, None)
             return result, alerts.wake
 
-        result, wake = await write(whole)
+        result, wake = await self._db.write(with_alerts, kind)
         if wake:
             self.on_work()
         return result
@@ -117,10 +105,9 @@ def process_signals(
     *,
     new: Sequence[Signal] = (),
 ) -> bool:
-    """Update incidents from the deferred, then the ``new``, health changes of jobs or monitors.
+    """Update incidents from the health changes of jobs or monitors, stored ones before ``new``.
 
-    On an error, rolls back to a savepoint and returns ``False``, so that the caller can still
-    commit.
+    On an error, rolls back to a savepoint and returns ``False``, so the caller can still commit.
     """
     conn.exec_driver_sql("SAVEPOINT alarm")
     done = True
@@ -133,9 +120,9 @@ def process_signals(
             )
             newest = max((one.number for one in result.incidents.values()), default=0)
             if newest > last:
-                set_fact(conn, LAST_INCIDENT, str(newest), if_value=str(last))
+                set_metadata(conn, LAST_INCIDENT, str(newest), if_value=str(last))
             save_memberships(conn, result.memberships.values())
-            store_pauses(conn, result.pauses.values())
+            store_pause_requests(conn, result.pauses.values())
             save_incidents(conn, result.incidents.values(), stored.policies, now)
     except Exception as error:
         try:

@@ -34,9 +34,8 @@ from tocsin.store.sql import pool_alerts, pool_entries, sweep
 from tocsin.store.sql.alert_transactions import process_signals
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, engine_transaction, read_transaction, write_transaction
-from tocsin.store.sql.facts import get_fact, swap_fact
 from tocsin.store.sql.ids import is_id, min_id_at_time, sorted_chunks
-from tocsin.store.sql.incident_failures import load_all_subjects, load_retry_candidates
+from tocsin.store.sql.incident_failures import load_incident_subjects, load_retry_candidates
 from tocsin.store.sql.incident_list import (
     delivery_history_query,
     find_deliveries,
@@ -50,6 +49,7 @@ from tocsin.store.sql.incidents import (
     query_incidents,
     save_incidents,
 )
+from tocsin.store.sql.metadata_keys import get_metadata, swap_metadata
 from tocsin.store.sql.monitoring_rows import DELIVERY
 from tocsin.store.sql.monitoring_tables import (
     CLOSED,
@@ -60,16 +60,18 @@ from tocsin.store.sql.monitoring_tables import (
     job_deadlines,
     notices,
 )
-from tocsin.store.sql.outbox_rows import retry_channel
+from tocsin.store.sql.outbox_rows import retry_failed_messages
 from tocsin.store.sql.outcomes import NO_LIMITS
 from tocsin.store.sql.pending_work import NEXT_ALARM
 from tocsin.store.sql.policies import load_documents, load_policies
 from tocsin.store.sql.reliability.incidents import archive_incidents
 from tocsin.store.sql.review import review_due_incidents
 from tocsin.store.sql.signals import (
+    FULL_SWEEP_AT,
     add_signals,
     lock_incidents,
     next_pause_requests,
+    request_full_sweep,
     subjects_with_deferred_signals,
 )
 from tocsin.store.sql.tables import executions, jobs
@@ -78,7 +80,7 @@ BATCH = 500
 """Maximum subjects whose stored signals one transaction processes."""
 
 MAX_FAILED_SUBJECTS = 3
-"""Failed subjects after which the rest are left to the next transaction."""
+"""After this many subjects fail, the rest are left to the next transaction."""
 
 SWEEP_BATCH = 100
 """Subjects per transaction of the sweep, which reads the history of each."""
@@ -106,15 +108,15 @@ class SqlAlerts(StoreBase, AlertStore):
         return AlertProcessingResult(more=done or more, pauses=next_pause_requests(conn, paused))
 
     @override
-    async def sweep(self, now: Millis, *, full: bool) -> None:
+    async def reconcile_alerts(self, now: Millis, *, full: bool) -> None:
         check = partial(sweep.check_deadlines, statements=self._statements, cache=self._cache)
+        requested = await self._db.read(lambda conn: get_metadata(conn, FULL_SWEEP_AT))
+        if int(requested or FOREVER) <= now:
+            await self._db.write(lambda conn: swap_metadata(conn, FULL_SWEEP_AT, str(FOREVER)))
+            full = True
         await self._find_and_handle_in_batches(
             sweep.find_legacy_incidents, sweep.upgrade_legacy_incidents, now
         )
-        requested = await self._db.read(lambda conn: get_fact(conn, sweep.FULL_SWEEP_AT))
-        if int(requested or FOREVER) <= now:
-            await self._db.write(lambda conn: swap_fact(conn, sweep.FULL_SWEEP_AT, str(FOREVER)))
-            full = True
         if full:
             await self._find_and_handle_in_batches(
                 sweep.find_down_monitors, sweep.report_down_monitors, now
@@ -126,9 +128,11 @@ class SqlAlerts(StoreBase, AlertStore):
                 sweep.find_overdue_jobs, sweep.recheck_deadlines, now
             )
             await self._find_and_handle_in_batches(
-                sweep.find_silent_runs, sweep.report_silent_runs, now
+                sweep.find_overdue_heartbeats, sweep.report_overdue_heartbeats, now
             )
-        await self._find_and_handle_in_batches(sweep.find_stalled_jobs, sweep.start_deadlines, now)
+        await self._find_and_handle_in_batches(
+            sweep.find_stalled_jobs, sweep.add_stalled_job_deadlines, now
+        )
         await self._find_and_handle_in_batches(sweep.find_due_deadlines, check, now)
         await self._find_and_handle_in_batches(
             pool_alerts.find_long_waits, pool_alerts.report_long_waits, now
@@ -153,7 +157,7 @@ class SqlAlerts(StoreBase, AlertStore):
     @read_transaction
     def refresh_policies(self, conn: Connection) -> Mapping[str, AlertPolicy]:
         policies = load_policies(conn)
-        limits = RunLimits.of(rule for policy in policies.values() for rule in policy.rules)
+        limits = RunLimits.from_rules(rule for policy in policies.values() for rule in policy.rules)
         self._cache.limits = NO_LIMITS if limits == NO_LIMITS else limits
         return policies
 
@@ -198,7 +202,7 @@ class SqlAlerts(StoreBase, AlertStore):
     @override
     @read_transaction
     def incident_subjects(self, conn: Connection, incident_id: str) -> Sequence[Subject]:
-        return load_all_subjects(conn, incident_id)
+        return load_incident_subjects(conn, incident_id)
 
     @override
     @read_transaction
@@ -228,7 +232,7 @@ class SqlAlerts(StoreBase, AlertStore):
         if (after := change(found[0])) != found[0]:
             save_incidents(conn, [after], load_policies(conn), after.updated_at)
             if not after.open:
-                sweep.schedule_full_sweep(conn, after.updated_at)
+                request_full_sweep(conn, after.updated_at)
             write_audit(conn, self._statements, audit)
         return load_incident_views(conn, load_incidents(conn, [incident_id]))[0]
 
@@ -255,7 +259,7 @@ class SqlAlerts(StoreBase, AlertStore):
         store_delivery(conn, delivery)
         if delivery.notification_type is NotificationType.TEST and delivery.error is None:
             lock_incidents(conn)
-            retry_channel(conn, delivery.namespace, delivery.channel, delivery.at)
+            retry_failed_messages(conn, delivery.namespace, delivery.channel, delivery.at)
 
     @override
     @read_transaction
@@ -300,10 +304,10 @@ class SqlAlerts(StoreBase, AlertStore):
         for channel in load_documents(conn, namespace, DocumentKind.CHANNEL):
             if channel.enabled:
                 by_namespace[channel.namespace].append(channel.name)
-        for place, names in by_namespace.items():
-            for name, delivery in last_deliveries(conn, place, names).items():
+        for space, names in by_namespace.items():
+            for name, delivery in last_deliveries(conn, space, names).items():
                 if delivery.error is not None:
-                    found[place, name] = delivery.error
+                    found[space, name] = delivery.error
         return found
 
     @override

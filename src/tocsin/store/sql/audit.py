@@ -60,7 +60,7 @@ def find_entries(conn: Connection, query: AuditQuery) -> list[AuditEntry]:
 
 
 def find_pause_entries(
-    conn: Connection, namespace: str, until: Millis, limit: int
+    conn: Connection, namespace: str, *, until: Millis, limit: int
 ) -> list[AuditEntry]:
     """Return the latest job pause and resume entries, oldest first."""
     page = (

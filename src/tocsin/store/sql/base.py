@@ -6,7 +6,7 @@ connection into an async method that runs in its own transaction.
 
 from collections.abc import Callable, Coroutine
 from functools import wraps
-from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar
+from typing import Any, Concatenate, Literal, ParamSpec, Protocol, TypeAlias, TypeVar
 
 from sqlalchemy import Connection
 
@@ -18,32 +18,31 @@ P = ParamSpec("P")
 S = TypeVar("S", bound="StoreBase")
 
 
+WriteKind: TypeAlias = Literal["user", "engine", "urgent", "lease"]
+"""Decides which queue a write waits in.
+
+Writes of the scheduling ``engine`` must not wait long behind ``user`` writes. Short ``urgent``
+writes and ``lease`` renewals go ahead of all queued writes.
+"""
+
+
 class Database(Protocol):
     """A database that runs each given function in its own transaction."""
 
     async def open(self) -> None:
-        """Prepare to open connections."""
+        """Start the database's threads; connections are opened on demand."""
 
     async def close(self) -> None:
         """Finish running work and close all connections; safe to call twice."""
 
-    def prepare(self, conn: Connection) -> None:
+    def ensure_schema(self, conn: Connection) -> None:
         """Raise ``SchemaMismatch`` unless the database has the current schema."""
 
-    async def write(self, work: Callable[[Connection], T]) -> T:
+    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction; ``work`` may be rerun after a conflict."""
-
-    async def write_first(self, work: Callable[[Connection], T]) -> T:
-        """Run a write for the scheduling engine, which must not wait behind user writes."""
-
-    async def write_at_once(self, work: Callable[[Connection], T]) -> T:
-        """Run a short, latency-critical write ahead of queued writes."""
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction on a consistent snapshot."""
-
-    async def renew(self, work: Callable[[Connection], T]) -> T:
-        """Run a lease renewal ahead of queued writes."""
 
 
 class StoreBase:
@@ -86,6 +85,18 @@ def engine_transaction(
 
     @wraps(work)
     async def method(self: S, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return await self._db.write_first(lambda conn: work(self, conn, *args, **kwargs))
+        return await self._db.write(lambda conn: work(self, conn, *args, **kwargs), "engine")
+
+    return method
+
+
+def read_method(
+    query: Callable[Concatenate[Connection, P], T],
+) -> Callable[Concatenate[StoreBase, P], Coroutine[Any, Any, T]]:
+    """Turn a function that takes a connection into a method that runs it in a read transaction."""
+
+    @wraps(query)
+    async def method(self: StoreBase, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await self._db.read(lambda conn: query(conn, *args, **kwargs))
 
     return method

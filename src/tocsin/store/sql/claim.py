@@ -9,14 +9,15 @@ import structlog
 from msgspec.structs import replace
 from sqlalchemy import Connection
 
-from tocsin.domain.errors import Revoked, StoreCorrupt
+from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import Execution, Reason, State, close_execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job, JobStatus, MisfirePolicy, Overlap
 from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer
 from tocsin.domain.settle import cancellation_reason
-from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner, newest_share
+from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner, newest_work_quota
 from tocsin.store.sql import counters
+from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.live import (
     existing_execution_ids,
@@ -24,12 +25,12 @@ from tocsin.store.sql.live import (
     lock_unfinished_executions,
     postpone_unprocessable_work,
     write_cancellations,
-    write_ended_executions,
+    write_execution_states,
 )
 from tocsin.store.sql.outcomes import record_outcomes
-from tocsin.store.sql.pool_entries import add_waiters
-from tocsin.store.sql.pool_gate import PoolGate
-from tocsin.store.sql.rows import EXECUTION_WIDTH, Row, execution_from_row
+from tocsin.store.sql.pool_admission import PoolAdmission
+from tocsin.store.sql.pool_entries import add_to_pool_queues
+from tocsin.store.sql.rows import EXECUTION_WIDTH, Row
 from tocsin.store.sql.statements import ClaimExclusions, DueTimer, Statements
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -91,14 +92,14 @@ class ClaimTransaction:
         self._broken_executions: list[str] = []
 
     def run(self) -> ClaimResult:
-        """Claim due work for the node; raises ``Revoked`` if the node is no longer registered."""
+        """Claim due work for the node; raises ``LeaseRevoked`` if it is no longer registered."""
         pools_in_use = self._statements.begin_claim(self._conn, self._request.incarnation)
         if pools_in_use is None:
-            raise Revoked(self._request.incarnation)
+            raise LeaseRevoked(self._request.incarnation)
         candidates = self._load_candidates()
         while candidates:
             candidates = self._claim_candidates(candidates)
-        gate = self._run_pool_gate() if pools_in_use or self._waiters else None
+        admission = self._admit_pool_waiters() if pools_in_use or self._waiters else None
         ended = self._closed
         if ended:
             record_outcomes(
@@ -117,38 +118,40 @@ class ClaimTransaction:
         claims = self._claims
         if self._replaced_jobs:
             # A claim from an earlier round may have been replaced since.
-            gone = {execution.id for execution in ended}
-            claims = [claim for claim in claims if claim.execution.id not in gone]
+            ended_ids = {execution.id for execution in ended}
+            claims = [claim for claim in claims if claim.execution.id not in ended_ids]
         due = self._statements.next_due(
             self._conn, after=now, busy=request.busy_lanes, kinds=self._kinds
         )
-        if gate is not None and gate.wake_at is not None:
-            due = due._replace(exact=min(gate.wake_at, due.exact or gate.wake_at))
+        if admission is not None and admission.wake_at is not None:
+            due = due._replace(exact=min(admission.wake_at, due.exact or admission.wake_at))
         return ClaimResult(
             claims=claims,
             closed=ended,
             completed=self._completed,
             more=self._more,
-            wake_at=due.any,
+            wake_at=due.earliest,
             exact_at=due.exact,
-            pools_waiting=gate is not None and gate.has_waiters,
+            pools_waiting=admission is not None and admission.has_waiters,
         )
 
-    def _run_pool_gate(self) -> PoolGate:
-        """Add this claim's due executions to their pools' queues, and claim from the queues."""
+    def _admit_pool_waiters(self) -> PoolAdmission:
+        """Queue due executions in their pools, then claim as many as the pools' limits allow."""
         request = self._request
-        add_waiters(self._conn, self._waiters, request.now)
-        gate = PoolGate(self._conn, self._statements, self._cache, request)
+        add_to_pool_queues(self._conn, self._waiters, request.now)
+        admission = PoolAdmission(self._conn, self._statements, self._cache, request)
         if request.exact_limit > 0:
-            gate.admit(max(0, self._left[True]))
-        self._claims += gate.claims
-        self._closed += gate.cancelled
+            admission.admit(max(0, self._left[True]))
+        self._claims += admission.claims
+        self._closed += admission.cancelled
         if self._waiters and self._more:
-            gate.wake_at = request.now + 1  # Filling a queue is progress, even without a claim.
-        return gate
+            admission.wake_at = (
+                request.now + 1
+            )  # Filling a queue is progress, even without a claim.
+        return admission
 
     def _jobs_catching_up(self, ended: Sequence[Execution]) -> set[str]:
-        """Return the ids of jobs whose skipped fire times get a catch-up run, now or later."""
+        """Return the ids of jobs that will still run, now or later, despite skipped fire times."""
         jobs = filter(None, (self._jobs.get(execution.job_id) for execution in ended))
         later = {job.id for job in jobs if job.spec.misfire.policy is not MisfirePolicy.SKIP}
         later.update(execution.job_id for execution, _ in self._waiters)
@@ -157,7 +160,7 @@ class ClaimTransaction:
     # --- reading
 
     def _load_candidates(self) -> list[_Candidate]:
-        """Load due timers and executions, oldest first; in a backlog, some new ones go first."""
+        """Load due timers and executions, oldest first, but with a share of the newest in front."""
         request, statements, conn = self._request, self._statements, self._conn
         busy = ClaimExclusions(request.busy_lanes, request.busy_jobs, request.capabilities)
         timers: list[tuple[bool, DueTimer]] = []
@@ -174,29 +177,29 @@ class ClaimTransaction:
                 conn, exact=exact, until=until, busy=busy, limit=size
             )
             self._more = self._more or len(found) == size or len(waiting) == size
-            fresh = newest_share(limit)
-            if len(found) == size and fresh:
+            quota = newest_work_quota(limit)
+            if len(found) == size and quota:
                 newest = statements.due_timers(
-                    conn, exact=exact, until=until, busy=busy, limit=fresh, newest=True
+                    conn, exact=exact, until=until, busy=busy, limit=quota, newest=True
                 )
                 found = [*found, *_exclude_duplicate_rows(found, newest)]
-            if len(waiting) == size and fresh:
+            if len(waiting) == size and quota:
                 newest_rows = statements.due_executions(
-                    conn, exact=exact, until=until, busy=busy, limit=fresh, newest=True
+                    conn, exact=exact, until=until, busy=busy, limit=quota, newest=True
                 )
                 waiting = [*waiting, *_exclude_duplicate_rows(waiting, newest_rows)]
             timers += [(exact, timer) for timer in found]
             rows += waiting
             if exact:
-                queued = statements.due_queued(conn, now=until, busy=busy, limit=size)
+                queued = statements.due_queued_executions(conn, now=until, busy=busy, limit=size)
                 rows += queued
                 self._more = self._more or len(queued) == size
         if not timers and not rows:
             return []
-        wanted = {timer[0]: timer[4] for _, timer in timers}
-        wanted.update({row[1]: row[EXECUTION_WIDTH] for row in rows})
+        versions = {timer[0]: timer[4] for _, timer in timers}
+        versions.update({row[1]: row[EXECUTION_WIDTH] for row in rows})
         self._lost_jobs = {row[1] for row in rows if row[EXECUTION_WIDTH] is None}
-        self._jobs = self._cache.load(conn, statements, list(wanted.items()))
+        self._jobs = self._cache.load(conn, statements, list(versions.items()))
         self._live = self._count_unfinished_executions(timers)
         planned = load_planned_fire_times(conn, statements, timers, self._jobs, now=request.now)
         for job_id, fire_times in planned.items():
@@ -206,35 +209,32 @@ class ClaimTransaction:
             (timer[2], timer[0], exact, timer) for exact, timer in timers
         ]
         for row in rows:
-            try:
-                execution = execution_from_row(row)
-            except StoreCorrupt as error:
-                log.error("execution.unreadable", error=str(error))  # noqa: TRY400
+            if (execution := try_decode_execution(row)) is None:
                 self._broken_executions.append(row[0])
                 continue
             leaves_at = execution.due if execution.available_at is None else execution.available_at
             candidates.append((leaves_at, execution.id, execution.exact, execution))
-        candidates.sort(key=_order)
+        candidates.sort(key=_sort_key)
         return _prioritize_newest_candidates(candidates, self._left)
 
     def _count_unfinished_executions(
         self, timers: Sequence[tuple[bool, DueTimer]]
     ) -> dict[str, LiveCounts]:
-        careful, replacing = [], []
+        exclusive, replacing = [], []
         for _, timer in timers:
             job = self._jobs.get(timer[0])
             if job is not None and job.spec.overlap is not _ALLOW:
-                careful.append(job.id)
+                exclusive.append(job.id)
                 if job.spec.overlap is Overlap.REPLACE:
                     replacing.append(job.id)
         if replacing:
-            self._statements.lock_live(self._conn, replacing)
-        return self._statements.live_counts(self._conn, careful) if careful else {}
+            self._statements.lock_unfinished(self._conn, replacing)
+        return self._statements.count_unfinished(self._conn, exclusive) if exclusive else {}
 
     # --- deciding
 
     def _claim_candidates(self, candidates: Sequence[_Candidate]) -> list[_Candidate]:
-        """Claim the candidates that fit; return the rest if there is room for another round."""
+        """Claim due work up to the node's limits; return the items to try in another pass."""
         postponed: list[_Candidate] = []
         self._capacity_released = False
         for candidate in candidates:
@@ -266,9 +266,9 @@ class ClaimTransaction:
             return True
         reason = cancellation_reason(execution, job)
         if job is None or reason is not None:
-            self._end_executions(
-                [close_execution(execution, State.CANCELLED, reason, self._request.now)]
-            )
+            cancelled = close_execution(execution, State.CANCELLED, reason, self._request.now)
+            write_execution_states(self._conn, [cancelled])
+            self._closed.append(cancelled)
             return True
         pool = job.spec.pool
         if pool is None and self._left[execution.exact] <= 0:
@@ -286,10 +286,10 @@ class ClaimTransaction:
         return True
 
     def _oldest_queued_execution(self, execution: Execution) -> Execution:
-        """Return the older of ``execution`` and any that this transaction queued for its job.
+        """Return ``execution``, or an older one that this transaction queued for the same job.
 
-        A late scheduled run may sort before a queued manual run. Pending plans are written first,
-        to find out which of their executions are new.
+        A late scheduled run can be older than a manual run that is already queued. Buffered writes
+        are flushed first, to find out which of the planned executions are new.
         """
         self._flush_writes()
         planned = self._queued.get(execution.job_id)
@@ -298,8 +298,8 @@ class ClaimTransaction:
     def _plan_timer(self, candidate: _Candidate) -> bool:
         """Plan the executions of a due timer; return ``False`` if there is no capacity left."""
         _, job_id, exact, (_, fire_at, due_at, lane, _) = candidate
-        room = self._left[exact]
-        if room <= 0 or self._examined >= MAX_EXAMINED_FIRES:
+        capacity = self._left[exact]
+        if capacity <= 0 or self._examined >= MAX_EXAMINED_FIRES:
             return False
         job = self._jobs.get(job_id)
         if job is None:
@@ -321,7 +321,7 @@ class ClaimTransaction:
                     now=request.now,
                     until=until,
                     owner=request.incarnation,
-                    room=room if job.spec.pool is None else 0,
+                    capacity=capacity if job.spec.pool is None else 0,
                 ),
             )
             if (plan.job_id, plan.fire_at, plan.job_version) != (job_id, fire_at, job.version):
@@ -339,8 +339,8 @@ class ClaimTransaction:
             plan = self._replace_executions(plan)
         for row in plan.executions:
             self._examined += row.skipped_count or 1
-            room -= row.state is _CLAIMED
-        self._left[exact] = room
+            capacity -= row.state is _CLAIMED
+        self._left[exact] = capacity
         if job.spec.overlap is _QUEUE:
             self._planned_queues.add(job_id)
         self._planned.append((plan, job, timer, until))
@@ -375,10 +375,6 @@ class ClaimTransaction:
             for row in plan.executions
         )
         return replace(plan, executions=tuple(queued))
-
-    def _end_executions(self, ended: list[Execution]) -> None:
-        write_ended_executions(self._conn, ended)
-        self._closed += ended
 
     # --- applying
 
@@ -436,27 +432,28 @@ class ClaimTransaction:
 
 
 def _exclude_duplicate_rows(found: Sequence[AnyRow], newest: Sequence[AnyRow]) -> list[AnyRow]:
-    """Return the rows of ``newest`` that are not in ``found``."""
-    known = {row[0] for row in found}
-    return [row for row in newest if row[0] not in known]
+    ids = {row[0] for row in found}
+    return [row for row in newest if row[0] not in ids]
 
 
 def _prioritize_newest_candidates(
     candidates: list[_Candidate], limits: Mapping[bool, int]
 ) -> list[_Candidate]:
-    """Move a share of the newest candidates to the front if a limit is exceeded."""
+    """If more work is due than the node can take, move some of the newest to the front."""
     exact_ones = sum(map(_exact, candidates))
     counts = {True: exact_ones, False: len(candidates) - exact_ones}
-    fresh = {
-        exact: newest_share(limit) for exact, limit in limits.items() if counts[exact] > limit > 0
+    quota = {
+        exact: newest_work_quota(limit)
+        for exact, limit in limits.items()
+        if counts[exact] > limit > 0
     }
-    if not any(fresh.values()):
+    if not any(quota.values()):
         return candidates
     first: list[_Candidate] = []
     others: list[_Candidate] = []
     for candidate in reversed(candidates):
-        if fresh.get(candidate[2], 0) > 0:
-            fresh[candidate[2]] -= 1
+        if quota.get(candidate[2], 0) > 0:
+            quota[candidate[2]] -= 1
             first.append(candidate)
         else:
             others.append(candidate)
@@ -472,5 +469,5 @@ _QUEUE = Overlap.QUEUE
 
 
 _exact = itemgetter(2)
-_order = itemgetter(0, 1)
+_sort_key = itemgetter(0, 1)
 """The sort key: due instant, then id."""

@@ -56,5 +56,5 @@ def try_decode_execution(row: Row) -> Execution | None:
     try:
         return execution_from_row(row)
     except StoreCorrupt as error:
-        log.error("execution.unreadable", error=str(error))  # noqa: TRY400  # it says it all
+        log.error("execution.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
         return None

@@ -2,10 +2,10 @@
 
 from collections.abc import Collection, Sequence
 
-from sqlalchemy import Connection, select, text, update
+from sqlalchemy import ColumnElement, Connection, select, text, update
 from typing_extensions import override
 
-from tocsin.domain.errors import Revoked
+from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.store.port import (
@@ -24,7 +24,7 @@ from tocsin.store.sql.claimed_rows import (
     load_jobs_for_rows,
     try_decode_execution,
 )
-from tocsin.store.sql.ids import CHUNK, is_id
+from tocsin.store.sql.ids import id_chunks
 from tocsin.store.sql.live import write_attempts
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.results import (
@@ -33,12 +33,11 @@ from tocsin.store.sql.results import (
     is_already_recorded,
     lock_executions,
 )
-from tocsin.store.sql.rows import Row
 from tocsin.store.sql.statements import WriteOutcome
 from tocsin.store.sql.tables import CLAIMED, executions, jobs
 
 # Enum members bound to module names for speed: see domain/value.py.
-_YES = WriteOutcome.YES
+_STORED = WriteOutcome.STORED
 
 
 class SqlClaims(StoreBase, ClaimStore):
@@ -46,14 +45,14 @@ class SqlClaims(StoreBase, ClaimStore):
 
     @override
     async def claim(self, request: ClaimRequest, plan: Planner) -> ClaimResult:
-        write = self._db.write_first if request.ahead_limit else self._db.write_at_once
-        return await write(
-            lambda conn: ClaimTransaction(conn, self._statements, self._cache, request, plan).run()
+        return await self._db.write(
+            lambda conn: ClaimTransaction(conn, self._statements, self._cache, request, plan).run(),
+            "engine" if request.ahead_limit else "urgent",
         )
 
     @override
     @read_transaction
-    def owned_versions(self, conn: Connection, incarnation: str) -> dict[str, int]:
+    def owned_job_versions(self, conn: Connection, incarnation: str) -> dict[str, int]:
         query = (
             select(executions.c.id, jobs.c.version)
             .select_from(executions.outerjoin(jobs, jobs.c.id == executions.c.job_id))
@@ -66,56 +65,33 @@ class SqlClaims(StoreBase, ClaimStore):
     def owned_claims(
         self, conn: Connection, incarnation: str, *, ids: Collection[str] | None = None
     ) -> Sequence[Claim]:
-        rows: list[Row] = []
-        if ids is None:
-            rows = load_claimed_rows(conn, incarnation)
-        else:
-            valid_ids = sorted(one for one in set(ids) if is_id(one))
-            for start in range(0, len(valid_ids), CHUNK):
-                rows += load_claimed_rows(conn, incarnation, ids=valid_ids[start : start + CHUNK])
-        found = load_jobs_for_rows(conn, self._statements, self._cache, rows)
-        claims = []
-        for row in rows:
-            job = found.get(row[1])
-            execution = try_decode_execution(row)
-            if job is not None and execution is not None:
-                claims.append(Claim(execution=execution, job=job))
-        return claims
+        parts = [None] if ids is None else id_chunks(ids)
+        rows = [row for part in parts for row in load_claimed_rows(conn, incarnation, ids=part)]
+        by_id = load_jobs_for_rows(conn, self._statements, self._cache, rows)
+        return [
+            Claim(execution=execution, job=by_id[execution.job_id])
+            for execution in map(try_decode_execution, rows)
+            if execution is not None and execution.job_id in by_id
+        ]
 
     @override
     @read_transaction
     def still_owned(self, conn: Connection, incarnation: str, ids: Sequence[str]) -> set[str]:
-        found: set[str] = set()
-        valid_ids = [one for one in ids if is_id(one)]
-        for start in range(0, len(valid_ids), CHUNK):
-            found.update(
-                conn.scalars(
-                    select(executions.c.id).where(
-                        executions.c.id.in_(valid_ids[start : start + CHUNK]),
-                        executions.c.state == State.CLAIMED.value,
-                        executions.c.owner == incarnation,
-                    )
-                )
-            )
-        return found
+        queries = (
+            select(executions.c.id).where(*_owned_conditions(incarnation, part))
+            for part in id_chunks(ids)
+        )
+        return {one for query in queries for one in conn.scalars(query)}
 
     @override
     @engine_transaction
-    def give_back(
+    def release_claims(
         self, conn: Connection, incarnation: str, ids: Sequence[str], *, now: Millis
     ) -> None:
         del now  # the release time is not stored
-        valid_ids = sorted(one for one in set(ids) if is_id(one))
-        for start in range(0, len(valid_ids), CHUNK):
-            conn.execute(
-                update(executions)
-                .where(
-                    executions.c.id.in_(valid_ids[start : start + CHUNK]),
-                    executions.c.state == State.CLAIMED.value,
-                    executions.c.owner == incarnation,
-                )
-                .values(state=State.PENDING.value, owner=None)
-            )
+        release = update(executions).values(state=State.PENDING.value, owner=None)
+        for part in id_chunks(ids):
+            conn.execute(release.where(*_owned_conditions(incarnation, part)))
 
     @override
     @engine_transaction
@@ -126,17 +102,17 @@ class SqlClaims(StoreBase, ClaimStore):
         results: Sequence[Execution],
         *,
         now: Millis,
-        void: CancelCheck,
+        cancel_check: CancelCheck,
     ) -> RecordResult:
         if not self._statements.node_exists(conn, incarnation):
-            raise Revoked(incarnation)
+            raise LeaseRevoked(incarnation)
         batch = cancel_forbidden_retries(
-            conn, self._statements, self._cache, results, now=now, void=void
+            conn, self._statements, self._cache, results, now=now, cancel_check=cancel_check
         )
         outcomes = self._statements.store_results(
             conn, [build_execution_update(incarnation, result) for result in batch]
         )
-        if outcomes.count(_YES) == len(outcomes):
+        if outcomes.count(_STORED) == len(outcomes):
             record_outcomes(
                 conn,
                 self._statements,
@@ -147,32 +123,23 @@ class SqlClaims(StoreBase, ClaimStore):
                 cached=self._cache.peek,
             )
             return RecordResult(stored=batch, rejected=[])
-        missed = [
-            result
-            for result, outcome in zip(batch, outcomes, strict=True)
-            if outcome is not _YES and outcome is WriteOutcome.NOT_OURS
-        ]
-        rows = lock_executions(conn, missed) if missed else {}
+        pairs = list(zip(batch, outcomes, strict=True))
+        not_owned = [result.id for result, outcome in pairs if outcome is WriteOutcome.NOT_OWNED]
+        rows = lock_executions(conn, not_owned)
         stored: list[Execution] = []
         ended: list[Execution] = []
         rejected: list[str] = []
-        for result, outcome in zip(batch, outcomes, strict=True):
-            if outcome is _YES:
+        for result, outcome in pairs:
+            if outcome is _STORED:
                 stored.append(result)
                 if result.finished_at is not None:
                     ended.append(result)
                 continue
-            row = rows.get(result.id)
-            if (
-                outcome is WriteOutcome.NOT_OURS
-                and row is not None
-                and is_already_recorded(row, result)
-            ):
+            row = rows.get(result.id) if outcome is WriteOutcome.NOT_OWNED else None
+            if row is not None and is_already_recorded(row, result):
                 stored.append(row)
                 continue
             rejected.append(result.id)
-            if outcome is WriteOutcome.BAD:
-                continue
             if (
                 row is not None
                 and row.state is State.CANCELLED
@@ -185,3 +152,8 @@ class SqlClaims(StoreBase, ClaimStore):
                 conn, self._statements, ended, node=incarnation, limits=self._cache.limits, now=now
             )
         return RecordResult(stored=stored, rejected=rejected)
+
+
+def _owned_conditions(incarnation: str, ids: Sequence[str]) -> tuple[ColumnElement[bool], ...]:
+    row = executions.c
+    return row.id.in_(ids), row.state == State.CLAIMED.value, row.owner == incarnation

@@ -1,6 +1,8 @@
-"""The SQLAlchemy metadata object and column types shared by all tables."""
+"""The SQLAlchemy metadata object, column types and index helper shared by all tables."""
 
-from sqlalchemy import MetaData, Text
+from typing import Any
+
+from sqlalchemy import Column, Index, MetaData, Text, text
 from sqlalchemy.dialects.postgresql import UUID
 
 metadata = MetaData()
@@ -8,3 +10,9 @@ metadata = MetaData()
 Id = Text().with_variant(UUID(as_uuid=False), "postgresql")
 Name = Text().with_variant(Text(collation="C"), "postgresql")
 """Text that is compared bytewise, regardless of the database's locale."""
+
+
+def partial_index(name: str, *columns: Column[Any], where: str, unique: bool = False) -> Index:
+    """Declare an index of the rows that match a SQL condition, for both dialects."""
+    condition = text(where)
+    return Index(name, *columns, unique=unique, sqlite_where=condition, postgresql_where=condition)

@@ -45,7 +45,7 @@ def parse_namespace(name: str) -> str:
 
 
 def compute_deltas(before: Iterable[CountedJob], after: Iterable[CountedJob]) -> dict[str, int]:
-    """Return the counter deltas for replacing the jobs ``before`` with ``after``."""
+    """Return how each job and byte counter changes when the jobs ``before`` become ``after``."""
     changes: dict[str, int] = {}
     for sign, jobs in ((-1, before), (1, after)):
         # Group first, so that a large batch builds each counter name once.

@@ -1,6 +1,6 @@
 """The SQL implementation of ``DeferredStore``."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import partial
 
 import structlog
@@ -13,28 +13,45 @@ from tocsin.domain.alerts.policy import AlertPolicy
 from tocsin.domain.deferred import REVIEW_INTERVAL, DeferredAttempt, DeferredRun, Phase
 from tocsin.domain.deferred_timeouts import check_timeouts
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.execution import Attempt, Execution, State
+from tocsin.domain.execution import Attempt, Execution, State, close_execution
+from tocsin.domain.execution import execution_id as scheduled_execution_id
 from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.output import OutputChunk
-from tocsin.store.port.deferred import DeferredStore, RunTransition, RunUpdate
+from tocsin.domain.settle import cancellation_after_change
+from tocsin.store.port.deferred import (
+    DeferredStore,
+    HandOverResult,
+    RunAnswers,
+    RunRequest,
+    RunTransition,
+    RunUpdate,
+    UpcomingAttempt,
+)
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.sql.base import StoreBase, engine_transaction, read_transaction, write_transaction
 from tocsin.store.sql.claimed_rows import load_jobs_for_rows
-from tocsin.store.sql.deferred_rows import decode_attempt, load_attempt, write_attempt
+from tocsin.store.sql.deferred_rows import (
+    decode_attempt,
+    load_attempt,
+    load_attempts,
+    write_attempt,
+)
 from tocsin.store.sql.deferred_tables import OPEN_ATTEMPT, deferred_attempts, output_chunks
-from tocsin.store.sql.facts import get_fact
 from tocsin.store.sql.ids import is_id, min_id_at_time
 from tocsin.store.sql.job_cache import JobCache
-from tocsin.store.sql.live import write_attempts, write_ended_executions
+from tocsin.store.sql.live import write_attempts, write_execution_states
+from tocsin.store.sql.metadata_keys import get_metadata
 from tocsin.store.sql.monitoring_tables import outages
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.output import append_output, read_output
 from tocsin.store.sql.policies import load_policies
 from tocsin.store.sql.rows import execution_from_row
+from tocsin.store.sql.run_requests import answer_requests
 from tocsin.store.sql.signals import add_signals
 from tocsin.store.sql.statements import Statements
-from tocsin.store.sql.tables import executions, jobs
+from tocsin.store.sql.tables import CLAIMED, executions, jobs, timers
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -44,6 +61,28 @@ _WITH_VERSION = select(executions, jobs.c.version).select_from(
 )
 _EXECUTION = _WITH_VERSION.where(executions.c.id == bindparam("of"))
 _LOCKED_EXECUTION = _EXECUTION.with_for_update(of=executions)
+_UPCOMING_TIMERS = (
+    select(timers.c.job_id, jobs.c.version, timers.c.due_at, timers.c.fire_at)
+    .join_from(timers, jobs, jobs.c.id == timers.c.job_id)
+    .where(
+        timers.c.exact.in_((False, True)),  # The first column of the index ``timers_due``.
+        timers.c.due_at.between(bindparam("first"), bindparam("last")),
+        timers.c.lane == bindparam("lane"),
+    )
+    .limit(bindparam("limit"))
+)
+_CLAIM_DUE_AT = func.coalesce(executions.c.available_at, executions.c.due)
+_UPCOMING_CLAIMS = (
+    select(jobs.c.id, jobs.c.version, _CLAIM_DUE_AT, executions.c.id, executions.c.attempt_count)
+    .join_from(executions, jobs, jobs.c.id == executions.c.job_id)
+    .where(
+        text(CLAIMED),
+        executions.c.owner.is_not(None),
+        executions.c.lane == bindparam("lane"),
+        _CLAIM_DUE_AT.between(bindparam("first"), bindparam("last")),
+    )
+    .limit(bindparam("limit"))
+)
 _DUE = (
     select(_c.execution_id, _c.number, _c.namespace)
     .where(text(OPEN_ATTEMPT), _c.check_at <= bindparam("now"))
@@ -58,8 +97,68 @@ class SqlDeferred(StoreBase, DeferredStore):
     """The SQL implementation of ``DeferredStore``."""
 
     @override
-    async def hand_over(self, incarnation: str, attempt: DeferredAttempt) -> Execution | None:
-        return await self._db.write_at_once(lambda conn: _hand_over(conn, incarnation, attempt))
+    async def defer_attempts(
+        self,
+        incarnation: str,
+        attempts: Sequence[tuple[DeferredAttempt, int]],
+        requests: Sequence[RunRequest] = (),
+    ) -> HandOverResult:
+        return await self._db.write(
+            lambda conn: self._defer_attempts(conn, incarnation, attempts, requests), "urgent"
+        )
+
+    def _defer_attempts(
+        self,
+        conn: Connection,
+        incarnation: str,
+        attempts: Sequence[tuple[DeferredAttempt, int]],
+        requests: Sequence[RunRequest],
+    ) -> HandOverResult:
+        locked, definitions = self._lock_executions(conn, [one.execution_id for one, _ in attempts])
+        results: dict[str, Execution] = {}
+        new: dict[str, DeferredRun] = {}
+        cancelled = []
+        for attempt, version in attempts:
+            execution, job = locked.get(attempt.execution_id), definitions.get(attempt.job_id)
+            if execution is None or execution.state is not State.CLAIMED:
+                continue
+            if len(execution.attempts) != attempt.number - 1:
+                continue
+            if execution.deferred:
+                stored = load_attempt(conn, execution.id, attempt.number)
+                if stored and stored.token_hash == attempt.token_hash:
+                    results[execution.id] = execution
+            elif execution.owner == incarnation:
+                changed = job is not None and job.version != version
+                if changed and (reason := cancellation_after_change(execution, job)):
+                    after = close_execution(execution, State.CANCELLED, reason, attempt.started_at)
+                    cancelled.append(after)
+                else:
+                    after = replace(execution, owner=None)
+                    new[execution.id] = DeferredRun(attempt=attempt, execution=after, job=job)
+                results[execution.id] = after
+        now = max((attempt.started_at for attempt, _ in attempts), default=0)
+        answers = {
+            request: (run, runner)
+            for request, (run, runner) in answer_requests(conn, new.values(), requests, now).items()
+            if run.attempt.phase is Phase.RUNNING
+        }
+        new |= {run.execution.id: run for run, _ in answers.values()}
+        self._statements.mark_deferred(conn, list(new))
+        write_attempt(conn, *(run.attempt for run in new.values()))
+        write_execution_states(conn, cancelled)
+        record_outcomes(conn, self._statements, cancelled)
+        return HandOverResult(
+            executions=[results.get(one.execution_id) for one, _ in attempts], answers=answers
+        )
+
+    def _lock_executions(
+        self, conn: Connection, ids: Collection[str]
+    ) -> tuple[dict[str, Execution], dict[str, Job]]:
+        """Lock executions in id order, and return them and their jobs by id."""
+        rows = self._statements.lock_executions(conn, list(filter(is_id, ids)))
+        definitions = load_jobs_for_rows(conn, self._statements, self._cache, rows)
+        return {one.id: one for one in map(execution_from_row, rows)}, definitions
 
     @override
     @engine_transaction
@@ -136,14 +235,56 @@ class SqlDeferred(StoreBase, DeferredStore):
         )
 
     @override
+    async def assign_runs(
+        self, requests: Sequence[RunRequest], *, now: Millis
+    ) -> tuple[RunAnswers, Sequence[Execution]]:
+        return await self._db.write(lambda conn: self._assign_runs(conn, requests, now), "urgent")
+
+    def _assign_runs(
+        self, conn: Connection, requests: Sequence[RunRequest], now: Millis
+    ) -> tuple[RunAnswers, Sequence[Execution]]:
+        locked, definitions = self._lock_executions(conn, {one.execution_id for one in requests})
+        runs = (
+            DeferredRun(
+                attempt=one, execution=locked[one.execution_id], job=definitions.get(one.job_id)
+            )
+            for one in load_attempts(conn, list(locked))
+        )
+        waiting = [run for run in runs if _end_if_superseded(run).attempt.phase is Phase.WAITING]
+        answers = answer_requests(conn, waiting, requests, now)
+        after = {run.execution.id: run for run, _ in answers.values()}
+        changes = [(run, after.get(run.execution.id, run)) for run in waiting]
+        updates = _write_runs(conn, self._statements, self._cache, changes, now)
+        return answers, [execution for one in updates for execution in one.changed]
+
+    @override
+    @read_transaction
+    def upcoming_attempts(
+        self, conn: Connection, lane: int, *, after: Millis, until: Millis, limit: int
+    ) -> Sequence[UpcomingAttempt]:
+        period = {"lane": lane, "first": after + 1, "last": until, "limit": limit}
+        rows = [tuple(row) for row in conn.execute(_UPCOMING_CLAIMS, period)]
+        for job_id, version, due_at, fire_at in conn.execute(_UPCOMING_TIMERS, period):
+            rows.append((job_id, version, due_at, scheduled_execution_id(job_id, fire_at), 0))
+        rows = sorted(rows, key=lambda row: row[2])[:limit]
+        definitions = self._cache.load(conn, self._statements, [row[:2] for row in rows])
+        return [
+            UpcomingAttempt(execution_id=key, number=ended + 1, job=job, due_at=due_at)
+            for job_id, _, due_at, key, ended in rows
+            if (job := definitions.get(job_id))
+        ]
+
+    @override
     @engine_transaction
-    def check_runs(self, conn: Connection, *, now: Millis, limit: int) -> Sequence[RunUpdate]:
-        available_at = get_fact(conn, LAST_AVAILABLE_AT)
+    def check_run_timeouts(
+        self, conn: Connection, *, now: Millis, limit: int
+    ) -> Sequence[RunUpdate]:
+        available_at = get_metadata(conn, LAST_AVAILABLE_AT)
         if available_at is not None and now - int(available_at) > SHORTEST_OUTAGE:
             return []
         since = conn.scalar(_LAST_OUTAGE_END, {"now": now}) or 0
         policies = load_policies(conn)
-        updates = []
+        changes = []
         # Lock all executions, in id order, before any of the counters.
         for key, number, namespace in sorted(conn.execute(_DUE.limit(limit), {"now": now})):
             try:
@@ -157,10 +298,8 @@ class SqlDeferred(StoreBase, DeferredStore):
                 continue
             policy = policies.get(namespace, AlertPolicy())
             after = check_timeouts(_end_if_superseded(run), policy, since, now)
-            updates.append(_write_run(conn, run, after, now))
-        ended = [execution for one in updates for execution in one.changed]
-        record_outcomes(conn, self._statements, ended, limits=self._cache.limits, now=now)
-        return updates
+            changes.append((run, after))
+        return _write_runs(conn, self._statements, self._cache, changes, now)
 
     @override
     @read_transaction
@@ -195,31 +334,11 @@ def update_run(
     decide: RunTransition,
     now: Millis,
 ) -> RunUpdate | None:
-    """Perform ``DeferredStore.update_run`` within the caller's transaction."""
+    """Lock a deferred attempt and store what ``decide`` returns, in the caller's transaction."""
     run = _load_run(conn, statements, cache, execution_id, number, lock=True)
     if run is None:
         return None
-    done = _write_run(conn, run, decide(_end_if_superseded(run)), now)
-    record_outcomes(conn, statements, done.changed, limits=cache.limits, now=now)
-    return done
-
-
-def _hand_over(conn: Connection, incarnation: str, attempt: DeferredAttempt) -> Execution | None:
-    row = conn.execute(_LOCKED_EXECUTION, {"of": attempt.execution_id}).first()
-    if row is None:
-        return None
-    execution = execution_from_row(row)
-    if execution.state is not State.CLAIMED or len(execution.attempts) != attempt.number - 1:
-        return None
-    if execution.deferred:
-        stored = load_attempt(conn, execution.id, attempt.number)
-        return execution if stored and stored.token_hash == attempt.token_hash else None
-    if execution.owner != incarnation:
-        return None
-    execution = replace(execution, owner=None)
-    write_ended_executions(conn, [execution])
-    write_attempt(conn, attempt)
-    return execution
+    return _write_runs(conn, statements, cache, [(run, decide(_end_if_superseded(run)))], now)[0]
 
 
 def _load_run(
@@ -242,22 +361,33 @@ def _load_run(
 
 
 def _end_if_superseded(run: DeferredRun) -> DeferredRun:
-    """End an attempt whose execution was cancelled by a node that does not know this table."""
+    """End a deferred attempt if an older node, unaware of it, has cancelled its execution."""
     execution = run.execution
     if execution.deferred and run.attempt.number == len(execution.attempts) + 1:
         return run
-    return deferred.with_attempt(run, phase=Phase.ENDED)
+    return deferred.update_attempt(run, phase=Phase.ENDED)
 
 
-def _write_run(conn: Connection, before: DeferredRun, after: DeferredRun, now: Millis) -> RunUpdate:
-    execution = after.execution
-    if after.attempt != before.attempt:
-        write_attempt(conn, after.attempt)
-    if execution != before.execution:
-        write_ended_executions(conn, [execution])
-        write_attempts(conn, execution)
-    for new in after.output:
-        append_output(conn, execution.id, after.attempt.number, new)
-    add_signals(conn, after.signals, now=now)
-    changed = [] if execution.state is before.execution.state else [execution]
-    return RunUpdate(run=replace(after, signals=(), output=()), changed=changed)
+def _write_runs(
+    conn: Connection,
+    statements: Statements,
+    cache: JobCache,
+    changes: Sequence[tuple[DeferredRun, DeferredRun]],
+    now: Millis,
+) -> list[RunUpdate]:
+    """Store the changes in (before, after) pairs of deferred runs, and record those that ended."""
+    write_attempt(conn, *(new.attempt for old, new in changes if new.attempt != old.attempt))
+    updates = []
+    for before, after in changes:
+        execution = after.execution
+        if execution != before.execution:
+            write_execution_states(conn, [execution])
+            write_attempts(conn, execution)
+        for new in after.output:
+            append_output(conn, execution.id, after.attempt.number, new)
+        add_signals(conn, after.signals, now=now)
+        changed = [] if execution.state is before.execution.state else [execution]
+        updates.append(RunUpdate(run=replace(after, signals=(), output=()), changed=changed))
+    ended = [execution for one in updates for execution in one.changed]
+    record_outcomes(conn, statements, ended, limits=cache.limits, now=now)
+    return updates

@@ -1,5 +1,7 @@
 """Reading and writing the rows of deferred attempts."""
 
+from collections.abc import Sequence
+
 import msgspec
 from sqlalchemy import Connection, bindparam, select, text
 
@@ -14,6 +16,9 @@ from tocsin.store.sql.upsert import upsert_rows
 _BY_KEY = select(deferred_attempts.c.data).where(
     deferred_attempts.c.execution_id == bindparam("of"),
     deferred_attempts.c.number == bindparam("number"),
+)
+_OF_EXECUTIONS = select(deferred_attempts.c.data).where(
+    deferred_attempts.c.execution_id.in_(bindparam("ids", expanding=True))
 )
 
 
@@ -36,22 +41,30 @@ def load_attempt(conn: Connection, execution_id: str, number: int) -> DeferredAt
     return None if data is None else decode_attempt(data)
 
 
-def write_attempt(conn: Connection, attempt: DeferredAttempt) -> None:
-    """Insert or replace a deferred attempt."""
-    row = {
-        "execution_id": attempt.execution_id,
-        "number": attempt.number,
-        "namespace": attempt.namespace,
-        "phase": attempt.phase.value,
-        "worker": attempt.worker,
-        "check_at": next_check(attempt),
-        "data": encode_attempt(attempt),
-    }
-    upsert_rows(conn, deferred_attempts, [row])
+def load_attempts(conn: Connection, execution_ids: Sequence[str]) -> list[DeferredAttempt]:
+    """Return all deferred attempts of the given executions."""
+    return [decode_attempt(data) for data in conn.scalars(_OF_EXECUTIONS, {"ids": execution_ids})]
+
+
+def write_attempt(conn: Connection, *attempts: DeferredAttempt) -> None:
+    """Insert or replace deferred attempts."""
+    rows = [
+        {
+            "execution_id": attempt.execution_id,
+            "number": attempt.number,
+            "namespace": attempt.namespace,
+            "phase": attempt.phase.value,
+            "worker": attempt.worker,
+            "check_at": next_check(attempt),
+            "data": encode_attempt(attempt),
+        }
+        for attempt in attempts
+    ]
+    upsert_rows(conn, deferred_attempts, rows)
 
 
 def rewind_attempts(conn: Connection, now: Millis) -> None:
-    """Correct the open attempts after the clock was set back, so that their timeouts apply."""
+    """Reset future times in unfinished deferred attempts, after the clock was set back."""
     query = select(deferred_attempts.c.data).where(text(OPEN_ATTEMPT)).with_for_update()
     for attempt in map(decode_attempt, conn.scalars(query).all()):
         if (corrected := rewind_attempt(attempt, now)) != attempt:

@@ -1,8 +1,8 @@
 """The tables of deferred attempts and of the output of executions."""
 
-from sqlalchemy import BigInteger, Column, Index, Integer, LargeBinary, Table, Text, text
+from sqlalchemy import BigInteger, Column, Integer, LargeBinary, Table, Text
 
-from tocsin.store.sql.columns import Id, Name, metadata
+from tocsin.store.sql.columns import Id, Name, metadata, partial_index
 
 OPEN_ATTEMPT = "check_at IS NOT NULL"
 
@@ -19,19 +19,13 @@ deferred_attempts = Table(
     Column("check_at", BigInteger),
     Column("data", Text, nullable=False),
 )
-Index(
-    "deferred_attempts_due",
-    deferred_attempts.c.check_at,
-    sqlite_where=text(OPEN_ATTEMPT),
-    postgresql_where=text(OPEN_ATTEMPT),
-)
-Index(
+partial_index("deferred_attempts_due", deferred_attempts.c.check_at, where=OPEN_ATTEMPT)
+partial_index(
     "deferred_attempts_open",
     deferred_attempts.c.namespace,
     deferred_attempts.c.phase,
     deferred_attempts.c.worker,
-    sqlite_where=text(OPEN_ATTEMPT),
-    postgresql_where=text(OPEN_ATTEMPT),
+    where=OPEN_ATTEMPT,
 )
 
 output_chunks = Table(

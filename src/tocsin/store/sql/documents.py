@@ -2,43 +2,32 @@
 
 from collections.abc import Sequence
 
-from sqlalchemy import Connection, delete, update
-from sqlalchemy.dialects import postgresql, sqlite
+from sqlalchemy import Connection, delete
 from typing_extensions import override
 
 from tocsin.domain.audit import AuditEntry
 from tocsin.store.port.documents import Document, DocumentKind, DocumentStore
 from tocsin.store.sql.audit import write_audit
-from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.base import StoreBase, read_method, write_transaction
 from tocsin.store.sql.incidents import request_review
 from tocsin.store.sql.monitoring_tables import (
     documents,
     incidents,
 )
 from tocsin.store.sql.outbox import delete_channel_state, resend_open_incidents
-from tocsin.store.sql.outbox_rows import retry_channel
+from tocsin.store.sql.outbox_rows import retry_failed_messages
 from tocsin.store.sql.policies import load_documents
 from tocsin.store.sql.pool_tables import pool_buckets
-from tocsin.store.sql.reliability.digests import discard_summary
+from tocsin.store.sql.reliability.digests import discard_digest_message
 from tocsin.store.sql.rows import dump_json, sanitize_text
 from tocsin.store.sql.signals import lock_incidents
-
-# SQLAlchemy offers ON CONFLICT only on dialect-specific inserts.
-_ADD = {
-    "sqlite": sqlite.insert(documents).on_conflict_do_nothing().returning(documents.c.name),
-    "postgresql": postgresql.insert(documents).on_conflict_do_nothing().returning(documents.c.name),
-}
+from tocsin.store.sql.upsert import put_if_version
 
 
 class SqlDocuments(StoreBase, DocumentStore):
     """The SQL implementation of ``DocumentStore``."""
 
-    @override
-    @read_transaction
-    def list_documents(
-        self, conn: Connection, namespace: str | None, *kinds: DocumentKind
-    ) -> Sequence[Document]:
-        return load_documents(conn, namespace, *kinds)
+    list_documents = read_method(load_documents)
 
     @override
     @write_transaction
@@ -50,37 +39,19 @@ class SqlDocuments(StoreBase, DocumentStore):
         if_version: int | None,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
-        row = {
-            "kind": document.kind.value,
-            "namespace": document.namespace,
-            "name": document.name,
-            "version": document.version,
-            "created_at": document.created_at,
-            "updated_at": document.updated_at,
-            "enabled": document.enabled,
-            "data": dump_json(dict(document.data)),
-            "sealed": document.sealed,
-        }
+        row = {column.name: getattr(document, column.name) for column in documents.columns}
+        row |= {"kind": document.kind.value, "data": dump_json(dict(document.data))}
         is_channel = document.kind is DocumentKind.CHANNEL
         moved = is_channel and _destination_changed(conn, document)
-        if if_version is None:
-            stored = conn.execute(_ADD[conn.dialect.name], row).first() is not None
-        else:
-            same = (
-                documents.c.kind == document.kind.value,
-                documents.c.namespace == document.namespace,
-                documents.c.name == document.name,
-                documents.c.version == if_version,
-            )
-            stored = conn.execute(update(documents).where(*same).values(row)).rowcount == 1
+        stored = put_if_version(conn, documents, row, if_version)
         if stored:
-            _review_incidents(conn, document.namespace)
+            _request_incident_review(conn, document.namespace)
             if document.kind is DocumentKind.DIGEST:
-                discard_summary(conn, document.namespace, document.name, deleted=False)
+                discard_digest_message(conn, document.namespace, document.name, deleted=False)
             if moved:
                 resend_open_incidents(conn, document.namespace, document.name, document.updated_at)
             if is_channel:
-                retry_channel(conn, document.namespace, document.name, document.updated_at)
+                retry_failed_messages(conn, document.namespace, document.name, document.updated_at)
             write_audit(conn, self._statements, audit)
         return stored
 
@@ -95,20 +66,20 @@ class SqlDocuments(StoreBase, DocumentStore):
         *,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
-        same = (
-            documents.c.kind == kind.value,
-            documents.c.namespace == sanitize_text(namespace),
-            documents.c.name == sanitize_text(name),
-        )
-        found = conn.execute(delete(documents).where(*same)).rowcount == 1
+        key = {
+            "kind": kind.value,
+            "namespace": sanitize_text(namespace),
+            "name": sanitize_text(name),
+        }
+        found = conn.execute(delete(documents).filter_by(**key)).rowcount == 1
         if found:
-            _review_incidents(conn, namespace)
+            _request_incident_review(conn, namespace)
             if kind is DocumentKind.CHANNEL:
                 delete_channel_state(conn, namespace, name)
             if kind is DocumentKind.POOL:
                 conn.execute(delete(pool_buckets).filter_by(namespace=namespace, pool=name))
             if kind is DocumentKind.DIGEST:
-                discard_summary(conn, namespace, name, deleted=True)
+                discard_digest_message(conn, namespace, name, deleted=True)
             write_audit(conn, self._statements, audit)
         return found
 
@@ -123,7 +94,7 @@ def _destination_changed(conn: Connection, channel: Document) -> bool:
     return False
 
 
-def _review_incidents(conn: Connection, namespace: str) -> None:
+def _request_incident_review(conn: Connection, namespace: str) -> None:
     """Schedule a re-evaluation of a namespace's open incidents after a configuration change."""
     lock_incidents(conn)
     request_review(conn, incidents.c.closed_at.is_(None), incidents.c.namespace == namespace)

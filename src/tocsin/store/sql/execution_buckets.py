@@ -21,7 +21,7 @@ from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
 from tocsin.store.port import BucketCount
 from tocsin.store.sql.execution_list import index_for_state
-from tocsin.store.sql.ids import CHUNK, min_id_at_time
+from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.tables import executions, jobs
 
 
@@ -36,14 +36,9 @@ def jobs_with_executions(
     """Return the jobs that have an execution in a time range."""
     table = executions.c
     within = [table.id >= min_id_at_time(since), table.id < min_id_at_time(until)]
-    found: set[str] = set()
-    for start in range(0, len(job_ids), CHUNK):
-        part = select(jobs.c.id).where(
-            jobs.c.id.in_(job_ids[start : start + CHUNK]),
-            _oldest_id_query(within, state).is_not(None),
-        )
-        found.update(conn.scalars(part))
-    return found
+    query = select(jobs.c.id).where(_oldest_id_query(within, state).is_not(None))
+    parts = sorted_chunks(job_ids)
+    return {one for part in parts for one in conn.scalars(query.where(jobs.c.id.in_(part)))}
 
 
 def count_by_bucket(
@@ -52,10 +47,10 @@ def count_by_bucket(
     starts: Sequence[Millis],
     *,
     until: Millis,
-    most: int,
+    limit: int,
     state: State | None = None,
 ) -> Sequence[BucketCount]:
-    """Count executions per job and time bucket, capped at ``most``."""
+    """Count executions per job and time bucket, capped at ``limit``."""
     if not job_ids or not starts:
         return []
     edges = [min_id_at_time(start) for start in (*starts, until)]
@@ -70,21 +65,16 @@ def count_by_bucket(
         .cte("steps")
     )
     within = [executions.c.id >= steps.c.first_id, executions.c.id < steps.c.end_id]
-    some = _restrict_to_job(select(literal_column("1")), within, state).limit(most)
+    some = _restrict_to_job(select(literal_column("1")), within, state).limit(limit)
     count = select(func.count()).select_from(some.correlate(jobs, steps).subquery("counted"))
     first = _oldest_id_query(within, state, steps)
-    found: list[BucketCount] = []
-    for start in range(0, len(job_ids), CHUNK):
-        part = (
-            select(jobs.c.id, steps.c.start, count.scalar_subquery(), first)
-            .select_from(jobs.join(steps, true()))
-            .where(jobs.c.id.in_(job_ids[start : start + CHUNK]), first.is_not(None))
-        )
-        found += [
-            BucketCount(job_id=row[0], start=row[1], count=row[2], first_id=row[3])
-            for row in conn.execute(part)
-        ]
-    return found
+    query = select(jobs.c.id, steps.c.start, count.scalar_subquery(), first)
+    query = query.select_from(jobs.join(steps, true()))
+    return [
+        BucketCount(job_id=row[0], start=row[1], count=row[2], first_id=row[3])
+        for part in sorted_chunks(job_ids)
+        for row in conn.execute(query.where(jobs.c.id.in_(part), first.is_not(None)))
+    ]
 
 
 def _oldest_id_query(

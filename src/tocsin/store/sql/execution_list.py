@@ -31,13 +31,13 @@ def list_executions(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
     states: tuple[State | None, ...] = tuple(dict.fromkeys(query.states))
     if not states:
         states = _WITH_ERROR if query.error_kind is not None else (None,)
-    of_jobs = [query]
+    queries = [query]
     if query.job_id is None and (query.tags or query.any_tags is not None):
         tagged = conn.scalars(_tagged_jobs_query(query).limit(MAX_MERGED_JOBS + 1)).all()
         if len(tagged) <= MAX_MERGED_JOBS:
-            of_jobs = [replace(query, job_id=job_id) for job_id in tagged]
+            queries = [replace(query, job_id=job_id) for job_id in tagged]
     # Merge one indexed page per state, which is fast even for rare states.
-    pages = [conn.execute(_page_query(one, state)) for one in of_jobs for state in states]
+    pages = [conn.execute(_page_query(one, state)) for one in queries for state in states]
     rows: Iterator[Row] = merge(*pages, key=itemgetter(0), reverse=not query.ascending)
     found = list(islice(rows, query.limit + 1))
     part = found[: query.limit]
@@ -48,7 +48,6 @@ def list_executions(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
 
 
 def _tagged_jobs_query(query: ExecutionQuery) -> Select[str]:
-    """Select the ids of jobs that match the query's tags."""
     first, *others = _required_tag_sets(query)
     found = select(job_tags.c.job_id).where(job_tags.c.tag.in_(first)).distinct()
     return found.where(*_tag_conditions(others, job_tags.c.job_id))
@@ -56,29 +55,28 @@ def _tagged_jobs_query(query: ExecutionQuery) -> Select[str]:
 
 def _required_tag_sets(query: ExecutionQuery) -> list[list[str]]:
     """Return the query's tag sets; a job needs one tag from each."""
-    asked = [[sanitize_text(tag)] for tag in query.tags]
+    tag_sets = [[sanitize_text(tag)] for tag in query.tags]
     if query.any_tags is not None:
-        asked.append([sanitize_text(tag) for tag in query.any_tags])
-    return asked
+        tag_sets.append([sanitize_text(tag) for tag in query.any_tags])
+    return tag_sets
 
 
 def _tag_conditions(
-    asked: list[list[str]], job_id: ColumnElement[str]
+    tag_sets: list[list[str]], job_id: ColumnElement[str]
 ) -> list[ColumnElement[bool]]:
     of_job = job_tags.alias("of_job")
-    return [exists().where(of_job.c.tag.in_(tags), of_job.c.job_id == job_id) for tags in asked]
+    return [exists().where(of_job.c.tag.in_(tags), of_job.c.job_id == job_id) for tags in tag_sets]
 
 
 def _page_query(query: ExecutionQuery, state: State | None) -> Select[Any]:
     table = executions.c
-    conditions: list[ColumnElement[bool]] = [table.namespace == query.namespace]
+    conditions: list[Any] = [table.namespace == query.namespace]
     hint = None
     if state is not None:
         conditions.append(table.state == state.value)
         condition, index = index_for_state(state, with_job=query.job_id is not None)
         if condition is not None:
-            clause: ColumnElement[bool] = text(condition)  # type: ignore[assignment]
-            conditions.append(clause)
+            conditions.append(text(condition))
             hint = f"INDEXED BY {index}"
     if query.job_id is not None:
         conditions.append(table.job_id == query.job_id)

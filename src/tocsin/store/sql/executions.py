@@ -13,24 +13,21 @@ from typing_extensions import override
 
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.errors import Conflict, NotFound
-from tocsin.domain.execution import Execution, Reason, State, close_execution
+from tocsin.domain.execution import Execution, Reason, close_execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import JobStatus
 from tocsin.domain.planning import LiveCounts
 from tocsin.store.port import (
     AdmissionCheck,
-    BucketCount,
-    ExecutionQuery,
     ExecutionStore,
     IdempotentRequest,
-    Page,
 )
 from tocsin.store.sql.audit import write_audit
-from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.base import StoreBase, read_method, write_transaction
 from tocsin.store.sql.execution_buckets import count_by_bucket, jobs_with_executions
 from tocsin.store.sql.execution_list import list_executions
 from tocsin.store.sql.ids import is_id
-from tocsin.store.sql.live import READ_JOB, cancel_live_executions, lock_unfinished_executions
+from tocsin.store.sql.live import READ_JOB, lock_unfinished_executions, write_cancellations
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.requests import find_duplicate_request, store_request
 from tocsin.store.sql.rows import execution_from_row
@@ -42,45 +39,21 @@ _LIVE_BY_ID = _BY_ID.where(text(LIVE)).with_for_update()
 _LOCK_JOB = select(*READ_JOB).where(jobs.c.id == bindparam("job_id")).with_for_update()
 
 
+def find_execution(conn: Connection, execution_id: str) -> Execution | None:
+    """Return an execution with its attempts."""
+    if not is_id(execution_id):
+        return None
+    row = conn.execute(_BY_ID, {"key": execution_id}).first()
+    return None if row is None else execution_from_row(row)
+
+
 class SqlExecutions(StoreBase, ExecutionStore):
     """The SQL implementation of ``ExecutionStore``."""
 
-    @override
-    @read_transaction
-    def get_execution(self, conn: Connection, execution_id: str) -> Execution | None:
-        return find_execution(conn, execution_id)
-
-    @override
-    @read_transaction
-    def list_executions(self, conn: Connection, query: ExecutionQuery) -> Page[Execution]:
-        return list_executions(conn, query)
-
-    @override
-    @read_transaction
-    def jobs_with_executions(
-        self,
-        conn: Connection,
-        job_ids: Sequence[str],
-        *,
-        since: Millis,
-        until: Millis,
-        state: State | None = None,
-    ) -> set[str]:
-        return jobs_with_executions(conn, job_ids, since=since, until=until, state=state)
-
-    @override
-    @read_transaction
-    def count_by_bucket(
-        self,
-        conn: Connection,
-        job_ids: Sequence[str],
-        starts: Sequence[Millis],
-        *,
-        until: Millis,
-        most: int,
-        state: State | None = None,
-    ) -> Sequence[BucketCount]:
-        return count_by_bucket(conn, job_ids, starts, until=until, most=most, state=state)
+    get_execution = read_method(find_execution)
+    list_executions = read_method(list_executions)
+    jobs_with_executions = read_method(jobs_with_executions)
+    count_by_bucket = read_method(count_by_bucket)
 
     @override
     @write_transaction
@@ -102,9 +75,8 @@ class SqlExecutions(StoreBase, ExecutionStore):
                 live = [execution_from_row(row) for row in rows]
         elif job_id is not None and is_id(job_id):
             live = lock_unfinished_executions(conn, job_id)
-        ended = cancel_live_executions(
-            conn, self._statements, live, reason=reason, now=now, force=force
-        )
+        ended = write_cancellations(conn, live, reason, now, force=force)
+        record_outcomes(conn, self._statements, ended)
         if ended:
             write_audit(conn, self._statements, audit)
         return ended
@@ -127,25 +99,21 @@ class SqlExecutions(StoreBase, ExecutionStore):
         taken = find_duplicate_request(conn, request)
         if taken is not None:
             return taken
-        known = find_execution(conn, execution.id)
-        if known is not None:
-            return known, ()
+        existing = find_execution(conn, execution.id)
+        if existing is not None:
+            return existing, ()
         if row is None or row.status == JobStatus.DELETED.value:
-            raise NotFound(f"the job {execution.job_name!r} ({job_id}) does not exist any more")
+            raise NotFound(f"the job {execution.job_name!r} ({job_id}) no longer exists")
         if row.status == JobStatus.CANCELLED.value:
             raise Conflict(f"the job {execution.job_name!r} is cancelled and fires no more")
         job = self._cache.decode_row(row)
-        live = self._statements.live_counts(conn, [job_id]).get(job_id, LiveCounts())
+        live = self._statements.count_unfinished(conn, [job_id]).get(job_id, LiveCounts())
         admission = admit(job, live)
         replaced: Sequence[Execution] = ()
         if admission.replaces:
-            replaced = cancel_live_executions(
-                conn,
-                self._statements,
-                lock_unfinished_executions(conn, job_id),
-                reason=Reason.REPLACED,
-                now=now,
-            )
+            unfinished = lock_unfinished_executions(conn, job_id)
+            replaced = write_cancellations(conn, unfinished, Reason.REPLACED, now)
+            record_outcomes(conn, self._statements, replaced)
         if admission.state.final:
             stored = close_execution(execution, admission.state, admission.reason, now)
         else:
@@ -161,11 +129,3 @@ class SqlExecutions(StoreBase, ExecutionStore):
         store_request(conn, request)
         write_audit(conn, self._statements, audit)
         return stored, replaced
-
-
-def find_execution(conn: Connection, execution_id: str) -> Execution | None:
-    """Return an execution with its attempts."""
-    if not is_id(execution_id):
-        return None
-    row = conn.execute(_BY_ID, {"key": execution_id}).first()
-    return None if row is None else execution_from_row(row)

@@ -8,7 +8,7 @@ from typing import Final
 from tocsin.domain.instant import Millis
 
 CHUNK: Final = 500
-"""Values in one IN list."""
+"""The maximum number of values in one SQL ``IN`` list."""
 
 _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
 _LAST = "ffffffff-ffff-ffff-ffff-ffffffffffff"
@@ -19,6 +19,11 @@ def sorted_chunks(values: Iterable[str], size: int = CHUNK) -> Iterator[list[str
     ordered = sorted(set(values))
     for start in range(0, len(ordered), size):
         yield ordered[start : start + size]
+
+
+def id_chunks(ids: Iterable[str]) -> Iterator[list[str]]:
+    """Yield the distinct ids in sorted lists of bounded size, omitting any that are not UUIDs."""
+    return sorted_chunks(filter(is_id, ids))
 
 
 def is_id(text: str) -> bool:

@@ -14,10 +14,10 @@ from tocsin.store.sql.monitoring_tables import incident_subjects
 from tocsin.store.sql.tables import UNSUCCESSFUL, executions
 
 
-def load_all_subjects(conn: Connection, incident_id: str) -> Sequence[Subject]:
+def load_incident_subjects(conn: Connection, incident_id: str) -> Sequence[Subject]:
     """Return every job and monitor of an incident."""
     rows = select(incident_subjects.c.data).where(incident_subjects.c.incident_id == incident_id)
-    return SUBJECT.read_all(conn.scalars(rows.order_by(incident_subjects.c.subject_id)))
+    return SUBJECT.load_readable(conn.scalars(rows.order_by(incident_subjects.c.subject_id)))
 
 
 def load_retry_candidates(
@@ -36,7 +36,7 @@ def load_retry_candidates(
     if not failures:
         return []
     failed = {one.id for one in failures}
-    # From the originals on, so that each chain of retries is complete.
+    # Start at the original executions, so that each chain of retries is complete.
     start = min_id_at_time(fire_time_from_id(min(one.retry_of or one.id for one in failures)))
     retries = conn.execute(of_job.where(row.id >= start, row.retry_of.is_not(None))).all()
     return [

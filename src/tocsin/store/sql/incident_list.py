@@ -80,7 +80,9 @@ def _load_view_filtered_by_tags(
     rows = select(incident_subjects.c.data).where(
         incident_subjects.c.incident_id == incident.id, _any_tag_condition(tags)
     )
-    visible = [one for one in SUBJECT.read_all(conn.scalars(rows)) if set(one.tags) & set(tags)]
+    visible = [
+        one for one in SUBJECT.load_readable(conn.scalars(rows)) if set(one.tags) & set(tags)
+    ]
     if not any(required in (None, one.id, one.name) for one in visible):
         return None
     visible.sort(key=lambda one: (one.recovered_at is not None, one.since, one.id))

@@ -4,10 +4,11 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from sqlalchemy import ColumnElement, Connection, Select, bindparam, or_, select, text, update
+from msgspec.structs import replace
+from sqlalchemy import ColumnElement, Connection, Select, bindparam, func, or_, select, text, update
 
 from tocsin.domain.alerts.policy import AlertPolicy
-from tocsin.domain.alerts.reconcile import OutboxEntry, reconcile
+from tocsin.domain.alerts.reconcile import OutboxEntry, reconcile_outbox
 from tocsin.domain.alerts.state import IncidentMembership, IncidentState
 from tocsin.domain.instant import Millis
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, IncidentView
@@ -35,6 +36,16 @@ _FIRST_SUBJECTS = _SUBJECTS.order_by(
     incident_subjects.c.subject_id.not_in(bindparam("newest", expanding=True)),
     incident_subjects.c.subject_id,
 ).limit(MAX_LISTED_SUBJECTS)
+_newer = incident_subjects.alias("newer")
+_RELAPSED = select(incident_subjects.c.incident_id, incident_subjects.c.subject_id).where(
+    incident_subjects.c.incident_id.in_(bindparam("ids", expanding=True)),
+    incident_subjects.c.recovered_at.is_not(None),
+    # A subquery instead of a join, so that PostgreSQL starts from these incidents.
+    select(func.count())
+    .where(_newer.c.subject_id == incident_subjects.c.subject_id, text(STILL_DOWN))
+    .scalar_subquery()
+    > 0,
+)
 _RELEASE_SUBJECTS = (
     update(incident_subjects)
     .where(incident_subjects.c.incident_id == bindparam("of"), text(STILL_DOWN))
@@ -44,13 +55,13 @@ _RELEASE_SUBJECTS = (
 
 def query_incidents(conn: Connection, query: Select[Any]) -> list[IncidentState]:
     """Run a query that selects ``incidents.data`` and decode the rows, skipping corrupt ones."""
-    return INCIDENT.read_all(conn.scalars(query))
+    return INCIDENT.load_readable(conn.scalars(query))
 
 
 def load_incidents(conn: Connection, ids: Collection[str]) -> list[IncidentState]:
     """Load incidents by id, skipping corrupt rows."""
     rows = (data for part in sorted_chunks(ids) for data in conn.scalars(_BY_ID, {"ids": part}))
-    return INCIDENT.read_all(rows)
+    return INCIDENT.load_readable(rows)
 
 
 def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> list[IncidentView]:
@@ -69,10 +80,32 @@ def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> li
             rows[incident_id].append(data)
     views = []
     for state in states:
-        subjects = SUBJECT.read_all(rows[state.id])
+        subjects = SUBJECT.load_readable(rows[state.id])
         subjects.sort(key=lambda one: (one.recovered_at is not None, one.since, one.id))
         views.append(IncidentView(state=state, subjects=subjects))
     return views
+
+
+def omit_relapsed_subjects(conn: Connection, views: Sequence[IncidentView]) -> list[IncidentView]:
+    """Remove the jobs and monitors that have left each incident and are down in another one.
+
+    A message about the earlier incident would otherwise report them as recovered.
+    """
+    ids = [
+        one.state.id for one in views if not one.state.open or one.state.down < one.state.subjects
+    ]
+    relapsed = defaultdict(set)
+    for part in sorted_chunks(ids):
+        for incident_id, subject_id in conn.execute(_RELAPSED, {"ids": part}):
+            relapsed[incident_id].add(subject_id)
+    result = []
+    for view in views:
+        state, omitted = view.state, relapsed[view.state.id]
+        remaining = state.subjects - len(omitted)
+        state = replace(state, subjects=remaining, down=min(state.down, remaining))
+        subjects = [one for one in view.subjects if one.id not in omitted]
+        result.append(IncidentView(state=state, subjects=subjects))
+    return result
 
 
 def save_incidents(
@@ -100,14 +133,14 @@ def save_incidents(
     due: dict[tuple[str, str], Millis] = {}
     for state in states:
         old, namespace = stored.get(state.id), state.namespace
-        before = (INCIDENT.read(old.data) if old else None) or state
+        before = (INCIDENT.try_load(old.data) if old else None) or state
         entries = {
             name: overrides.get((state.id, name)) or entry_from_row(row, before)
             for name, row in rows[state.id].items()
         }
         errors = {name: one.error for name, one in channels[namespace].items() if one.error}
         policy = policies.get(namespace, AlertPolicy())
-        after, scheduled, review_at = reconcile(state, entries, policy, errors, now)
+        after, scheduled, review_at = reconcile_outbox(state, entries, policy, errors, now)
         if not reviewed and old and old.look_at is not None and old.look_at <= now:
             review_at = old.look_at  # A review that is due must still happen.
         incident_rows.append(_incident_row(after, review_at))

@@ -9,7 +9,7 @@ from itertools import chain
 from sqlalchemy import Connection
 
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
-from tocsin.store.port import CreateOutcome, NewJob, NewJobs, StorageLimits
+from tocsin.store.port import CreateOutcome, JobBatch, NewJob, StorageLimits
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.new_jobs import (
     SIZE,
@@ -18,7 +18,7 @@ from tocsin.store.sql.new_jobs import (
     find_taken_names,
     insert_related_rows,
 )
-from tocsin.store.sql.requests import drop_request, find_duplicate_request, store_request
+from tocsin.store.sql.requests import delete_request, find_duplicate_request, store_request
 from tocsin.store.sql.rows import Row, job_row
 from tocsin.store.sql.statements import Statements
 
@@ -28,7 +28,7 @@ class BatchConflict(Exception):
 
 
 def create_job_batches(
-    conn: Connection, statements: Statements, sets: Sequence[NewJobs], *, limits: StorageLimits
+    conn: Connection, statements: Statements, sets: Sequence[JobBatch], *, limits: StorageLimits
 ) -> list[CreateOutcome]:
     """Store batches of new jobs, each atomically, and return each batch's outcome.
 
@@ -51,7 +51,7 @@ class _BatchGroup:
         self,
         conn: Connection,
         statements: Statements,
-        sets: Sequence[NewJobs],
+        sets: Sequence[JobBatch],
         outcomes: list[CreateOutcome],
     ) -> None:
         self._conn = conn
@@ -97,7 +97,7 @@ class _BatchGroup:
             if not self._insert_job_rows(rows, kept):
                 raise BatchConflict
             for index in set(self._pending).difference(kept):
-                drop_request(self._conn, self._sets[index].request)
+                delete_request(self._conn, self._sets[index].request)
         new = list(chain.from_iterable(self._sets[index].jobs for index in kept))
         whole = list(chain.from_iterable(rows[index] for index in kept))
         insert_related_rows(self._conn, self._statements, new, whole)
@@ -144,6 +144,5 @@ def _job_rows(new: Sequence[NewJob]) -> list[Row]:
 
 
 def _count_jobs_and_bytes(rows: Iterable[Sequence[Row]]) -> tuple[int, int]:
-    """Return the number of jobs and their total size in bytes."""
     sizes = [row[SIZE] for some in rows for row in some]
     return len(sizes), sum(sizes)

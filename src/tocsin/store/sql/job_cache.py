@@ -42,7 +42,7 @@ class JobCache:
                 self._insert_job(job)
 
     def peek(self, job_id: str) -> Job | None:
-        """Return a cached job in whatever version it has."""
+        """Return a job from the cache, without checking that its version is current."""
         return self._young.get(job_id) or self._old.get(job_id)
 
     def clear(self) -> None:
@@ -51,7 +51,7 @@ class JobCache:
             self._young, self._old = {}, {}
 
     def load(
-        self, conn: Connection, statements: Statements, wanted: Sequence[tuple[str, int]]
+        self, conn: Connection, statements: Statements, versions: Sequence[tuple[str, int]]
     ) -> dict[str, Job]:
         """Return jobs by id and version, loading cache misses from the database.
 
@@ -60,7 +60,7 @@ class JobCache:
         found: dict[str, Job] = {}
         missing: list[str] = []
         with self._lock:
-            for job_id, version in wanted:
+            for job_id, version in versions:
                 job = self._young.get(job_id)
                 if job is None:
                     job = self._old.pop(job_id, None)
@@ -91,7 +91,7 @@ class JobCache:
             try:
                 found[str(row[0])] = self.decode_row(row)
             except StoreCorrupt as error:
-                log.error("job.unreadable", error=str(error))  # noqa: TRY400  # it says it all
+                log.error("job.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
         return found
 
     def _fetch_jobs(
@@ -99,7 +99,7 @@ class JobCache:
     ) -> dict[str, Job]:
         found: dict[str, Job] = {}
         for start in range(0, len(ids), CHUNK):
-            found.update(self.decode_rows(statements.jobs(conn, ids[start : start + CHUNK])))
+            found.update(self.decode_rows(statements.load_jobs(conn, ids[start : start + CHUNK])))
         self.put(found.values())
         return found
 

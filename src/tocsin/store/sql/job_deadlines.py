@@ -8,7 +8,7 @@ from typing import Any
 from sqlalchemy import Connection, bindparam, delete, func
 from sqlalchemy.dialects import postgresql, sqlite
 
-from tocsin.domain.alerts.job_deadlines import GRACE, was_replaced
+from tocsin.domain.alerts.job_deadlines import GRACE, was_replaced_by_newer_run
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.ids import sorted_chunks
@@ -20,7 +20,7 @@ _CLEAR_FAILED = _CLEAR.where(job_deadlines.c.replaced == 0)
 
 def add_skipped_run_deadlines(conn: Connection, executions: Sequence[Execution]) -> None:
     """Give the jobs of skipped or cancelled runs a deadline to succeed, unless they have one."""
-    replaced = Counter(one.job_id for one in executions if was_replaced(one))
+    replaced = Counter(one.job_id for one in executions if was_replaced_by_newer_run(one))
     first = {one.job_id: one for one in reversed(executions)}
     rows = [
         _deadline_row(key, one.due, one.finished_at, replaced[key])
@@ -39,7 +39,7 @@ def add_stalled_run_deadlines(conn: Connection, due: Mapping[str, Millis]) -> No
 def clear_deadlines(conn: Connection, job_ids: Collection[str], *, failed: bool = False) -> None:
     """Delete the deadlines by which these jobs had to succeed.
 
-    With ``failed``, keep the deadline of any job that had runs cancelled by overlap ``replace``.
+    With ``failed``, a job keeps its deadline if the ``replace`` overlap policy cancelled its runs.
     """
     for part in sorted_chunks(job_ids):
         conn.execute(_CLEAR_FAILED if failed else _CLEAR, {"ids": part})

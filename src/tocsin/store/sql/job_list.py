@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Any, assert_never
+from typing import Any
 
 from sqlalchemy import (
     ColumnElement,
@@ -26,7 +26,8 @@ from tocsin.store.sql.ids import is_id
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.job_views import load_job_views
 from tocsin.store.sql.live import READ_JOB, STATUS
-from tocsin.store.sql.rows import Row, fold_case, sanitize_text
+from tocsin.store.sql.rows import Row, sanitize_text
+from tocsin.store.sql.search import contains_text
 from tocsin.store.sql.tables import (
     FAILING,
     NOT_DELETED,
@@ -56,7 +57,7 @@ _RANKS = (FAILING, "last_state <> 'failed'")
 
 @dataclass(frozen=True, kw_only=True)
 class _JobFilter:
-    """The SQL conditions of a job query."""
+    """The SQL conditions that select the jobs matching a ``JobQuery``."""
 
     conditions: list[ColumnElement[bool]]
     hint: str | None = None
@@ -95,8 +96,8 @@ def list_scheduled_jobs(conn: Connection, cache: JobCache, query: JobQuery) -> S
         rows += [(*row, None) for row in conn.execute(newest.limit(query.limit - len(rows)))]
     total = len(rows)
     if total == query.limit:
-        of_all = select(func.count()).select_from(jobs).where(*filters.conditions)
-        total = conn.execute(of_all).scalar_one()
+        count = select(func.count()).select_from(jobs).where(*filters.conditions)
+        total = conn.execute(count).scalar_one()
     found = cache.decode_rows(row[:-1] for row in rows)
     return ScheduledJobList(
         jobs=[(found[row[0]], row[-1]) for row in rows if row[0] in found], total=total
@@ -105,24 +106,16 @@ def list_scheduled_jobs(conn: Connection, cache: JobCache, query: JobQuery) -> S
 
 def _fetch_page(conn: Connection, query: JobQuery, filters: _JobFilter) -> list[Row]:
     """Fetch a page of rows, plus one to detect a next page."""
-    match query.sort:
-        case JobSort.NAME:
-            return _fetch_by_column(conn, query, filters, jobs.c.name)
-        case JobSort.CREATED:
-            return _fetch_by_column(conn, query, filters, jobs.c.created_at)
-        case JobSort.UPDATED:
-            return _fetch_by_column(conn, query, filters, jobs.c.updated_at)
-        case JobSort.NEXT_FIRE:
-            return _fetch_by_next_fire(conn, query, filters)
-        case JobSort.LAST_RESULT:
-            return _fetch_by_last_result(conn, query, filters)
-    assert_never(query.sort)
+    if query.sort is JobSort.NEXT_FIRE:
+        return _fetch_by_next_fire(conn, query, filters)
+    if query.sort is JobSort.LAST_RESULT:
+        return _fetch_by_last_result(conn, query, filters)
+    return _fetch_by_column(conn, query, filters, jobs.c[query.sort.value])
 
 
 def _fetch_by_column(
     conn: Connection, query: JobQuery, filters: _JobFilter, key: ColumnElement[Any]
 ) -> list[Row]:
-    """Fetch jobs sorted by a column."""
     page = select(*READ_JOB, key.label("sort_key")).where(*filters.conditions)
     if filters.hint is not None:
         page = page.with_hint(jobs, filters.hint, "sqlite")
@@ -192,7 +185,7 @@ def _fetch_by_last_result(conn: Connection, query: JobQuery, filters: _JobFilter
         page = (
             select(*READ_JOB)
             .select_from(health.join(jobs, jobs.c.id == of_health))
-            .where(_raw_sql_condition(condition), *filters.conditions)
+            .where(text(condition), *filters.conditions)
         )
         if filters.hint is not None:
             page = page.with_hint(jobs, filters.hint, "sqlite")
@@ -215,7 +208,6 @@ def _fetch_by_last_result(conn: Connection, query: JobQuery, filters: _JobFilter
 def _select_jobs_without_sort_key(
     query: JobQuery, filters: _JobFilter, without: ColumnElement[bool], cursor: Cursor | None
 ) -> Select[Any]:
-    """Select the jobs that have no sort key, ordered by id."""
     page = select(*READ_JOB).where(without, *filters.conditions)
     page = page.with_hint(jobs, filters.hint or _BY_ID, "sqlite")
     return _order_by_id(page, query, jobs.c.id, cursor)
@@ -224,7 +216,6 @@ def _select_jobs_without_sort_key(
 def _order_by_id(
     page: Select[Any], query: JobQuery, key: ColumnElement[str], cursor: Cursor | None
 ) -> Select[Any]:
-    """Order a query by id, starting after the cursor."""
     if cursor is not None:
         after = _read_cursor_text(cursor, 1)
         page = page.where(key < after if query.descending else key > after)
@@ -234,8 +225,7 @@ def _order_by_id(
 def _cursor_conditions(
     query: JobQuery, key: ColumnElement[Any], tie: ColumnElement[str]
 ) -> list[ColumnElement[bool]]:
-    """Build the conditions for rows after the cursor."""
-    assert query.cursor is not None  # noqa: S101  # tells the type
+    assert query.cursor is not None  # noqa: S101  # narrows the type
     value, last_id = _read_cursor_key(query.cursor, key), _read_cursor_text(query.cursor, 1)
     # The first condition is redundant, but enables an index range scan.
     if query.descending:
@@ -268,14 +258,14 @@ def _invalid_cursor_error() -> InvalidInput:
 
 def _build_filter(conn: Connection, query: JobQuery) -> _JobFilter:
     statuses = query.statuses
-    conditions = [jobs.c.namespace == query.namespace]
+    conditions: list[Any] = [jobs.c.namespace == query.namespace]
     hints: list[str] = []
     if set(statuses) == set(JobStatus):
         pass
     elif JobStatus.DELETED in statuses:
         conditions.append(STATUS.in_([status.value for status in statuses]))
     else:
-        conditions.append(_raw_sql_condition(NOT_DELETED))
+        conditions.append(text(NOT_DELETED))
         if statuses:
             counts = counters.load_storage_usage(conn).by_status
             if not any(counts.get(status) for status in statuses):
@@ -285,15 +275,12 @@ def _build_filter(conn: Connection, query: JobQuery) -> _JobFilter:
                 _SET_ASIDE.issuperset(statuses)
                 and sum(counts.get(status, 0) for status in statuses) <= MAX_SORTED_JOBS
             ):
-                conditions.append(_raw_sql_condition(PAUSED_OR_CANCELLED))
+                conditions.append(text(PAUSED_OR_CANCELLED))
                 hints.append(_BY_STATUS)
     if query.tags:
         tags = [sanitize_text(tag) for tag in query.tags]
-        found = (
-            conn.execute(_select_jobs_with_all_tags(conn, tags).limit(MAX_SORTED_JOBS + 1))
-            .scalars()
-            .all()
-        )
+        with_all = _select_jobs_with_all_tags(conn, tags)
+        found = conn.scalars(with_all.limit(MAX_SORTED_JOBS + 1)).all()
         if not found:
             return _JobFilter(conditions=[], none=True)
         if len(found) <= MAX_SORTED_JOBS:
@@ -309,16 +296,14 @@ def _build_filter(conn: Connection, query: JobQuery) -> _JobFilter:
             job_tags.c.tag.in_(map(sanitize_text, query.any_tags))
         )
         conditions.append(jobs.c.id.in_(tagged))
-        if _matches_few_rows(conn, tagged):
+        if _is_small_enough_to_sort(conn, tagged):
             hints.append(_BY_ID)
     if query.kind is not None:
         conditions.append(jobs.c.kind == query.kind)
     if query.last_state is not None:
         conditions += _last_state_conditions(conn, query.last_state, hints)
     if query.text:
-        # Avoid LIKE, which has wildcards and a pattern length limit.
-        position = func.instr if conn.dialect.name == "sqlite" else func.strpos
-        conditions.append(position(jobs.c.search, fold_case(query.text)) > 0)
+        conditions.append(contains_text(conn, jobs.c.search, query.text))
     return _JobFilter(conditions=conditions, hint=hints[-1] if hints else None)
 
 
@@ -346,17 +331,12 @@ def _last_state_conditions(
 ) -> list[ColumnElement[bool]]:
     # Aliased, because sorting by last result also joins `health`.
     own = health.alias("own_health")
-    failing = select(own.c.job_id).where(_raw_sql_condition(FAILING))
-    if state is State.FAILED and _matches_few_rows(conn, failing):
+    failing = select(own.c.job_id).where(text(FAILING))
+    if state is State.FAILED and _is_small_enough_to_sort(conn, failing):
         hints.append(_BY_ID)
         return [jobs.c.id.in_(failing)]
     return [exists().where(own.c.job_id == jobs.c.id, own.c.last_state == state.value)]
 
 
-def _matches_few_rows(conn: Connection, found: Select[Any]) -> bool:
+def _is_small_enough_to_sort(conn: Connection, found: Select[Any]) -> bool:
     return len(conn.execute(found.limit(MAX_SORTED_JOBS + 1)).all()) <= MAX_SORTED_JOBS
-
-
-def _raw_sql_condition(sql: str) -> ColumnElement[bool]:
-    condition: ColumnElement[bool] = text(sql)  # type: ignore[assignment]
-    return condition

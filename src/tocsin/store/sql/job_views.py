@@ -27,7 +27,6 @@ _BY_IDS = select(executions).where(executions.c.id.in_(bindparam("ids", expandin
 _FAILING = select(health.c.job_id, health.c.since, health.c.failures).where(
     health.c.job_id.in_(bindparam("ids", expanding=True)), text(FAILING)
 )
-_NOT_FAILING = (None, 0)
 
 
 def load_job_views(conn: Connection, found: Sequence[Job], now: Millis) -> list[JobView]:
@@ -39,21 +38,15 @@ def load_job_views(conn: Connection, found: Sequence[Job], now: Millis) -> list[
     newest = conn.scalars(_NEWEST, {"ids": ids, "before": min_id_at_time(now + 1)})
     rows = conn.execute(_BY_IDS, {"ids": [one for one in newest if one is not None]})
     last = {row.job_id: execution_from_row(row) for row in rows}
-    # A job whose failures were not counted yet has failed at least once.
-    failing = {
-        row.job_id: (row.since, max(1, row.failures))
-        for row in conn.execute(_FAILING, {"ids": ids})
-    }
-    made = []
-    for job in found:
-        since, failures = failing.get(job.id, _NOT_FAILING)
-        made.append(
-            JobView(
-                job=job,
-                next_fire_at=fires.get(job.id),
-                last_execution=last.get(job.id),
-                failing_since=since,
-                failures=failures,
-            )
+    failing = {row.job_id: row for row in conn.execute(_FAILING, {"ids": ids})}
+    return [
+        JobView(
+            job=job,
+            next_fire_at=fires.get(job.id),
+            last_execution=last.get(job.id),
+            failing_since=failing[job.id].since if job.id in failing else None,
+            # A job whose failures were not counted yet has failed at least once.
+            failures=max(1, failing[job.id].failures) if job.id in failing else 0,
         )
-    return made
+        for job in found
+    ]

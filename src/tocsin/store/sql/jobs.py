@@ -19,24 +19,23 @@ from tocsin.store.port import (
     CreateOutcome,
     Cursor,
     IdempotentRequest,
+    JobBatch,
     JobQuery,
     JobStore,
     JobView,
     NewJob,
-    NewJobs,
     Page,
-    Rewinder,
+    RewindPlanner,
     RewindResult,
     ScheduledJobList,
     StorageLimits,
-    StorageUsage,
 )
 from tocsin.store.port.jobs import Rebase
 from tocsin.store.sql import counters
 from tocsin.store.sql.audit import write_audit
-from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.base import StoreBase, read_method, read_transaction, write_transaction
 from tocsin.store.sql.deferred_rows import load_attempt
-from tocsin.store.sql.ids import CHUNK, is_id, min_id_at_time
+from tocsin.store.sql.ids import id_chunks, is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.job_batches import create_job_batches
 from tocsin.store.sql.job_deadlines import clear_deadlines
 from tocsin.store.sql.job_list import list_jobs, list_scheduled_jobs
@@ -47,28 +46,32 @@ from tocsin.store.sql.new_jobs import (
     capacity_error,
     insert_related_rows,
     reject_taken_names,
-    update_capability,
+    update_required_capability,
 )
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.pool_entries import update_pool_membership
 from tocsin.store.sql.requests import (
     find_duplicate_request,
     find_request,
-    operations_with_requests,
     store_request,
 )
 from tocsin.store.sql.rewind import RewindTransaction, find_future_rows, reset_future_timestamps
 from tocsin.store.sql.rows import (
     execution_from_row,
     job_row,
-    load_json,
     name_taken_problem,
-    sanitize_text,
+    parse_stored_tags,
     storable_job_tags,
     timer_row,
 )
-from tocsin.store.sql.signals import add_signals, find_alerting_subjects, request_subject_review
+from tocsin.store.sql.signals import (
+    add_signals,
+    find_alerting_subjects,
+    request_full_sweep,
+    request_subject_review,
+)
 from tocsin.store.sql.statements import Statements
+from tocsin.store.sql.sweep import is_job_failing
 from tocsin.store.sql.tables import LIVE, NOT_DELETED, QUEUED, executions, job_tags, jobs, timers
 
 # Prebuilt: building these statements takes longer than running them.
@@ -105,6 +108,16 @@ _LAST_PLANNED = (
     .order_by(executions.c.id.desc())
     .limit(1)
 )
+
+
+def _last_planned_fire(
+    conn: Connection, job_id: str, *, until: Millis = MAX_INSTANT
+) -> Millis | None:
+    # Ids sort by fire time, so the newest row is the last planned.
+    if not is_id(job_id):
+        return None
+    found = conn.scalar(_LAST_PLANNED, {"job_id": job_id, "before": min_id_at_time(until + 1)})
+    return None if found is None else min(found, until)
 
 
 class SqlJobs(StoreBase, JobStore):
@@ -145,7 +158,7 @@ class SqlJobs(StoreBase, JobStore):
 
     @override
     async def create_job_batches(
-        self, sets: Sequence[NewJobs], *, limits: StorageLimits
+        self, sets: Sequence[JobBatch], *, limits: StorageLimits
     ) -> Sequence[CreateOutcome]:
         if len(sets) > 1:
             try:
@@ -162,27 +175,15 @@ class SqlJobs(StoreBase, JobStore):
                 return outcomes
         return [await self._create_single_batch(one, limits) for one in sets]
 
-    async def _create_single_batch(self, one: NewJobs, limits: StorageLimits) -> CreateOutcome:
+    async def _create_single_batch(self, one: JobBatch, limits: StorageLimits) -> CreateOutcome:
         try:
             return await self.create_jobs(
                 one.jobs, limits=limits, request=one.request, audit=one.audit
             )
-        except Exception as error:  # noqa: BLE001  # it is that of its caller
+        except Exception as error:  # noqa: BLE001  # returned to the batch's caller
             return error
 
-    @override
-    @read_transaction
-    def find_request(
-        self, conn: Connection, namespace: str, operation: str, key: str
-    ) -> IdempotentRequest | None:
-        return find_request(conn, namespace, operation, key)
-
-    @override
-    @read_transaction
-    def operations_with_requests(
-        self, conn: Connection, namespace: str, operations: Sequence[str]
-    ) -> set[str]:
-        return operations_with_requests(conn, namespace, operations)
+    find_request = read_method(find_request)
 
     @override
     @read_transaction
@@ -197,23 +198,16 @@ class SqlJobs(StoreBase, JobStore):
     @override
     @read_transaction
     def get_jobs(self, conn: Connection, ids: Sequence[str]) -> dict[str, Job]:
-        valid_ids = [one for one in dict.fromkeys(ids) if is_id(one)]
-        found: dict[str, Job] = {}
-        for start in range(0, len(valid_ids), CHUNK):
-            found.update(
-                self._cache.decode_rows(
-                    self._statements.jobs(conn, valid_ids[start : start + CHUNK])
-                )
-            )
-        return found
+        return self._cache.decode_rows(
+            row for part in id_chunks(ids) for row in self._statements.load_jobs(conn, part)
+        )
 
     @override
     @read_transaction
     def find_jobs(self, conn: Connection, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         found: dict[str, Job] = {}
-        for start in range(0, len(names), CHUNK):
-            some = {"namespace": namespace, "names": list(names[start : start + CHUNK])}
-            rows = conn.execute(_BY_NAMES, some)
+        for part in sorted_chunks(names):
+            rows = conn.execute(_BY_NAMES, {"namespace": namespace, "names": part})
             found.update((job.name, job) for job in self._cache.decode_rows(rows).values())
         return found
 
@@ -254,7 +248,7 @@ class SqlJobs(StoreBase, JobStore):
         if if_fire_at not in {"any", fire_at}:
             if not (rebase and isinstance(if_fire_at, int) and fire_at and fire_at > if_fire_at):
                 return None
-            change = rebase(fire_at, self._last_planned(conn, job.id, until=fire_at - 1))
+            change = rebase(fire_at, _last_planned_fire(conn, job.id, until=fire_at - 1))
             if change is None:
                 return None
             job, timer, closing = change.job, change.timer, change.closing
@@ -272,14 +266,15 @@ class SqlJobs(StoreBase, JobStore):
         if over is not None:
             raise over
         _change_tags(conn, self._statements, job, old.spec)
-        update_capability(conn, job)
+        update_required_capability(conn, job)
         conn.execute(_DELETE_TIMER, {"job_id": job.id})
         if timer is not None:
             self._statements.insert_timers(conn, [timer_row(timer)])
         ended: list[Execution] = []
-        if job.status is JobStatus.DELETED:
-            # A failure that is being recorded would open an incident that nothing closes.
-            self._statements.lock_live(conn, [job.id])
+        if cancel_waiting is not None or job.status is JobStatus.DELETED:
+            # Otherwise a concurrent hand-over could start a command after this change, and a
+            # failure that is being recorded could open an incident for a deleted job.
+            self._statements.lock_unfinished(conn, [job.id])
         update_pool_membership(conn, job, old.spec, now)
         if job.spec.overlap is Overlap.ALLOW:
             # Overlap is now allowed, so the job might never be idle for its queue.
@@ -290,7 +285,7 @@ class SqlJobs(StoreBase, JobStore):
             existed = self._statements.insert_executions(conn, closing)
             ended += [execution for execution in closing if execution.id not in existed]
         record_outcomes(conn, self._statements, ended)
-        self._signal_job_change(conn, job, now, audit)
+        self._signal_job_change(conn, job, status, now, audit)
         # Last: counter rows are contended, so their holder must not wait for other locks.
         self._statements.add_to_counters(conn, changes)
         write_audit(conn, self._statements, audit)
@@ -299,15 +294,16 @@ class SqlJobs(StoreBase, JobStore):
     change_job = write_transaction(_change_job)
 
     def _signal_job_change(
-        self, conn: Connection, job: Job, now: Millis, audit: Sequence[AuditEntry]
+        self, conn: Connection, job: Job, was: JobStatus, now: Millis, audit: Sequence[AuditEntry]
     ) -> None:
         """Update alerts after a job is edited, paused, cancelled or deleted.
 
-        A job paused by a rule stays in its incident, because it is still failing.
+        A job paused by a rule stays in its incident, even if edited, because it is still failing.
         """
         sign = _SET_ASIDE.get(job.status)
-        if sign is None:
-            request_subject_review(conn, job.id)
+        if sign is None or job.status is was:
+            if not request_subject_review(conn, job.id) and is_job_failing(conn, job.id):
+                request_full_sweep(conn, now)  # Another rule may apply to it now.
             return
         clear_deadlines(conn, [job.id])
         by_rule = any(entry.actor.type == SYSTEM.type for entry in audit)
@@ -316,10 +312,10 @@ class SqlJobs(StoreBase, JobStore):
 
     @override
     async def rewind(
-        self, *, now: Millis, decide: Rewinder, after: Cursor | None = None, limit: int = 500
+        self, *, now: Millis, decide: RewindPlanner, after: Cursor | None = None, limit: int = 500
     ) -> RewindResult:
         # The search can be slow, so it must not block writers.
-        late = await self._db.read(
+        future = await self._db.read(
             lambda conn: find_future_rows(conn, now=now, after=after, limit=limit)
         )
 
@@ -332,35 +328,20 @@ class SqlJobs(StoreBase, JobStore):
                     conn, job, if_version=if_version, timer=timer, limits=_NO_LIMITS, now=now
                 )
 
-            taking = RewindTransaction(
+            transaction = RewindTransaction(
                 conn, self._statements, self._cache, decide=decide, change=change
             )
-            return taking.run(late)
+            return transaction.run(future)
 
-        return RewindResult(jobs=await self._db.write(work), next=late.next)
+        return RewindResult(jobs=await self._db.write(work), next=future.next)
 
-    def _last_planned(
-        self, conn: Connection, job_id: str, *, until: Millis = MAX_INSTANT
-    ) -> Millis | None:
-        # Ids sort by fire time, so the newest row is the last planned.
-        if not is_id(job_id):
-            return None
-        before = min_id_at_time(until + 1)
-        found = conn.execute(_LAST_PLANNED, {"job_id": job_id, "before": before}).scalar()
-        return None if found is None else min(found, until)
+    last_planned_fire = read_method(_last_planned_fire)
 
-    last_planned = read_transaction(_last_planned)
-
-    @override
-    @read_transaction
-    def usage(self, conn: Connection) -> StorageUsage:
-        return counters.load_storage_usage(conn)
+    storage_usage = read_method(counters.load_storage_usage)
 
 
 def _change_tags(conn: Connection, statements: Statements, job: Job, old_spec: str) -> None:
-    try:
-        old = {sanitize_text(tag) for tag in load_json(old_spec)["tags"]}
-    except (ValueError, KeyError, TypeError):
+    if (old := parse_stored_tags(old_spec)) is None:
         # The old definition is corrupt, so read its tags from the table.
         old = set(conn.scalars(select(job_tags.c.tag).where(job_tags.c.job_id == job.id)))
     new = storable_job_tags(job.spec)
@@ -416,5 +397,4 @@ def _jobs_due_soon(new: Sequence[NewJob]) -> list[Job]:
 
 
 def _is_store_failure(error: Exception) -> bool:
-    """Return whether an error comes from the store rather than from the input."""
     return isinstance(error, StoreError) and type(error) is not StoreError

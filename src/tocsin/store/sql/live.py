@@ -21,7 +21,6 @@ from tocsin.domain.job import Job
 from tocsin.domain.planning import may_skip_fires
 from tocsin.store.sql.deferred_rows import load_attempt, write_attempt
 from tocsin.store.sql.job_deadlines import add_stalled_run_deadlines
-from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.rows import READ_JOB_COLUMNS, dump_json, execution_from_row, last_error_kind
 from tocsin.store.sql.statements import DueTimer, Statements
 from tocsin.store.sql.tables import EFFECTIVE_STATUS, LIVE, executions, jobs, timers
@@ -56,7 +55,7 @@ def load_planned_fire_times(
     *,
     now: Millis,
 ) -> dict[str, frozenset[Millis]]:
-    """Return the fire times that already have an execution, for each job that may skip fires."""
+    """For each job late enough to skip runs, return the fire times that have an execution."""
     late = {
         job_id: fire_at
         for _, (job_id, fire_at, due_at, _, _) in timers
@@ -74,43 +73,25 @@ def load_planned_fire_times(
 # --- ending -------------------------------------------------------------------------------------
 
 
-_WRITE_STATE = (
-    update(executions)
-    .where(executions.c.id == bindparam("key"))
-    .values(
-        {
-            column: bindparam(column.name)
-            for column in (
-                executions.c.state,
-                executions.c.reason,
-                executions.c.queued,
-                executions.c.available_at,
-                executions.c.owner,
-                executions.c.finished_at,
-            )
-        }
-    )
-)
+_UPDATE = update(executions).where(executions.c.id == bindparam("key"))
 
 
-def write_ended_executions(conn: Connection, ended: Sequence[Execution]) -> None:
+def write_execution_states(conn: Connection, changed: Sequence[Execution]) -> None:
     """Store the new state of already loaded executions, but not their attempts."""
-    if ended:
-        conn.execute(
-            _WRITE_STATE,
-            [
-                {
-                    "key": execution.id,
-                    "state": execution.state.value,
-                    "reason": None if execution.reason is None else execution.reason.value,
-                    "queued": execution.queued,
-                    "available_at": execution.available_at,
-                    "owner": execution.owner,
-                    "finished_at": execution.finished_at,
-                }
-                for execution in ended
-            ],
-        )
+    rows = [
+        {
+            "key": execution.id,
+            "state": execution.state.value,
+            "reason": None if execution.reason is None else execution.reason.value,
+            "queued": execution.queued,
+            "available_at": execution.available_at,
+            "owner": execution.owner,
+            "finished_at": execution.finished_at,
+        }
+        for execution in changed
+    ]
+    if rows:
+        conn.execute(_UPDATE, rows)
 
 
 def write_attempts(conn: Connection, execution: Execution) -> None:
@@ -145,23 +126,8 @@ def write_cancellations(
         write_attempt(conn, run.attempt)
         write_attempts(conn, run.execution)
         cancelled.append(run.execution)
-    write_ended_executions(conn, cancelled)
+    write_execution_states(conn, cancelled)
     return cancelled
-
-
-def cancel_live_executions(
-    conn: Connection,
-    statements: Statements,
-    live: Iterable[Execution],
-    *,
-    reason: Reason,
-    now: Millis,
-    force: bool = False,
-) -> list[Execution]:
-    """Cancel unfinished executions, record their outcomes, and return the updated executions."""
-    ended = write_cancellations(conn, live, reason, now, force=force)
-    record_outcomes(conn, statements, ended)
-    return ended
 
 
 def postpone_unprocessable_work(

@@ -3,7 +3,6 @@
 from functools import partial
 
 from sqlalchemy import Connection, delete, select, update
-from sqlalchemy.dialects import postgresql, sqlite
 from sqlalchemy.exc import IntegrityError
 
 from tocsin.domain.errors import InvalidInput
@@ -11,12 +10,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.store.sql.monitoring_rows import monitor_row
 from tocsin.store.sql.monitoring_tables import monitor_tags, monitors
 from tocsin.store.sql.rows import sanitize_text
-
-# SQLAlchemy offers ON CONFLICT only on dialect-specific inserts.
-_ADD_TAG = {
-    "sqlite": sqlite.insert(monitor_tags).on_conflict_do_nothing(),
-    "postgresql": postgresql.insert(monitor_tags).on_conflict_do_nothing(),
-}
+from tocsin.store.sql.upsert import insert_new_rows
 
 
 def write_monitor(conn: Connection, monitor: Monitor, *, new: bool) -> None:
@@ -33,9 +27,8 @@ def write_monitor(conn: Connection, monitor: Monitor, *, new: bool) -> None:
         raise _conflict_error(conn, monitor) from error
     if not new:
         conn.execute(delete(monitor_tags).where(monitor_tags.c.monitor_id == monitor.id))
-    if monitor.spec.tags:
-        tags = [{"tag": sanitize_text(tag), "monitor_id": monitor.id} for tag in monitor.spec.tags]
-        conn.execute(_ADD_TAG[conn.dialect.name], tags)
+    tags = [{"tag": sanitize_text(tag), "monitor_id": monitor.id} for tag in monitor.spec.tags]
+    insert_new_rows(conn, monitor_tags, tags)
 
 
 def _conflict_error(conn: Connection, monitor: Monitor) -> InvalidInput:
@@ -43,7 +36,7 @@ def _conflict_error(conn: Connection, monitor: Monitor) -> InvalidInput:
     named = (monitors.c.namespace == monitor.namespace, monitors.c.name == monitor.name)
     other = monitors.c.id != monitor.id
     if conn.execute(select(monitors.c.id).where(*named, other)).first() is not None:
-        return taken("name", f"{monitor.name!r} is taken by another monitor")
+        return taken("name", f"{monitor.name!r} is already used by another monitor")
     pinged = monitors.c.ping_id == monitor.ping_id
     if conn.execute(select(monitors.c.id).where(pinged, other)).first() is not None:
         return taken("ping_id", "belongs to another monitor")

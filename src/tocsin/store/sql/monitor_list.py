@@ -1,18 +1,20 @@
 """Paginated monitor queries and counts by health."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Any
 
 from sqlalchemy import ColumnElement, Connection, Select, case, exists, func, or_, select
 
-from tocsin.domain.errors import InvalidInput, StoreCorrupt
+from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health
 from tocsin.store.port import Cursor, Page
 from tocsin.store.port.monitors import HealthCount, MonitorQuery, MonitorSort, MonitorWithState
 from tocsin.store.sql.ids import is_id
+from tocsin.store.sql.monitoring_rows import try_decode_monitor
 from tocsin.store.sql.monitoring_tables import monitor_tags, monitors, watches
-from tocsin.store.sql.rows import fold_case, sanitize_text
+from tocsin.store.sql.rows import sanitize_text
+from tocsin.store.sql.search import contains_text
 
 ORDER = (Health.DOWN, Health.UNKNOWN, Health.LATE, Health.NEW, Health.PAUSED, Health.UP)
 """Health values, most urgent first."""
@@ -24,9 +26,7 @@ _SILENT = watches.c.health.in_([Health.NEW.value, Health.UNKNOWN.value]) & or_(
 )
 
 
-def list_monitors(
-    conn: Connection, query: MonitorQuery, read: Callable[[Any], MonitorWithState | StoreCorrupt]
-) -> Page[MonitorWithState]:
+def list_monitors(conn: Connection, query: MonitorQuery) -> Page[MonitorWithState]:
     """Return a page of monitors, omitting unreadable rows."""
     if query.sort is MonitorSort.NAME:
         page = _page_query(conn, query)
@@ -36,15 +36,12 @@ def list_monitors(
             page = page.where(monitors.c.name > _read_cursor_text(query.cursor, 0))
         rows = conn.execute(page.order_by(monitors.c.name).limit(query.limit + 1)).all()
         part = rows[: query.limit]
-        following = (part[-1].name,) if len(rows) > len(part) else None
-        return Page(items=_decode_rows(part, read), next=following)
-    return _list_monitors_by_health(conn, query, read)
+        next_cursor = (part[-1].name,) if len(rows) > len(part) else None
+        return Page(items=_decode_rows(part), next=next_cursor)
+    return _list_monitors_by_health(conn, query)
 
 
-def _list_monitors_by_health(
-    conn: Connection, query: MonitorQuery, read: Callable[[Any], MonitorWithState | StoreCorrupt]
-) -> Page[MonitorWithState]:
-    """Return a page of monitors ordered by health, then id."""
+def _list_monitors_by_health(conn: Connection, query: MonitorQuery) -> Page[MonitorWithState]:
     found: list[tuple[int, Any]] = []
     first, after = 0, None
     if query.cursor is not None:
@@ -64,17 +61,14 @@ def _list_monitors_by_health(
         if len(found) > query.limit:
             break
     part = found[: query.limit]
-    following: Cursor | None = None
+    next_cursor: Cursor | None = None
     if len(found) > len(part):
-        following = (part[-1][0], part[-1][1].id)
-    return Page(items=_decode_rows([row for _, row in part], read), next=following)
+        next_cursor = (part[-1][0], part[-1][1].id)
+    return Page(items=_decode_rows([row for _, row in part]), next=next_cursor)
 
 
-def _decode_rows(
-    rows: Iterable[Any], read: Callable[[Any], MonitorWithState | StoreCorrupt]
-) -> list[MonitorWithState]:
-    """Decode monitors, skipping unreadable rows."""
-    return [one for one in map(read, rows) if isinstance(one, MonitorWithState)]
+def _decode_rows(rows: Iterable[Any]) -> list[MonitorWithState]:
+    return [one for one in map(try_decode_monitor, rows) if isinstance(one, MonitorWithState)]
 
 
 def count_monitors(
@@ -111,9 +105,7 @@ def _page_query(conn: Connection, query: MonitorQuery) -> Select[Any]:
             _tag_condition(monitor_tags.c.tag.in_([sanitize_text(one) for one in query.any_tags]))
         )
     if query.text:
-        # Avoid LIKE, which has wildcards and a pattern length limit.
-        position = func.instr if conn.dialect.name == "sqlite" else func.strpos
-        page = page.where(position(monitors.c.search, fold_case(query.text)) > 0)
+        page = page.where(contains_text(conn, monitors.c.search, query.text))
     if query.registered is not None:
         column = monitors.c.scheduler_id
         page = page.where(column.is_not(None) if query.registered else column.is_(None))
@@ -137,8 +129,8 @@ def _health_condition(health: Health, now: Millis) -> ColumnElement[bool]:
             return watches.c.health == health.value
 
 
-def _read_cursor_text(cursor: Cursor, place: int) -> str:
-    value = cursor[place] if len(cursor) > place else None
+def _read_cursor_text(cursor: Cursor, index: int) -> str:
+    value = cursor[index] if len(cursor) > index else None
     if not isinstance(value, str) or value != sanitize_text(value):
         raise _invalid_cursor_error()
     return value

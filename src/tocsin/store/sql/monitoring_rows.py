@@ -26,6 +26,7 @@ from tocsin.domain.monitors.model import Monitor, MonitorOrigin, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Transition
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.alerts import Delivery
+from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.rows import dump_json, fold_case, load_json, sanitize_text
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -55,17 +56,17 @@ class Codec(Generic[T]):
         except (ValidationError, ValueError) as error:
             raise StoreCorrupt(f"a stored {self._name} cannot be read: {error}") from error
 
-    def read(self, text: str) -> T | None:
+    def try_load(self, text: str) -> T | None:
         """Decode JSON, or log the error and return ``None``."""
         try:
             return self.load(text)
         except StoreCorrupt as error:
-            log.error("row.unreadable", error=str(error))  # noqa: TRY400  # it says it all
+            log.error("row.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
             return None
 
-    def read_all(self, texts: Iterable[str]) -> list[T]:
+    def load_readable(self, texts: Iterable[str]) -> list[T]:
         """Decode JSON texts, logging and skipping unreadable ones."""
-        return [one for one in map(self.read, texts) if one is not None]
+        return [one for one in map(self.try_load, texts) if one is not None]
 
 
 class StructCodec(Codec[T]):
@@ -172,6 +173,22 @@ def monitor_from_row(row: Any) -> Monitor:
         )
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise StoreCorrupt(f"the stored monitor {row.name!r} cannot be read: {error}") from error
+
+
+def decode_monitor(row: Any) -> MonitorWithState:
+    """Decode a ``monitors`` row that is joined with its state."""
+    return MonitorWithState(
+        monitor=monitor_from_row(row), state=MONITOR_STATE.load(row.data), reports=row.reports
+    )
+
+
+def try_decode_monitor(row: Any) -> MonitorWithState | StoreCorrupt:
+    """Like ``decode_monitor``, but log and return an error so that other rows can proceed."""
+    try:
+        return decode_monitor(row)
+    except StoreCorrupt as error:
+        log.error("monitor.unreadable", monitor=row.name, error=str(error))  # noqa: TRY400
+        return error
 
 
 def parse_monitor_retention(text: str) -> Millis | None:

@@ -12,10 +12,9 @@ from sqlalchemy import (
     LargeBinary,
     Table,
     Text,
-    text,
 )
 
-from tocsin.store.sql.columns import Id, Name, metadata
+from tocsin.store.sql.columns import Id, Name, metadata, partial_index
 
 # --- monitors -----------------------------------------------------------------------------------
 
@@ -40,13 +39,12 @@ Index("monitors_name", monitors.c.namespace, monitors.c.name, unique=True)
 Index("monitors_ping", monitors.c.ping_id, unique=True)
 Index("monitors_slug", monitors.c.namespace, monitors.c.slug)
 REGISTERED = "scheduler_id IS NOT NULL"
-Index(
+partial_index(
     "monitors_scheduler",
     monitors.c.namespace,
     monitors.c.scheduler_id,
     unique=True,
-    sqlite_where=text(REGISTERED),
-    postgresql_where=text(REGISTERED),
+    where=REGISTERED,
 )
 
 monitor_tags = Table(
@@ -74,22 +72,8 @@ watches = Table(
     Column("data", Text, nullable=False),
     sqlite_with_rowid=False,
 )
-watch_columns = (watches.c.health, watches.c.due_at, watches.c.look_at, watches.c.data)
-"""The columns derived from a monitor's state."""
-Index(
-    "watches_look",
-    watches.c.look_at,
-    watches.c.monitor_id,
-    sqlite_where=text(CHECK_SCHEDULED),
-    postgresql_where=text(CHECK_SCHEDULED),
-)
-Index(
-    "watches_not_up",
-    watches.c.health,
-    watches.c.monitor_id,
-    sqlite_where=text(NOT_UP),
-    postgresql_where=text(NOT_UP),
-)
+partial_index("watches_look", watches.c.look_at, watches.c.monitor_id, where=CHECK_SCHEDULED)
+partial_index("watches_not_up", watches.c.health, watches.c.monitor_id, where=NOT_UP)
 
 reports = Table(
     "reports",
@@ -162,32 +146,10 @@ incidents = Table(
 )
 Index("incidents_number", incidents.c.number, unique=True)
 Index("incidents_listed", incidents.c.namespace, incidents.c.id)
-Index(
-    "incidents_open",
-    incidents.c.namespace,
-    incidents.c.id,
-    sqlite_where=text(OPEN),
-    postgresql_where=text(OPEN),
-)
-Index(
-    "incidents_cause",
-    incidents.c.cause,
-    incidents.c.id,
-    sqlite_where=text(OPEN),
-    postgresql_where=text(OPEN),
-)
-Index(
-    "incidents_closed",
-    incidents.c.closed_at,
-    sqlite_where=text(CLOSED),
-    postgresql_where=text(CLOSED),
-)
-Index(
-    "incidents_look",
-    incidents.c.look_at,
-    sqlite_where=text(CHECK_SCHEDULED),
-    postgresql_where=text(CHECK_SCHEDULED),
-)
+partial_index("incidents_open", incidents.c.namespace, incidents.c.id, where=OPEN)
+partial_index("incidents_cause", incidents.c.cause, incidents.c.id, where=OPEN)
+partial_index("incidents_closed", incidents.c.closed_at, where=CLOSED)
+partial_index("incidents_look", incidents.c.look_at, where=CHECK_SCHEDULED)
 
 STILL_DOWN = "recovered_at IS NULL"
 """Matches the unrecovered subjects of open incidents."""
@@ -201,12 +163,7 @@ incident_subjects = Table(
     Column("data", Text, nullable=False),
     sqlite_with_rowid=False,
 )
-Index(
-    "incident_subjects_down",
-    incident_subjects.c.subject_id,
-    sqlite_where=text(STILL_DOWN),
-    postgresql_where=text(STILL_DOWN),
-)
+partial_index("incident_subjects_down", incident_subjects.c.subject_id, where=STILL_DOWN)
 Index("incident_subjects_subject", incident_subjects.c.subject_id, incident_subjects.c.incident_id)
 
 HAS_PENDING = "wanted > told"
@@ -233,29 +190,18 @@ notices = Table(
     Column("data", Text),
     sqlite_with_rowid=False,
 )
-Index(
-    "notices_due",
-    notices.c.due_at,
-    sqlite_where=text(HAS_PENDING),
-    postgresql_where=text(HAS_PENDING),
-)
-Index(
+partial_index("notices_due", notices.c.due_at, where=HAS_PENDING)
+partial_index(
     "notices_queue",
     notices.c.namespace,
     notices.c.channel,
     notices.c.priority,
     notices.c.due_at,
     notices.c.incident_id,
-    sqlite_where=text(HAS_PENDING),
-    postgresql_where=text(HAS_PENDING),
+    where=HAS_PENDING,
 )
 IN_DIGEST = "digest IS NOT NULL"
-Index(
-    "notices_digest",
-    notices.c.digest,
-    sqlite_where=text(IN_DIGEST),
-    postgresql_where=text(IN_DIGEST),
-)
+partial_index("notices_digest", notices.c.digest, where=IN_DIGEST)
 
 HAS_WORK = "due_at IS NOT NULL"
 
@@ -269,12 +215,7 @@ channel_states = Table(
     Column("data", Text, nullable=False),
     sqlite_with_rowid=False,
 )
-Index(
-    "channel_states_due",
-    channel_states.c.due_at,
-    sqlite_where=text(HAS_WORK),
-    postgresql_where=text(HAS_WORK),
-)
+partial_index("channel_states_due", channel_states.c.due_at, where=HAS_WORK)
 
 UNCHECKED = "check_at IS NOT NULL"
 
@@ -289,12 +230,7 @@ job_deadlines = Table(
     Column("check_at", BigInteger),
     sqlite_with_rowid=False,
 )
-Index(
-    "job_deadlines_check",
-    job_deadlines.c.check_at,
-    sqlite_where=text(UNCHECKED),
-    postgresql_where=text(UNCHECKED),
-)
+partial_index("job_deadlines_check", job_deadlines.c.check_at, where=UNCHECKED)
 
 deliveries = Table(
     "deliveries",

@@ -4,7 +4,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
-import structlog
 from sqlalchemy import Connection, Executable, bindparam, delete, func, select, text, update
 from typing_extensions import override
 
@@ -14,35 +13,38 @@ from tocsin.domain.audit import AuditEntry
 from tocsin.domain.errors import CapacityExceeded, StoreCorrupt
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Report, Transition
-from tocsin.store.port import Page
+from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Report
 from tocsin.store.port.monitors import (
     LAST_AVAILABLE_AT,
     DeadlineChecker,
-    HealthCount,
     MonitorEditor,
-    MonitorQuery,
     MonitorStore,
     MonitorWithState,
     ReportHandler,
 )
 from tocsin.store.sql.audit import write_audit
-from tocsin.store.sql.base import StoreBase, engine_transaction, read_transaction, write_transaction
-from tocsin.store.sql.facts import swap_fact
+from tocsin.store.sql.base import (
+    StoreBase,
+    engine_transaction,
+    read_method,
+    read_transaction,
+    write_transaction,
+)
 from tocsin.store.sql.ids import CHUNK, is_id
+from tocsin.store.sql.metadata_keys import swap_metadata
 from tocsin.store.sql.monitor_definitions import write_monitor
 from tocsin.store.sql.monitor_list import count_monitors, list_monitors
 from tocsin.store.sql.monitoring_rows import (
     MONITOR_STATE,
-    monitor_from_row,
+    decode_monitor,
     parse_monitor_retention,
+    try_decode_monitor,
 )
 from tocsin.store.sql.monitoring_tables import (
     CHECK_SCHEDULED,
     monitor_tags,
     monitors,
     outages,
-    watch_columns,
     watches,
 )
 from tocsin.store.sql.reliability.uptime import archive_monitor
@@ -55,13 +57,16 @@ from tocsin.store.sql.reports import (
     has_report,
     list_reports,
     list_transitions,
-    report_body,
+    load_report_body,
     trim_history,
 )
 from tocsin.store.sql.rows import sanitize_text
-from tocsin.store.sql.signals import add_signals, find_alerting_subjects, request_subject_review
-
-log = structlog.stdlib.get_logger("tocsin.store")
+from tocsin.store.sql.signals import (
+    add_signals,
+    find_alerting_subjects,
+    request_full_sweep,
+    request_subject_review,
+)
 
 # Prebuilt: building these statements takes longer than running them.
 _FIND = select(monitors, watches.c.reports, watches.c.data).join_from(
@@ -71,23 +76,11 @@ _LOCKED = _FIND.with_for_update(of=watches)
 _DUE = (
     _FIND.where(text(CHECK_SCHEDULED), watches.c.look_at <= bindparam("now"))
     .order_by(watches.c.look_at, watches.c.monitor_id)
-    .limit(bindparam("most"))
+    .limit(bindparam("limit"))
     .with_for_update(of=watches, skip_locked=True)
 )
 _NEXT = select(watches.c.look_at).where(text(CHECK_SCHEDULED)).order_by(watches.c.look_at).limit(1)
-_SAVE = (
-    update(watches)
-    .where(watches.c.monitor_id == bindparam("key"))
-    .values({column: bindparam(column.name) for column in watch_columns})
-)
-_COUNT = (
-    update(watches)
-    .where(watches.c.monitor_id == bindparam("key"))
-    .values(reports=bindparam("count"))
-)
-_POSTPONE = (
-    update(watches).where(watches.c.monitor_id == bindparam("key")).values(look_at=bindparam("at"))
-)
+_UPDATE_STATE = update(watches).where(watches.c.monitor_id == bindparam("key"))
 _OUTAGES = select(outages).order_by(outages.c.started_at.desc()).limit(100)
 
 
@@ -99,22 +92,22 @@ class SqlMonitors(StoreBase, MonitorStore):
     def add_monitor(
         self,
         conn: Connection,
-        watched: MonitorWithState,
+        current: MonitorWithState,
         *,
-        most: int,
+        limit: int,
         audit: Sequence[AuditEntry] = (),
     ) -> None:
         count = conn.scalar(select(func.count()).select_from(monitors)) or 0
-        if count >= most:
+        if count >= limit:
             raise CapacityExceeded(
                 f"there are {count:,} monitors, and no more are allowed; delete some, or raise "
                 "TOCSIN_MAX_MONITORS",
                 limit="monitors",
             )
-        write_monitor(conn, watched.monitor, new=True)
+        write_monitor(conn, current.monitor, new=True)
         conn.execute(
             watches.insert(),
-            {"monitor_id": watched.monitor.id, "reports": 0, **_state_row(watched.watch)},
+            {"monitor_id": current.monitor.id, "reports": 0, **_state_row(current.state)},
         )
         write_audit(conn, self._statements, audit)
 
@@ -146,9 +139,9 @@ class SqlMonitors(StoreBase, MonitorStore):
     def find_by_ping_ids(
         self, conn: Connection, ping_ids: Sequence[str]
     ) -> Sequence[MonitorWithState | StoreCorrupt | None]:
-        wanted = monitors.c.ping_id.in_([one for one in ping_ids if is_id(one)])
+        matches = monitors.c.ping_id.in_([one for one in ping_ids if is_id(one)])
         found = {
-            row.ping_id: _try_decode_monitor(row) for row in conn.execute(_FIND.where(wanted)).all()
+            row.ping_id: try_decode_monitor(row) for row in conn.execute(_FIND.where(matches)).all()
         }
         return [found.get(one) for one in ping_ids]
 
@@ -161,19 +154,10 @@ class SqlMonitors(StoreBase, MonitorStore):
             monitors.c.namespace == sanitize_text(namespace),
             monitors.c.slug == sanitize_text(slug),
         )
-        return [_decode_monitor(row) for row in conn.execute(_FIND.where(*same).limit(2))]
+        return [decode_monitor(row) for row in conn.execute(_FIND.where(*same).limit(2))]
 
-    @override
-    @read_transaction
-    def list_monitors(self, conn: Connection, query: MonitorQuery) -> Page[MonitorWithState]:
-        return list_monitors(conn, query, _try_decode_monitor)
-
-    @override
-    @read_transaction
-    def count_monitors(
-        self, conn: Connection, namespace: str | None, now: Millis, tag: str | None = None
-    ) -> HealthCount:
-        return count_monitors(conn, namespace, now, tag)
+    list_monitors = read_method(list_monitors)
+    count_monitors = read_method(count_monitors)
 
     @override
     @write_transaction
@@ -185,16 +169,18 @@ class SqlMonitors(StoreBase, MonitorStore):
         row = conn.execute(_LOCKED.where(monitors.c.id == monitor_id)).first()
         if row is None:
             return None
-        before = _decode_monitor(row)
+        before = decode_monitor(row)
         changed = change(before)
         if changed is None:
             return before
         if changed.monitor != before.monitor:
             write_monitor(conn, changed.monitor, new=False)
-            request_subject_review(conn, monitor_id)
-        _save_updates(conn, [(changed.monitor, before.watch, changed.step)])
+        if not request_subject_review(conn, monitor_id) and changed.step.state.alerting:
+            # Another rule may apply now, or the deadline after a manual close may have moved.
+            request_full_sweep(conn, changed.monitor.updated_at)
+        _save_updates(conn, [(changed.monitor, before.state, changed.step)])
         write_audit(conn, self._statements, changed.audit)
-        return replace(before, monitor=changed.monitor, watch=changed.step.watch)
+        return replace(before, monitor=changed.monitor, state=changed.step.state)
 
     @override
     @write_transaction
@@ -217,8 +203,10 @@ class SqlMonitors(StoreBase, MonitorStore):
         conn.execute(delete(monitor_tags).where(monitor_tags.c.monitor_id == monitor_id))
         delete_monitor_history(conn, monitor_id)
         if find_alerting_subjects(conn, [monitor_id]):
-            gone = Signal(kind=SubjectKind.MONITOR, id=monitor_id, sign=SignalKind.DELETED, at=now)
-            add_signals(conn, [gone])
+            deleted = Signal(
+                kind=SubjectKind.MONITOR, id=monitor_id, sign=SignalKind.DELETED, at=now
+            )
+            add_signals(conn, [deleted])
         write_audit(conn, self._statements, audit)
         return True
 
@@ -227,46 +215,46 @@ class SqlMonitors(StoreBase, MonitorStore):
     def ingest_reports(
         self, conn: Connection, reports: Sequence[tuple[str, Report]], ingest: ReportHandler
     ) -> Sequence[MonitorWithState | StoreCorrupt | None]:
-        wanted = sorted({monitor_id for monitor_id, _ in reports if is_id(monitor_id)})
-        known: dict[str, MonitorWithState | StoreCorrupt] = {}
+        ids = sorted({monitor_id for monitor_id, _ in reports if is_id(monitor_id)})
+        by_id: dict[str, MonitorWithState | StoreCorrupt] = {}
         counts: dict[str, int] = {}
-        for row in self._statements.lock_monitors(conn, wanted):
-            known[row.id], counts[row.id] = _try_decode_monitor(row), row.reports
+        for row in self._statements.lock_monitors(conn, ids):
+            by_id[row.id], counts[row.id] = try_decode_monitor(row), row.reports
         steps: list[tuple[Monitor, MonitorState, MonitorUpdate]] = []
         results: list[MonitorWithState | StoreCorrupt | None] = []
         stored: list[tuple[str, Report]] = []
         queued: set[tuple[str, str]] = set()
         for monitor_id, report in reports:
-            watched = known.get(monitor_id)
-            if report.queued and watched is not None:
+            current = by_id.get(monitor_id)
+            if report.queued and current is not None:
                 if (monitor_id, report.id) in queued or has_report(conn, monitor_id, report.id):
-                    results.append(watched)
+                    results.append(current)
                     continue
                 queued.add((monitor_id, report.id))
-            if isinstance(watched, MonitorWithState):
-                step = ingest(watched.monitor, watched.watch, report)
+            if isinstance(current, MonitorWithState):
+                step = ingest(current.monitor, current.state, report)
                 stored.append((monitor_id, step.report or report))
                 if step.transitions or step.signals:
-                    steps.append((watched.monitor, watched.watch, step))
-                watched = MonitorWithState(
-                    monitor=watched.monitor, watch=step.watch, reports=watched.reports + 1
+                    steps.append((current.monitor, current.state, step))
+                current = MonitorWithState(
+                    monitor=current.monitor, state=step.state, reports=current.reports + 1
                 )
-                known[monitor_id] = watched
-            elif watched is not None:
+                by_id[monitor_id] = current
+            elif current is not None:
                 stored.append((monitor_id, report))
-            results.append(watched)
+            results.append(current)
         rows = []
         for key, total in add_reports(conn, self._statements, stored, counts).items():
-            watched = known[key]
-            if isinstance(watched, MonitorWithState):
-                trim_history(conn, key, counts[key], total, watched.monitor.spec.max_reports)
-                of = watched.watch
+            current = by_id[key]
+            if isinstance(current, MonitorWithState):
+                trim_history(conn, key, counts[key], total, current.monitor.spec.max_reports)
+                of = current.state
                 rows.append(
                     (key, of.health._value_, of.due_at, of.check_at, total, MONITOR_STATE.dump(of))
                 )
             else:
                 trim_history(conn, key, counts[key], total, None)
-                conn.execute(_COUNT, {"key": key, "count": total})
+                conn.execute(_UPDATE_STATE, {"key": key, "reports": total})
         if rows:
             self._statements.update_monitor_states(conn, rows)
         _record_transitions(conn, steps, reports[-1][1].at if reports else 0)
@@ -277,17 +265,17 @@ class SqlMonitors(StoreBase, MonitorStore):
     def check_monitors(
         self, conn: Connection, check: DeadlineChecker, *, now: Millis, limit: int = 500
     ) -> tuple[int, Millis | None]:
-        rows = conn.execute(_DUE, {"now": now, "most": limit}).all()
+        rows = conn.execute(_DUE, {"now": now, "limit": limit}).all()
         steps = []
         if rows:
-            known = _load_outages(conn)
+            downtime = _load_outages(conn)
             for row in rows:
-                watched = _try_decode_monitor(row)
-                if isinstance(watched, StoreCorrupt):
-                    conn.execute(_POSTPONE, {"key": row.id, "at": now + MINUTE})
+                current = try_decode_monitor(row)
+                if isinstance(current, StoreCorrupt):
+                    conn.execute(_UPDATE_STATE, {"key": row.id, "look_at": now + MINUTE})
                     continue
-                step = check(watched.monitor, watched.watch, now, known)
-                steps.append((watched.monitor, watched.watch, step))
+                step = check(current.monitor, current.state, now, downtime)
+                steps.append((current.monitor, current.state, step))
             _save_updates(conn, steps, now)
         if len(rows) == limit:
             return len(rows), now
@@ -318,19 +306,19 @@ class SqlMonitors(StoreBase, MonitorStore):
         delete_future_transitions(conn, [row.id for row in rows], now)
         steps = []
         for row in rows:
-            watched = _try_decode_monitor(row)
-            if isinstance(watched, StoreCorrupt):
+            current = try_decode_monitor(row)
+            if isinstance(current, StoreCorrupt):
                 continue
-            step = change(watched.monitor, watched.watch, now)
+            step = change(current.monitor, current.state, now)
             if step is not None:
-                steps.append((watched.monitor, watched.watch, step))
+                steps.append((current.monitor, current.state, step))
         _save_updates(conn, steps, now)
         return rows[-1].id if len(rows) == CHUNK else None
 
     @override
     @engine_transaction
     def record_availability(self, conn: Connection, now: Millis, *, gap: Millis) -> Outage | None:
-        last = swap_fact(conn, LAST_AVAILABLE_AT, str(now))
+        last = swap_metadata(conn, LAST_AVAILABLE_AT, str(now))
         if last is None or not last.isdecimal() or now - int(last) <= gap:
             return None
         found = Outage(start=int(last), end=now)
@@ -343,24 +331,9 @@ class SqlMonitors(StoreBase, MonitorStore):
     def outages(self, conn: Connection, since: Millis) -> Sequence[Outage]:
         return _load_outages(conn, _OUTAGES.where(outages.c.ended_at >= since).limit(10_000))[::-1]
 
-    @override
-    @read_transaction
-    def list_reports(
-        self, conn: Connection, monitor_id: str, *, limit: int = 100, before: str | None = None
-    ) -> Sequence[Report]:
-        return list_reports(conn, monitor_id, limit, before)
-
-    @override
-    @read_transaction
-    def report_body(self, conn: Connection, monitor_id: str, report_id: str) -> bytes | None:
-        return report_body(conn, monitor_id, report_id)
-
-    @override
-    @read_transaction
-    def list_transitions(
-        self, conn: Connection, monitor_id: str, *, limit: int = 100, before: str | None = None
-    ) -> Sequence[tuple[str, Transition]]:
-        return list_transitions(conn, monitor_id, limit, before)
+    list_reports = read_method(list_reports)
+    load_report_body = read_method(load_report_body)
+    list_transitions = read_method(list_transitions)
 
     @override
     @write_transaction
@@ -371,34 +344,17 @@ class SqlMonitors(StoreBase, MonitorStore):
         if after is not None:
             page = page.where(monitors.c.id > after)
         rows = conn.execute(page).all()
-        alike: dict[Millis, list[str]] = {}
+        by_retention: dict[Millis, list[str]] = {}
         for row in rows:
-            alike.setdefault(parse_monitor_retention(row.spec) or keep, []).append(row.id)
-        for retention, ids in alike.items():
+            by_retention.setdefault(parse_monitor_retention(row.spec) or keep, []).append(row.id)
+        for retention, ids in by_retention.items():
             delete_history_before(conn, ids, now - retention)
         return rows[-1].id if len(rows) == limit else None
 
 
 def _find_first_monitor(conn: Connection, *conditions: Any) -> MonitorWithState | None:
     row = conn.execute(_FIND.where(*conditions).limit(1)).first()
-    return None if row is None else _decode_monitor(row)
-
-
-def _decode_monitor(row: Any) -> MonitorWithState:
-    return MonitorWithState(
-        monitor=monitor_from_row(row), watch=MONITOR_STATE.load(row.data), reports=row.reports
-    )
-
-
-def _try_decode_monitor(row: Any) -> MonitorWithState | StoreCorrupt:
-    """Decode a monitor, or log and return the error so that other rows can proceed."""
-    try:
-        return _decode_monitor(row)
-    except StoreCorrupt as error:
-        log.error(  # noqa: TRY400  # it names the monitor
-            "monitor.unreadable", monitor=row.name, error=str(error)
-        )
-        return error
+    return None if row is None else decode_monitor(row)
 
 
 def _save_updates(
@@ -406,12 +362,12 @@ def _save_updates(
 ) -> None:
     """Store each monitor's new state and health transitions, and queue the resulting alerts."""
     rows = [
-        {"key": monitor.id, **_state_row(step.watch)}
+        {"key": monitor.id, **_state_row(step.state)}
         for monitor, before, step in steps
-        if step.watch is not before
+        if step.state is not before
     ]
     if rows:
-        conn.execute(_SAVE, rows)
+        conn.execute(_UPDATE_STATE, rows)
     _record_transitions(conn, steps, now)
 
 
@@ -423,15 +379,14 @@ def _record_transitions(
     add_signals(conn, [one for _, _, step in steps for one in step.signals], now=now)
 
 
-def _state_row(watch: MonitorState) -> dict[str, Any]:
+def _state_row(state: MonitorState) -> dict[str, Any]:
     return {
-        "health": watch.health.value,
-        "due_at": watch.due_at,
-        "look_at": watch.check_at,
-        "data": MONITOR_STATE.dump(watch),
+        "health": state.health.value,
+        "due_at": state.due_at,
+        "look_at": state.check_at,
+        "data": MONITOR_STATE.dump(state),
     }
 
 
 def _load_outages(conn: Connection, which: Executable = _OUTAGES) -> list[Outage]:
-    """Load recent outages, newest first."""
     return [Outage(start=row.started_at, end=row.ended_at) for row in conn.execute(which)]

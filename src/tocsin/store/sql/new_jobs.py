@@ -35,7 +35,7 @@ def insert_related_rows(
     tags = [(tag, one.job.id) for one in new for tag in storable_job_tags(one.job.spec)]
     if tags:
         statements.insert_tags(conn, tags)
-    add_capabilities(conn, [one.job for one in new])
+    add_required_capabilities(conn, [one.job for one in new])
     first = [timer_row(one.timer) for one in new if one.timer is not None]
     if first:
         statements.insert_timers(conn, first)
@@ -45,22 +45,22 @@ def insert_related_rows(
     statements.add_to_counters(conn, counters.compute_deltas((), added))
 
 
-def add_capabilities(conn: Connection, new: Sequence[Job]) -> None:
+def add_required_capabilities(conn: Connection, new: Sequence[Job]) -> None:
     """Store the node capability that each job's target requires, if any."""
     rows = [
         {"job_id": job.id, "capability": capability}
         for job in new
-        if (capability := job.spec.target.capability) is not None
+        if (capability := job.spec.target.required_capability) is not None
     ]
     upsert_rows(conn, job_capabilities, rows)
 
 
-def update_capability(conn: Connection, job: Job) -> None:
+def update_required_capability(conn: Connection, job: Job) -> None:
     """Update the node capability that a changed job requires, unless its target kind is unknown."""
-    if job.status is JobStatus.DELETED or job.spec.target.capability is None:
+    if job.status is JobStatus.DELETED or job.spec.target.required_capability is None:
         conn.execute(_DELETE_CAPABILITY, {"job_id": job.id})
     elif not isinstance(job.spec.target, UnknownTarget):
-        add_capabilities(conn, [job])
+        add_required_capabilities(conn, [job])
 
 
 def reject_taken_names(conn: Connection, new: Sequence[NewJob]) -> None:

@@ -28,13 +28,7 @@ from tocsin.store.sql.rows import (
 from tocsin.store.sql.statements import ExecutionUpdate, WriteOutcome
 from tocsin.store.sql.tables import nodes
 
-_RENEW = (
-    update(nodes)
-    .where(nodes.c.incarnation == bindparam("who"))
-    .values(
-        heartbeat_at=bindparam("now"), lease_until=bindparam("until"), load=bindparam("load_text")
-    )
-)
+_RENEW = update(nodes).where(nodes.c.incarnation == bindparam("key"))
 
 
 class SqlNodes(StoreBase, NodeStore):
@@ -51,7 +45,7 @@ class SqlNodes(StoreBase, NodeStore):
             conn.execute(delete(nodes).where(nodes.c.incarnation == node.incarnation))
             conn.execute(insert(nodes).values(node_row(row)))
 
-        await self._db.renew(work)
+        await self._db.write(work, "lease")
 
     @override
     async def renew(
@@ -59,11 +53,11 @@ class SqlNodes(StoreBase, NodeStore):
     ) -> Millis | None:
         def work(conn: Connection) -> Millis | None:
             at = self._statements.time(conn) or now
-            values = {"now": at, "until": at + ttl, "load_text": encode_node_load(load)}
-            renewed = conn.execute(_RENEW, {"who": incarnation, **values})
+            values = {"heartbeat_at": at, "lease_until": at + ttl, "load": encode_node_load(load)}
+            renewed = conn.execute(_RENEW, {"key": incarnation, **values})
             return at + ttl if renewed.rowcount else None
 
-        return await self._db.renew(work)
+        return await self._db.write(work, "lease")
 
     @override
     @engine_transaction
@@ -78,7 +72,7 @@ class SqlNodes(StoreBase, NodeStore):
 
     @override
     @engine_transaction
-    def revoke_lapsed(self, conn: Connection, *, now: Millis, by: str) -> Sequence[Node]:
+    def revoke_expired_leases(self, conn: Connection, *, now: Millis, by: str) -> Sequence[Node]:
         now = self._statements.time(conn) or now
         # Nodes locked by a renewal or another transaction are skipped until next time.
         rows = conn.execute(
@@ -120,7 +114,7 @@ class SqlNodes(StoreBase, NodeStore):
         rescued = [
             result.after
             for result, outcome in zip(results, outcomes, strict=True)
-            if outcome is WriteOutcome.YES
+            if outcome is WriteOutcome.STORED
         ]
         record_outcomes(conn, self._statements, [after for after in rescued if after.state.final])
         return rescued

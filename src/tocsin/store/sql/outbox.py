@@ -35,6 +35,7 @@ from tocsin.store.sql.incident_list import store_delivery
 from tocsin.store.sql.incidents import (
     load_incident_views,
     load_incidents,
+    omit_relapsed_subjects,
     query_incidents,
     save_incidents,
 )
@@ -56,7 +57,7 @@ from tocsin.store.sql.outbox_rows import (
 )
 from tocsin.store.sql.pending_work import NEXT_DUE
 from tocsin.store.sql.policies import load_policies
-from tocsin.store.sql.reliability.digests import begin_attempt, end_attempt, next_summary
+from tocsin.store.sql.reliability.digests import begin_attempt, end_attempt, next_digest_message
 from tocsin.store.sql.signals import AlertWork, lock_incidents
 from tocsin.store.sql.upsert import upsert_rows
 
@@ -64,7 +65,7 @@ _DUE_CHANNELS = (
     select(channel_states.c.namespace, channel_states.c.channel)
     .where(text(HAS_WORK), channel_states.c.due_at <= bindparam("now"))
     .order_by(channel_states.c.due_at)
-    .limit(bindparam("most"))
+    .limit(bindparam("limit"))
 )
 _IS_DUE = notices.c.due_at <= bindparam("now")
 _BACKLOG = (
@@ -96,7 +97,7 @@ class SqlOutbox(StoreBase, OutboxStore):
 
     @override
     @read_transaction
-    def next_due(self, conn: Connection) -> Millis | None:
+    def next_message_due(self, conn: Connection) -> Millis | None:
         earliest: Millis | None = conn.scalar(NEXT_DUE)
         return earliest
 
@@ -106,7 +107,7 @@ class SqlOutbox(StoreBase, OutboxStore):
         self, conn: Connection, lease: str, *, now: Millis, until: Millis, limit: int
     ) -> Sequence[Message]:
         lock_incidents(conn)
-        due = conn.execute(_DUE_CHANNELS, {"now": now, "most": limit}).all()
+        due = conn.execute(_DUE_CHANNELS, {"now": now, "limit": limit}).all()
         policies = load_policies(conn) if due else {}
         messages = []
         for namespace, name in due:
@@ -190,7 +191,7 @@ class _ChannelQueue:
         self._now = now
         self._params = {"of": namespace, "to": name, "now": now}
         self._state = load_channels(conn, namespace)[name]
-        self._summary = next_summary(conn, namespace, name)
+        self._summary = next_digest_message(conn, namespace, name)
 
     def claim(self, lease: str, until: Millis) -> Message | None:
         """Lease and return the channel's next message; if none is ready, schedule a recheck."""
@@ -250,13 +251,21 @@ class _ChannelQueue:
         query = _NEWEST if batch.digest else _OLDEST
         rows = {row.incident_id: row for row in conn.execute(query, params)}
         states = load_incidents(conn, rows)
-        digest = self._begin_digest(batch, lease) if len(states) > 1 else None
+        digest = self._assign_digest_id(batch, lease) if len(states) > 1 else None
         parts, entries = [], []
-        for view in load_incident_views(conn, states):
-            stored = entry_from_row(rows.pop(view.state.id), view.state)
-            entry = after = schedule_notification(view.state, stored, self._policy, self._now)
-            if entry.pending is not None and entry.priority is batch.priority:
-                after, receipt = begin_delivery(view.state, entry, entry.pending, digest)
+        views = omit_relapsed_subjects(conn, load_incident_views(conn, states))
+        for state, view in zip(states, views, strict=True):
+            stored = entry_from_row(rows.pop(state.id), state)
+            entry = after = schedule_notification(state, stored, self._policy, self._now)
+            if not (view.state.subjects or entry.needs_resolve):
+                # Newer incidents report all its subjects, and there is no message to update.
+                after = OutboxEntry(
+                    incident_id=state.id,
+                    channel=self._name,
+                    sequence=(entry.unconfirmed or entry).sequence,
+                )
+            elif entry.pending is not None and entry.priority is batch.priority:
+                after, receipt = begin_delivery(state, entry, entry.pending, digest)
                 after = replace(after, due_at=until)
                 parts.append(MessagePart(view=view, entry=entry, receipt=receipt))
             entries.append(entry_row(after, self._namespace))
@@ -266,7 +275,7 @@ class _ChannelQueue:
         )  # Unreadable incidents.
         return parts, digest
 
-    def _begin_digest(self, batch: MessageBatch, lease: str) -> str:
+    def _assign_digest_id(self, batch: MessageBatch, lease: str) -> str:
         digest = str(uuid5(UUID(lease), f"{self._namespace}/{self._name}"))
         if batch.priority is not MessagePriority.RECOVERY:
             digest = self._state.unconfirmed_digest or digest
@@ -320,7 +329,7 @@ def _lock_leased_channel(conn: Connection, message: Message) -> ChannelState | N
 def _update_channel_after_attempt(
     channel: ChannelState, message: Message, delivery: Delivery
 ) -> ChannelState:
-    """Return the channel's state with its open digests and send duration updated after a send."""
+    """Return a channel's sending state, updated with the result of an attempt to send a message."""
     if delivery.error is not None:
         retry_at = delivery.at + PERMANENT_ERROR_RETRY
         return channel if message.parts else replace(channel, digest_end_at=retry_at)

@@ -63,8 +63,8 @@ def lock_outbox_rows(conn: Connection, incident_ids: Collection[str]) -> dict[st
 
 
 def entry_from_row(row: Any, stored: IncidentState) -> OutboxEntry:
-    """Decode an outbox row; ``stored`` is the row's incident as of before this transaction."""
-    entry = None if row.data is None else _ENTRY.read(row.data)
+    """Decode an outbox row; ``stored`` is its incident's state before this transaction began."""
+    entry = None if row.data is None else _ENTRY.try_load(row.data)
     if entry is None or (entry.sequence, _latest_message_number(entry)) != (row.told, row.wanted):
         return _decode_legacy_entry(row, stored)
     return replace(entry, due_at=row.due_at, tries=row.tries, reference=row.reference)
@@ -93,7 +93,7 @@ def entry_row(entry: OutboxEntry, namespace: str) -> dict[str, object]:
 def load_channels(conn: Connection, namespace: str) -> dict[str, ChannelState]:
     """Load the stored sending states of a namespace's alert channels, by channel name."""
     rows = conn.execute(_CHANNELS, {"of": namespace})
-    return {row.channel: _CHANNEL.read(row.data) or ChannelState() for row in rows}
+    return {row.channel: _CHANNEL.try_load(row.data) or ChannelState() for row in rows}
 
 
 def save_channel(
@@ -108,14 +108,14 @@ def save_channel(
 def schedule_channel_check(
     conn: Connection, namespace: str, name: str, state: ChannelState | None, due_at: Millis
 ) -> None:
-    """Schedule a check for a channel's messages by ``due_at``, or when the channel is unblocked."""
+    """Schedule a check for a channel's due messages at ``due_at``, or later if it is blocked."""
     if state is None:
         save_channel(conn, namespace, name, ChannelState(), due_at)
     else:
         conn.execute(_WAKE, {"of": namespace, "to": name, "at": max(due_at, state.blocked_until)})
 
 
-def retry_channel(conn: Connection, namespace: str, name: str, now: Millis) -> None:
+def retry_failed_messages(conn: Connection, namespace: str, name: str, now: Millis) -> None:
     """Make a channel's failed messages due now, after an edit or a successful test."""
     params = {"of": namespace, "to": name, "at": now}
     has_digest = conn.execute(_RETRY_DIGESTS, params).rowcount > 0

@@ -7,9 +7,9 @@ from sqlalchemy import Connection, select
 
 from tocsin.domain.alerts.job_deadlines import needs_deadline
 from tocsin.domain.alerts.job_signals import (
-    delay_signal,
     failure_signal,
     is_miss,
+    late_or_slow_signal,
     miss_signal,
     recovery_signal,
 )
@@ -20,11 +20,11 @@ from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.counts import JobLookup
 from tocsin.store.sql.counters import namespaced_name
-from tocsin.store.sql.ids import CHUNK
+from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.job_deadlines import add_skipped_run_deadlines, clear_deadlines
 from tocsin.store.sql.reliability.journal import append_results
 from tocsin.store.sql.rows import decode_execution_counts, dump_json
-from tocsin.store.sql.signals import add_signals, record_successes
+from tocsin.store.sql.signals import add_signals, clear_deadlines_on_success
 from tocsin.store.sql.statements import JobHealth, Statements
 from tocsin.store.sql.tables import health
 
@@ -56,57 +56,64 @@ def record_outcomes(
 
     Skipped executions of the jobs in ``running`` raise no missed-run alert. ``limits`` holds the
     lateness and duration thresholds. Pass ``now`` if the executions may have ended a while ago.
-    ``cached`` saves the reliability rollup a query for each job that it returns.
+    ``cached`` looks up jobs in memory, which avoids a database query for them.
     """
-    tallies: dict[tuple[Millis, str], ExecutionCounters] = {}
+    by_minute: dict[tuple[Millis, str], ExecutionCounters] = {}
     last: dict[str, Execution] = {}
     failures: dict[str, int] = {}
-    began: dict[str, Millis] = {}
-    mended: dict[str, Execution] = {}
-    passing: list[Signal] = []
+    failing_since: dict[str, Millis] = {}
+    reset_by: dict[str, Execution] = {}
+    transient: list[Signal] = []
     missed: dict[str, Execution] = {}
     unsuccessful: list[Execution] = []
     for execution in executions:
         if execution.finished_at is None:
             continue
-        place = (floor_to_minute(execution.finished_at), execution.namespace)
-        tally = tallies.get(place)
-        if tally is None:
-            tally = tallies[place] = ExecutionCounters()
-        tally.add(execution)
+        key = (floor_to_minute(execution.finished_at), execution.namespace)
+        counts = by_minute.get(key)
+        if counts is None:
+            counts = by_minute[key] = ExecutionCounters()
+        counts.add(execution)
         state = execution.state
         job_id = execution.job_id
         if state is _SUCCEEDED:
             if failures and (count := failures.pop(job_id, 0)):
                 failed = last[job_id]
                 since = execution.due if failed.finished_at is None else failed.finished_at
-                passing.append(failure_signal(failed, count=count, since=since))
+                transient.append(failure_signal(failed, count=count, since=since))
             last[job_id] = execution
         elif state is _FAILED:
             before = last.get(job_id)
             if before is not None and before.state is _SUCCEEDED:
-                mended[job_id] = before
+                reset_by[job_id] = before
             last[job_id] = execution
             if job_id not in failures:
-                began[job_id] = execution.finished_at
+                failing_since[job_id] = execution.finished_at
             failures[job_id] = failures.get(job_id, 0) + 1
         elif state is _SKIPPED and job_id not in running and is_miss(execution):
             missed[job_id] = execution
         elif needs_deadline(execution):
             unsuccessful.append(execution)
     # Lock in a fixed order to avoid deadlocks.
-    for minute, namespace in sorted(tallies):
+    for minute, namespace in sorted(by_minute):
         counter = namespaced_name(node, namespace)
-        known = statements.read_counters(conn, minute, counter)
-        tally = tallies[minute, namespace]
-        if known is not None:
-            tally.merge(decode_execution_counts(known))
-        statements.write_counters(conn, minute, counter, dump_json(tally.to_json()))
+        stored = statements.read_minute_counts(conn, minute, counter)
+        counts = by_minute[minute, namespace]
+        if stored is not None:
+            counts.merge(decode_execution_counts(stored))
+        statements.write_minute_counts(conn, minute, counter, dump_json(counts.to_json()))
     append_results(conn, statements, executions, cached)
     if last:
-        delayed = {} if limits is NO_LIMITS else _delay_signals(last, failures, limits)
+        delayed = {} if limits is NO_LIMITS else _late_or_slow_signals(last, failures, limits)
         signals = _update_health(
-            conn, statements, last, failures, began, mended=mended, passing=passing, delayed=delayed
+            conn,
+            statements,
+            last,
+            failures,
+            failing_since,
+            reset_by=reset_by,
+            transient=transient,
+            delayed=delayed,
         )
         add_signals(conn, signals, now=now)
     if unsuccessful:
@@ -120,19 +127,19 @@ def _update_health(
     statements: Statements,
     last: dict[str, Execution],
     failures: dict[str, int],
-    began: Mapping[str, Millis],
+    failing_since: Mapping[str, Millis],
     *,
-    mended: dict[str, Execution],
-    passing: Sequence[Signal],
+    reset_by: dict[str, Execution],
+    transient: Sequence[Signal],
     delayed: Mapping[str, Signal],
 ) -> list[Signal]:
     """Update job health, and return alert events for failures, delays and recoveries."""
-    if mended:
+    if reset_by:
         # A success between two failures resets the count.
-        statements.set_health(conn, _health_rows(mended, {}, {}))
-        clear_deadlines(conn, mended)
-    statements.set_health(conn, _health_rows(last, failures, began))
-    signals = [*passing]
+        statements.set_health(conn, _health_rows(reset_by, {}, {}))
+        clear_deadlines(conn, reset_by)
+    statements.set_health(conn, _health_rows(last, failures, failing_since))
+    signals = [*transient]
     if failures:
         clear_deadlines(conn, failures, failed=True)
         signals += [
@@ -140,30 +147,32 @@ def _update_health(
             for job_id, (since, count) in _load_failure_streaks(conn, sorted(failures)).items()
         ]
     signals += delayed.values()
-    were_down = record_successes(conn, [job_id for job_id in last if job_id not in failures])
+    were_down = clear_deadlines_on_success(
+        conn, [job_id for job_id in last if job_id not in failures]
+    )
     signals += [recovery_signal(last[job_id]) for job_id in sorted(were_down - delayed.keys())]
     return signals
 
 
-def _delay_signals(
+def _late_or_slow_signals(
     last: Mapping[str, Execution], failures: Mapping[str, int], limits: RunLimits
 ) -> dict[str, Signal]:
     """Return alert events for jobs that succeeded but started late or ran too long."""
     found = {}
     for job_id, ended in last.items():
-        if job_id not in failures and (signal := delay_signal(ended, limits)) is not None:
+        if job_id not in failures and (signal := late_or_slow_signal(ended, limits)) is not None:
             found[job_id] = signal
     return found
 
 
 def _health_rows(
-    last: Mapping[str, Execution], failures: Mapping[str, int], began: Mapping[str, Millis]
+    last: Mapping[str, Execution], failures: Mapping[str, int], failing_since: Mapping[str, Millis]
 ) -> list[JobHealth]:
     found = []
     for job_id in sorted(last):
         ended = last[job_id]
         count = failures.get(job_id, 0)
-        since = began[job_id] if count else ended.finished_at or 0
+        since = failing_since[job_id] if count else ended.finished_at or 0
         found.append((job_id, ended.state._value_, since, count))
     return found
 
@@ -171,13 +180,10 @@ def _health_rows(
 def _load_failure_streaks(
     conn: Connection, job_ids: Sequence[str]
 ) -> dict[str, tuple[Millis, int]]:
-    """Return the start and length of each job's failure streak."""
-    found = {}
-    for start in range(0, len(job_ids), CHUNK):
-        rows = conn.execute(
-            select(health.c.job_id, health.c.since, health.c.failures).where(
-                health.c.job_id.in_(job_ids[start : start + CHUNK])
-            )
-        )
-        found.update({row.job_id: (row.since, row.failures) for row in rows})
-    return found
+    """Return when each job's consecutive failures began, and how many there are."""
+    query = select(health.c.job_id, health.c.since, health.c.failures)
+    return {
+        row.job_id: (row.since, row.failures)
+        for part in sorted_chunks(job_ids)
+        for row in conn.execute(query.where(health.c.job_id.in_(part)))
+    }

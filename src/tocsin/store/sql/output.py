@@ -19,9 +19,9 @@ _TRIM = delete(output_chunks).where(
 
 
 def append_output(conn: Connection, execution_id: str, attempt: int, new: NewOutput) -> None:
-    """Append text, and delete the output between the kept head and tail.
+    """Append text to an execution's output; of long output, only the start and end are kept.
 
-    The caller has locked the execution.
+    The caller must have locked the execution.
     """
     text, offset = new.text, new.skipped
     row = conn.execute(_LAST, {"of": execution_id}).first()
@@ -50,7 +50,7 @@ def append_output(conn: Connection, execution_id: str, attempt: int, new: NewOut
 
 
 def read_output(conn: Connection, execution_id: str, offset: int, limit: int) -> list[OutputChunk]:
-    """Return chunks of output in order, without the bytes before ``offset``."""
+    """Return up to ``limit`` chunks of an execution's output, starting at byte ``offset``."""
     query = _CHUNKS.where(_c.end_offset > offset).order_by(_c.start_offset).limit(limit)
     return [
         OutputChunk(

@@ -28,6 +28,7 @@ from tocsin.store.sql.monitoring_tables import (
     signals,
     watches,
 )
+from tocsin.store.sql.signals import FULL_SWEEP_AT
 from tocsin.store.sql.tables import CLAIMED, executions, facts, nodes, secrets
 
 
@@ -53,32 +54,45 @@ _ALL = NEXT_ALARM.add_columns(
     select(func.sum(documents.c.updated_at + documents.c.version)).scalar_subquery(),
     select(func.sum(secrets.c.updated_at + secrets.c.version)).scalar_subquery(),
     exists().where(documents.c.kind == DocumentKind.BOARD.value),
-    select(facts.c.value).where(facts.c.name == bindparam("fact")).scalar_subquery(),
+    select(facts.c.value).where(facts.c.name == bindparam("key")).scalar_subquery(),
     _select_minimum(deferred_attempts.c.check_at, OPEN_ATTEMPT).scalar_subquery().label("deferred"),
+    select(facts.c.value).where(facts.c.name == FULL_SWEEP_AT).scalar_subquery().label("sweep"),
 )
 
 
-def load_pending_work(conn: Connection, now: Millis, fact: str) -> PendingWork:
-    """Load when maintenance tasks are due, and the value of the metadata key ``fact``."""
-    found = conn.execute(_ALL, {"fact": fact}).one()
-    signal, alarm_at, look_at, notice_at, lapse_at, owner, mark, hidden, boards, value = found[:10]
+def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork:
+    """Return the next due time of each maintenance task, and the value of the metadata ``key``."""
+    found = conn.execute(_ALL, {"key": key}).one()
+    (
+        signal,
+        alerts_at,
+        monitors_at,
+        outbox_at,
+        lease_end_at,
+        owner,
+        doc_sum,
+        secret_sum,
+        boards,
+        value,
+    ) = found[:10]
     return PendingWork(
-        look_at=look_at,
-        alarm_at=alarm_at if signal is None else now,
-        notice_at=notice_at,
+        monitors_at=monitors_at,
+        alerts_at=alerts_at if signal is None else now,
+        outbox_at=outbox_at,
+        sweep_at=None if found.sweep is None else int(found.sweep),
         deferred_at=found.deferred,
-        lapse_at=lapse_at,
+        lease_end_at=lease_end_at,
         orphans=owner is not None
         and not set(conn.scalars(_LIVING)).issuperset(list_claim_owners(conn)),
-        documents=int(mark or 0),
-        secrets=int(hidden or 0),
+        documents=int(doc_sum or 0),
+        secrets=int(secret_sum or 0),
         boards=bool(boards),
-        fact=value,
+        metadata=value,
     )
 
 
 def list_claim_owners(conn: Connection) -> Iterator[str]:
-    """Yield the id of each node process that has claimed executions, by one index lookup each."""
+    """Yield the id of each node process that currently owns at least one execution."""
     owner = conn.scalar(_OWNER)
     while owner is not None:
         yield owner

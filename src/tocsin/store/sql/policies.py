@@ -71,7 +71,7 @@ def _parse_enabled_documents(
 
 
 def _parse_board(_name: str, data: Mapping[str, Any]) -> BoardRoute:
-    window = DailyWindow.read(data["window"], timezone=data["timezone"], days=data["days"])
+    window = DailyWindow.parse(data["window"], timezone=data["timezone"], days=data["days"])
     return BoardRoute(channel=data["channel"], tags=tuple(data["tags"]), window=window)
 
 

@@ -1,4 +1,4 @@
-"""The part of the sweep that reports long waits for a pool."""
+"""The periodic check that raises alerts for executions that wait too long for a pool."""
 
 from collections.abc import Sequence
 
@@ -29,9 +29,9 @@ _QUEUES = select(entry.namespace, entry.pool).where(NOT_ADMITTED).distinct()
 
 
 def find_long_waits(conn: Connection, now: Millis) -> Sequence[str]:
-    """Find the first execution of each job that has waited too long and has no incident.
+    """Find executions that have waited too long for a pool slot, at most one per job.
 
-    After an incident ends, the wait counts anew.
+    Skips jobs with an open incident. After an incident ends, the wait counts from that end.
     """
     queues = conn.execute(_QUEUES).all()
     if not queues or not has_caught_up_after_outage(conn, now):

@@ -1,7 +1,8 @@
 """Reading and maintaining the entries that assign executions to pools.
 
 A waiting execution is pending without ``available_at``. It is therefore outside the index range
-that claims read, so a pool's backlog costs other jobs nothing, and only the gate can start it.
+that claims read, so a pool's backlog costs other jobs nothing, and only ``PoolAdmission`` can start
+it.
 """
 
 from collections.abc import Sequence
@@ -24,7 +25,7 @@ from sqlalchemy import (
 from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
-from tocsin.domain.pools import Bucket, Pool, PoolLoad, WaitReason
+from tocsin.domain.pools import Pool, PoolLoad, TokenBucket, WaitReason
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.pools import PoolEntry
 from tocsin.store.sql.ids import sorted_chunks
@@ -43,13 +44,13 @@ PoolKey: TypeAlias = tuple[str, str]
 entry = pool_entries.c
 
 
-def _of_execution(column: Any) -> Any:
+def _execution_column(column: Any) -> Any:
     # A subquery, because a join could be planned as a scan of all executions.
     query = select(column).where(executions.c.id == entry.execution_id)
     return query.correlate(pool_entries).scalar_subquery()
 
 
-_state = func.coalesce(_of_execution(executions.c.state), "")
+_state = func.coalesce(_execution_column(executions.c.state), "")
 IS_CLAIMED = _state == State.CLAIMED.value
 IS_PENDING = _state == State.PENDING.value
 ADMITTED = entry.admitted == True  # noqa: E712  # SQLite uses the index only for a comparison
@@ -91,7 +92,7 @@ _HOLD_BACK = (
 )
 _DELETE = delete(pool_entries).where(entry.execution_id.in_(IDS))
 _LISTED = (
-    select(entry.execution_id, entry.job_id, _of_execution(executions.c.job_name), entry.since)
+    select(entry.execution_id, entry.job_id, _execution_column(executions.c.job_name), entry.since)
     .where(OF_POOL)
     .limit(bindparam("limit"))
 )
@@ -101,18 +102,18 @@ _ENDED = select(entry.execution_id).where(_state.not_in([State.PENDING.value, St
 
 
 class PoolState(NamedTuple):
-    """A pool that has entries."""
+    """The load and queue of a pool that has running or waiting executions."""
 
     load: PoolLoad
     has_ended_entries: bool
     first_due: Millis | None
-    """When the head of its queue was due; ``None`` if the queue is empty."""
+    """When the first waiting execution was due; ``None`` if the queue is empty."""
 
 
 def load_pools_in_use(
     conn: Connection, now: Millis, keys: Sequence[PoolKey] | None = None
 ) -> dict[PoolKey, PoolState]:
-    """Load the pools that have entries, or those among ``keys``; omits unreadable pools."""
+    """Load the pools with running or waiting executions, optionally only those in ``keys``."""
     found = {}
     for row in conn.execute(_IN_USE if keys is None else _SOME_IN_USE, {"keys": keys}):
         try:
@@ -120,7 +121,7 @@ def load_pools_in_use(
         except (ValueError, KeyError, TypeError, AttributeError) as error:
             log.error("document.unreadable", kind="pool", name=row.name, error=repr(error))  # noqa: TRY400
             continue
-        bucket = None if row.level is None else Bucket(level=row.level, at=row.at)
+        bucket = None if row.level is None else TokenBucket(level=row.level, at=row.at)
         load = PoolLoad(pool=pool, running=row.running, bucket=bucket, now=now)
         found[row.namespace, row.name] = PoolState(load, row.admitted > row.running, row.first_due)
     return found
@@ -143,7 +144,9 @@ def list_entries(conn: Connection, key: PoolKey, limit: int, *, waiting: bool) -
     ]
 
 
-def add_waiters(conn: Connection, waiters: Sequence[tuple[Execution, str]], now: Millis) -> None:
+def add_to_pool_queues(
+    conn: Connection, waiters: Sequence[tuple[Execution, str]], now: Millis
+) -> None:
     """Move locked, pending executions into the queues of the named pools."""
     for ids in sorted_chunks(execution.id for execution, _ in waiters):
         conn.execute(_HOLD_BACK, {"ids": ids})
@@ -151,18 +154,18 @@ def add_waiters(conn: Connection, waiters: Sequence[tuple[Execution, str]], now:
 
 
 def delete_entries(conn: Connection, execution_ids: Sequence[str]) -> None:
-    """Delete the entries of executions."""
+    """Remove executions from their pools."""
     for ids in sorted_chunks(execution_ids):
         conn.execute(_DELETE, {"ids": ids})
 
 
 def update_pool_membership(conn: Connection, job: Job, old_spec: str, now: Millis) -> None:
-    """Apply a change of a job's pool to its unfinished executions.
+    """Update a job's unfinished executions after the job was moved to another pool or to none.
 
     Waiting executions become due again. Running ones keep their slot, or take one in the new pool.
     """
     pool = job.spec.pool
-    if pool == _stored_pool(old_spec):
+    if pool == _parse_pool_name(old_spec):
         return
     live = lock_unfinished_executions(conn, job.id)
     waiting = [execution.id for execution in live if execution.waits_for_pool]
@@ -177,24 +180,26 @@ def update_pool_membership(conn: Connection, job: Job, old_spec: str, now: Milli
     )
     running = {one.id: one for one in live if one.state is State.CLAIMED}
     for ids in sorted_chunks(running):
-        for known in conn.scalars(select(entry.execution_id).where(entry.execution_id.in_(ids))):
-            del running[known]
+        for stored_id in conn.scalars(
+            select(entry.execution_id).where(entry.execution_id.in_(ids))
+        ):
+            del running[stored_id]
     rows = [_entry_row(one, pool, now) | {"admitted": True} for one in running.values()]
     upsert_rows(conn, pool_entries, rows)
 
 
 def find_ended_entries(conn: Connection, _now: Millis) -> Sequence[str]:
-    """Find the entries of finished executions, such as those cancelled in a paused pool."""
+    """Find finished executions that still have a pool entry, as after a cancellation."""
     return conn.scalars(_ENDED).all()
 
 
 def delete_ended_entries(conn: Connection, ids: Sequence[str], _now: Millis) -> None:
-    """Delete the given entries if their executions are still finished."""
+    """Delete the pool entries of the given executions, if these are finished."""
     ended = _ENDED.where(entry.execution_id.in_(ids)).with_for_update(skip_locked=True)
     delete_entries(conn, conn.scalars(ended).all())
 
 
-def _stored_pool(spec: str) -> str | None:
+def _parse_pool_name(spec: str) -> str | None:
     try:
         return load_json(spec).get("pool") if '"pool":' in spec else None
     except (ValueError, AttributeError):
@@ -208,7 +213,7 @@ def _entry_row(execution: Execution, pool: str, now: Millis) -> dict[str, object
         "namespace": execution.namespace,
         "pool": pool,
         "admitted": False,
-        # A first attempt that a node gave back regains its place.
+        # A first attempt that a node released regains its position.
         "due": (execution.available_at or now) if execution.attempts else execution.due,
         "since": now,
         "lane": execution.lane,

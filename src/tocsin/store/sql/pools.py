@@ -72,7 +72,7 @@ class SqlPools(StoreBase, PoolStore):
 
     @override
     @read_transaction
-    def pool_users(
+    def jobs_using_pool(
         self, conn: Connection, namespace: str, name: str, *, limit: int
     ) -> Sequence[str]:
         candidates = select(*READ_JOB).where(

@@ -8,7 +8,7 @@ from sqlalchemy import Connection
 
 
 class MonitorStateRow(Struct, frozen=True, gc=False):
-    """A row of ``monitors`` with its state from ``watches``."""
+    """A row of ``monitors``, joined with the monitor's state from the ``watches`` table."""
 
     id: str
     namespace: str

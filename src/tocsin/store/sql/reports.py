@@ -6,21 +6,15 @@ from hashlib import blake2b
 from typing import Any
 
 from sqlalchemy import Connection, Table, delete, select
-from sqlalchemy.dialects import postgresql, sqlite
 
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import REPORTS_KEPT
 from tocsin.domain.monitors.state import Report, Transition
-from tocsin.store.sql.ids import CHUNK, is_id, min_id_at_time
+from tocsin.store.sql.ids import is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.monitoring_rows import TRANSITION, report_from_row, report_row
 from tocsin.store.sql.monitoring_tables import report_bodies, reports, transitions
 from tocsin.store.sql.report_statements import ReportStatements
-
-# SQLAlchemy offers ON CONFLICT only on dialect-specific inserts.
-_ADD_TRANSITION = {
-    "sqlite": sqlite.insert(transitions).on_conflict_do_nothing(),
-    "postgresql": postgresql.insert(transitions).on_conflict_do_nothing(),
-}
+from tocsin.store.sql.upsert import insert_new_rows
 
 
 def add_reports(
@@ -29,7 +23,7 @@ def add_reports(
     new: Sequence[tuple[str, Report]],
     counts: Mapping[str, int],
 ) -> dict[str, int]:
-    """Store reports; return each monitor's new total, given its previous ``counts``."""
+    """Store monitor reports, and return ``counts`` increased by each monitor's new reports."""
     if not new:
         return {}
     statements.insert_reports(conn, [report_row(of, one) for of, one in new])
@@ -51,16 +45,16 @@ def has_report(conn: Connection, monitor_id: str, report_id: str) -> bool:
 
 
 def trim_history(
-    conn: Connection, monitor_id: str, before: int, total: int, most: int | None
+    conn: Connection, monitor_id: str, before: int, total: int, limit: int | None
 ) -> None:
-    """Trim a monitor's history to ``most`` reports, once per ``most / 10`` new reports."""
-    most = most or REPORTS_KEPT
-    each = most // 10 or 1
-    if total <= most or total // each == before // each:
+    """Keep only a monitor's newest ``limit`` reports; runs every ``limit / 10`` new reports."""
+    limit = limit or REPORTS_KEPT
+    interval = limit // 10 or 1
+    if total <= limit or total // interval == before // interval:
         return
-    for table, kept in ((reports, most), (transitions, max(most, REPORTS_KEPT))):
+    for table, keep in ((reports, limit), (transitions, max(limit, REPORTS_KEPT))):
         newest = select(table.c.id).where(table.c.monitor_id == monitor_id)
-        last = conn.scalar(newest.order_by(table.c.id.desc()).offset(kept).limit(1))
+        last = conn.scalar(newest.order_by(table.c.id.desc()).offset(keep).limit(1))
         if last is not None:
             for part in (table, report_bodies) if table is reports else (table,):
                 conn.execute(delete(part).where(part.c.monitor_id == monitor_id, part.c.id <= last))
@@ -68,38 +62,34 @@ def trim_history(
 
 def add_transitions(conn: Connection, new: Sequence[tuple[str, Transition]]) -> None:
     """Append health transitions to the monitors' history."""
-    if new:
-        rows = []
-        for number, (monitor_id, change) in enumerate(new):
-            data = TRANSITION.dump(change)
-            rows.append(
-                {"monitor_id": monitor_id, "id": _transition_id(change, number, data), "data": data}
-            )
-        conn.execute(_ADD_TRANSITION[conn.dialect.name], rows)
+    rows = []
+    for number, (monitor_id, change) in enumerate(new):
+        data = TRANSITION.dump(change)
+        row_id = _transition_id(change, number, data)
+        rows.append({"monitor_id": monitor_id, "id": row_id, "data": data})
+    insert_new_rows(conn, transitions, rows)
 
 
-def list_reports(conn: Connection, monitor_id: str, limit: int, before: str | None) -> list[Report]:
+def list_reports(
+    conn: Connection, monitor_id: str, *, limit: int = 100, before: str | None = None
+) -> list[Report]:
     """List the newest reports, without their bodies."""
     return [report_from_row(row) for row in _newest_rows(conn, reports, monitor_id, limit, before)]
 
 
 def list_transitions(
-    conn: Connection, monitor_id: str, limit: int, before: str | None
+    conn: Connection, monitor_id: str, *, limit: int = 100, before: str | None = None
 ) -> list[tuple[str, Transition]]:
     """List the newest health transitions with their ids."""
     rows = _newest_rows(conn, transitions, monitor_id, limit, before)
     return [(row.id, TRANSITION.load(row.data)) for row in rows]
 
 
-def report_body(conn: Connection, monitor_id: str, report_id: str) -> bytes | None:
+def load_report_body(conn: Connection, monitor_id: str, report_id: str) -> bytes | None:
     """Return a report's body, if any."""
     if not is_id(monitor_id) or not is_id(report_id):
         return None
-    body: bytes | None = conn.execute(
-        select(report_bodies.c.body).where(
-            report_bodies.c.monitor_id == monitor_id, report_bodies.c.id == report_id
-        )
-    ).scalar()
+    body = conn.scalar(select(report_bodies.c.body).filter_by(monitor_id=monitor_id, id=report_id))
     return None if body is None else bytes(body)
 
 
@@ -111,8 +101,7 @@ def delete_monitor_history(conn: Connection, monitor_id: str) -> None:
 
 def delete_history_before(conn: Connection, monitor_ids: Sequence[str], before: Millis) -> None:
     """Delete monitor history older than ``before``."""
-    for start in range(0, len(monitor_ids), CHUNK):
-        part = monitor_ids[start : start + CHUNK]
+    for part in sorted_chunks(monitor_ids):
         for table in _HISTORY:
             old = table.c.id < min_id_at_time(before)
             conn.execute(delete(table).where(table.c.monitor_id.in_(part), old))

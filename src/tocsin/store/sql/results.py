@@ -1,15 +1,13 @@
 """Helpers for recording execution results and detecting duplicates."""
 
 from collections.abc import Sequence
-from typing import NamedTuple
 
 from sqlalchemy import Connection, select
 
 from tocsin.domain.execution import Attempt, Execution, State, close_execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
 from tocsin.store.port import CancelCheck
-from tocsin.store.sql.ids import CHUNK, is_id
+from tocsin.store.sql.ids import id_chunks
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.rows import execution_from_row
 from tocsin.store.sql.statements import ExecutionUpdate, Statements
@@ -38,17 +36,23 @@ def cancel_forbidden_retries(
     results: Sequence[Execution],
     *,
     now: Millis,
-    void: CancelCheck,
+    cancel_check: CancelCheck,
 ) -> list[Execution]:
-    """Return the results, cancelling retries that their job's status forbids."""
-    again = [result for result in results if result.state is _PENDING]
-    if not again:
+    """Return the execution results, with a retry cancelled if its job may no longer run."""
+    retries = [result for result in results if result.state is _PENDING]
+    if not retries:
         return list(results)
-    present = _load_current_jobs(conn, statements, cache, again)
+    versions = {
+        row.id: row.version
+        for part in id_chunks(result.job_id for result in retries)
+        for row in conn.execute(select(jobs.c.id, jobs.c.version).where(jobs.c.id.in_(part)))
+    }
+    current = cache.load(conn, statements, list(versions.items()))
+    unreadable = versions.keys() - current.keys()
     after = []
     for result in results:
-        if result.state is State.PENDING and result.job_id not in present.unreadable:
-            reason = void(result, present.jobs.get(result.job_id))
+        if result.state is State.PENDING and result.job_id not in unreadable:
+            reason = cancel_check(result, current.get(result.job_id))
             if reason is not None:
                 after.append(close_execution(result, State.CANCELLED, reason, now))
                 continue
@@ -56,39 +60,14 @@ def cancel_forbidden_retries(
     return after
 
 
-class _CurrentJobs(NamedTuple):
-    """Current job definitions, and the ids of unreadable jobs."""
-
-    jobs: dict[str, Job]
-    unreadable: set[str]
-
-
-def _load_current_jobs(
-    conn: Connection, statements: Statements, cache: JobCache, results: Sequence[Execution]
-) -> _CurrentJobs:
-    ids = [one for one in dict.fromkeys(result.job_id for result in results) if is_id(one)]
-    versions: list[tuple[str, int]] = []
-    for start in range(0, len(ids), CHUNK):
-        found = conn.execute(
-            select(jobs.c.id, jobs.c.version).where(jobs.c.id.in_(ids[start : start + CHUNK]))
-        )
-        versions += [(row.id, row.version) for row in found]
-    loaded = cache.load(conn, statements, versions)
-    return _CurrentJobs(loaded, {job_id for job_id, _ in versions if job_id not in loaded})
-
-
-def lock_executions(conn: Connection, results: Sequence[Execution]) -> dict[str, Execution]:
-    """Lock and return the stored executions for these results, by id."""
-    ids = [one for one in dict.fromkeys(result.id for result in results) if is_id(one)]
-    found = {}
-    for start in range(0, len(ids), CHUNK):
-        for row in conn.execute(
-            select(executions)
-            .where(executions.c.id.in_(ids[start : start + CHUNK]))
-            .with_for_update()
-        ):
-            found[row.id] = execution_from_row(row)
-    return found
+def lock_executions(conn: Connection, ids: Sequence[str]) -> dict[str, Execution]:
+    """Lock and return executions by id."""
+    locked = select(executions).with_for_update()
+    return {
+        row.id: execution_from_row(row)
+        for part in id_chunks(ids)
+        for row in conn.execute(locked.where(executions.c.id.in_(part)))
+    }
 
 
 def is_already_recorded(row: Execution, result: Execution) -> bool:

@@ -46,7 +46,7 @@ def review_due_incidents(
         return more
     down: dict[str, list[Subject]] = defaultdict(list)
     for incident_id, data in conn.execute(_DOWN, {"ids": [state.id for state in states]}):
-        down[incident_id] += SUBJECT.read_all([data])
+        down[incident_id] += SUBJECT.load_readable([data])
     infos = load_subjects(conn, statements, cache, [one for part in down.values() for one in part])
     policies = load_policies(conn)
     reviewed, edited = [], []
@@ -55,7 +55,7 @@ def review_due_incidents(
         alerts = []
         for stored in down[state.id]:
             info = infos.get(stored.id)
-            subject = stored if info is None else info.refresh(stored)
+            subject = stored if info is None else info.refresh_subject(stored)
             if subject != stored:
                 edited.append(IncidentMembership(incident_id=state.id, subject=subject))
             alerts.append(policy.evaluate(subject, None if info is None else info.channels, now))
@@ -70,7 +70,7 @@ def _load_due_incidents(conn: Connection, now: Millis) -> tuple[list[IncidentSta
     states: list[IncidentState] = []
     subjects = 0
     for row in rows:
-        if (state := INCIDENT.read(row.data)) is None:
+        if (state := INCIDENT.try_load(row.data)) is None:
             same = incidents.c.id == row.id
             conn.execute(update(incidents).where(same).values(look_at=now + MINUTE))
             continue

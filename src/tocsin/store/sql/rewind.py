@@ -1,11 +1,10 @@
 """Correction of future-dated timers and executions after the clock was set back."""
 
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import structlog
 from sqlalchemy import (
-    ColumnElement,
     Connection,
     FromClause,
     delete,
@@ -15,20 +14,20 @@ from sqlalchemy import (
     update,
 )
 
-from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.planning import Timer
 from tocsin.domain.rewind import RewindPlan
-from tocsin.store.port import Cursor, Rewinder
+from tocsin.store.port import Cursor, RewindPlanner
 from tocsin.store.sql import counters
+from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.deferred_rows import rewind_attempts
 from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.pool_tables import pool_buckets, pool_entries
 from tocsin.store.sql.reliability.rewind import delete_future_rollups
-from tocsin.store.sql.rows import execution_from_row, timer_row
+from tocsin.store.sql.rows import timer_row
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import (
     UNSUCCESSFUL,
@@ -59,37 +58,33 @@ def find_future_rows(
     conn: Connection, *, now: Millis, after: Cursor | None, limit: int
 ) -> FutureRows:
     """Find the next batch of rows dated after ``now``."""
-    place, last = (0, "") if after is None else (int(after[0] or 0), str(after[1]))
-    places = _future_row_searches(now)
-    source, index, conditions = places[place]
+    step, last = (0, "") if after is None else (int(after[0] or 0), str(after[1]))
+    searches = _future_row_queries(now)
+    source, index, conditions = searches[step]
     page = select(source.c.id).where(*conditions).order_by(source.c.id).limit(limit)
     if last:
         page = page.where(source.c.id > last)
     if index is not None:
         page = page.with_hint(source, f"INDEXED BY {index}", "sqlite")
     ids = list(conn.scalars(page))
-    following: Cursor | None = (place, ids[-1]) if len(ids) == limit else (place + 1, "")
-    if following == (len(places), ""):
-        following = None
-    return FutureRows([], ids, following) if source is jobs else FutureRows(ids, [], following)
+    next_cursor: Cursor | None = (step, ids[-1]) if len(ids) == limit else (step + 1, "")
+    if next_cursor == (len(searches), ""):
+        next_cursor = None
+    return FutureRows([], ids, next_cursor) if source is jobs else FutureRows(ids, [], next_cursor)
 
 
-def _future_row_searches(
+def _future_row_queries(
     now: Millis,
-) -> tuple[tuple[FromClause, str | None, list[ColumnElement[bool]]], ...]:
-    """Return the table, index and conditions of each search for future-dated rows."""
+) -> tuple[tuple[FromClause, str | None, list[Any]], ...]:
+    """Return a (table, index, conditions) query for each kind of row dated after ``now``."""
     row = executions.c
-
-    def words(condition: str) -> ColumnElement[bool]:
-        return text(condition)  # type: ignore[return-value]
-
     return (
         (executions, None, [row.id >= min_id_at_time(now + 1)]),
         (
             executions,
             "executions_notable",
             [
-                words(UNSUCCESSFUL),
+                text(UNSUCCESSFUL),
                 row.state == State.SKIPPED.value,
                 row.id >= min_id_at_time(now - RANGES_SINCE),
                 row.id < min_id_at_time(now + 1),
@@ -99,7 +94,7 @@ def _future_row_searches(
         (
             executions,
             "executions_waiting",
-            [words(WAITING), row.available_at > now, row.id < min_id_at_time(now + 1)],
+            [text(WAITING), row.available_at > now, row.id < min_id_at_time(now + 1)],
         ),
         (
             jobs,
@@ -110,14 +105,14 @@ def _future_row_searches(
 
 
 def reset_future_timestamps(conn: Connection, statements: Statements, now: Millis) -> None:
-    """Reset future times of leases, requests, pools and attempts; delete future statistics."""
-    known = statements.time(conn) or now
+    """After the clock was set back, reset future timestamps to ``now`` and delete future counts."""
+    lease_now = statements.time(conn) or now
     conn.execute(
         update(nodes)
-        .where(nodes.c.heartbeat_at > known)
+        .where(nodes.c.heartbeat_at > lease_now)
         .values(
-            heartbeat_at=known,
-            lease_until=literal(known) + nodes.c.lease_until - nodes.c.heartbeat_at,
+            heartbeat_at=lease_now,
+            lease_until=literal(lease_now) + nodes.c.lease_until - nodes.c.heartbeat_at,
         )
     )
     conn.execute(update(requests).where(requests.c.created_at > now).values(created_at=now))
@@ -140,7 +135,7 @@ class RewindTransaction:
         statements: Statements,
         cache: JobCache,
         *,
-        decide: Rewinder,
+        decide: RewindPlanner,
         change: Callable[[Job, int, Timer | None], None],
     ) -> None:
         """Take the callback ``change(job, expected_version, timer)``, which saves a job."""
@@ -150,43 +145,37 @@ class RewindTransaction:
         self._decide = decide
         self._change = change
 
-    def run(self, late: FutureRows) -> list[str]:
+    def run(self, future: FutureRows) -> list[str]:
         """Replan the jobs of future-dated rows, and return the ids of jobs whose timer changed."""
         conn = self._conn
-        execution_ids, job_ids = late.executions, late.jobs
+        execution_ids, job_ids = future.executions, future.jobs
         if execution_ids:
             of = select(executions.c.job_id).where(executions.c.id.in_(execution_ids)).distinct()
             job_ids = sorted(conn.scalars(of))
         if not job_ids:
             return []
-        timer_rows = conn.execute(
-            select(timers)
-            .where(timers.c.job_id.in_(job_ids))
-            .order_by(timers.c.job_id)
-            .with_for_update()
-        )
+        locked = select(timers).where(timers.c.job_id.in_(job_ids)).with_for_update()
+        timer_rows = conn.execute(locked.order_by(timers.c.job_id))
         found_timers = {row.job_id: Timer(**row._asdict()) for row in timer_rows}
         conn.execute(
             select(jobs.c.id).where(jobs.c.id.in_(job_ids)).order_by(jobs.c.id).with_for_update()
         ).all()
-        of_jobs: dict[str, list[Execution]] = {job_id: [] for job_id in job_ids}
+        by_job: dict[str, list[Execution]] = {job_id: [] for job_id in job_ids}
         rows = conn.execute(
             select(executions)
             .where(executions.c.id.in_(execution_ids))
             .order_by(executions.c.id)
             .with_for_update()
         )
-        for row in rows:
-            try:
-                of_jobs[row.job_id].append(execution_from_row(row))
-            except StoreCorrupt as error:
-                log.error("execution.unreadable", error=str(error))  # noqa: TRY400  # it says it all
+        for execution in filter(None, map(try_decode_execution, rows)):
+            by_job[execution.job_id].append(execution)
+
         moved: list[str] = []
-        woken: list[Job] = []
-        for job in self._cache.decode_rows(self._statements.jobs(conn, job_ids)).values():
+        reactivated: list[Job] = []
+        for job in self._cache.decode_rows(self._statements.load_jobs(conn, job_ids)).values():
             timer = found_timers.get(job.id)
             try:
-                rewound = self._decide(job, timer, of_jobs[job.id])
+                rewound = self._decide(job, timer, by_job[job.id])
             except ValueError as error:  # for example, an unknown time zone
                 log.error("job.not_planned", job_id=job.id, job=job.name, error=str(error))  # noqa: TRY400
                 continue
@@ -194,8 +183,8 @@ class RewindTransaction:
             if rewound.timer is not None:
                 moved.append(job.id)
                 if timer is None:
-                    woken.append(job)
-        self._reactivate_jobs(woken)
+                    reactivated.append(job)
+        self._reactivate_jobs(reactivated)
         return moved
 
     def _apply_rewind_plan(self, job: Job, timer: Timer | None, rewound: RewindPlan) -> None:
@@ -219,18 +208,16 @@ class RewindTransaction:
         elif rewound.timer is not None:
             self._statements.insert_timers(conn, [timer_row(rewound.timer)])
 
-    def _reactivate_jobs(self, woken: Sequence[Job]) -> None:
-        """Reactivate completed jobs that have a timer again."""
-        if not woken:
+    def _reactivate_jobs(self, reactivated: Sequence[Job]) -> None:
+        if not reactivated:
             return
-        ids = [job.id for job in woken]
+        ids = [job.id for job in reactivated]
         completed = jobs.c.status == JobStatus.COMPLETED.value
         self._conn.execute(
             update(jobs).where(jobs.c.id.in_(ids), completed).values(status=JobStatus.ACTIVE.value)
         )
-        changes: dict[str, int] = {}
-        for job in woken:
-            for status, change in ((JobStatus.COMPLETED, -1), (JobStatus.ACTIVE, 1)):
-                name = counters.job_counter_name(status, job.namespace)
-                changes[name] = changes.get(name, 0) + change
+        changes = counters.compute_deltas(
+            [(JobStatus.COMPLETED, 0, job.namespace) for job in reactivated],
+            [(JobStatus.ACTIVE, 0, job.namespace) for job in reactivated],
+        )
         self._statements.add_to_counters(self._conn, changes)

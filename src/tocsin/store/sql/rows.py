@@ -7,6 +7,7 @@ Decoding does not validate, since this module wrote the rows. An unreadable job 
 import json
 from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
+from dataclasses import asdict
 from functools import lru_cache
 from typing import Any, TypeAlias
 
@@ -27,7 +28,7 @@ from tocsin.domain.execution import Execution, Reason, State, TriggerKind
 from tocsin.domain.job import Job, JobSpec, JobStatus, Json
 from tocsin.domain.planning import Timer
 from tocsin.store.port import IdempotentRequest, Node
-from tocsin.store.sql.tables import EFFECTIVE_STATUS, executions, jobs
+from tocsin.store.sql.tables import EFFECTIVE_STATUS, executions, jobs, requests
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -87,7 +88,7 @@ def sanitize_text(text: str) -> str:
 
 
 def job_row(job: Job, written: str | None = None) -> tuple[Any, ...]:
-    """Encode a ``jobs`` row in column order; ``written`` is a precomputed ``spec_text``."""
+    """Encode a ``jobs`` row in column order; ``written`` is the definition's JSON, if known."""
     spec = spec_text(job.spec) if written is None else written
     return (
         job.id,
@@ -129,7 +130,7 @@ def job_with_status(job: Job, status: str) -> Job:
 
 def build_search_text(job: Job) -> str:
     """Join a job's name, description and target into case-folded text for searching."""
-    return fold_case(f"{job.name}\x1f{job.spec.description}\x1f{job.spec.target.summary}")
+    return fold_case(f"{job.name}\x1f{job.spec.description}\x1f{job.spec.target.search_text}")
 
 
 def fold_case(text: str) -> str:
@@ -148,11 +149,19 @@ def _storable_tags(tags: tuple[str, ...]) -> frozenset[str]:
     return frozenset(map(sanitize_text, tags))
 
 
+def parse_stored_tags(spec: str) -> set[str] | None:
+    """Return the tags in a definition's JSON as stored in ``job_tags``; ``None`` if corrupt."""
+    try:
+        return {sanitize_text(tag) for tag in load_json(spec)["tags"]}
+    except (ValueError, KeyError, TypeError):
+        return None
+
+
 def name_taken_problem(job: Job, field: str) -> FieldProblem:
     """Build the validation error for a duplicate job name."""
     return FieldProblem(
         field=field,
-        message=f"the name {job.name!r} is taken by another job; choose another name",
+        message=f"the name {job.name!r} is already used by another job; choose another name",
         code="name_taken",
     )
 
@@ -215,7 +224,7 @@ CLAIMED_VALUES = {
     '"trigger"': "'schedule'",
     "attempt_count": "0",
 }
-"""The constant SQL values that complete a ``claimed_row``; other columns are null."""
+"""The constant SQL values that complete a ``first_claim_row``; other columns are null."""
 
 
 def is_first_claim(execution: Execution) -> bool:
@@ -234,8 +243,8 @@ def is_first_claim(execution: Execution) -> bool:
     )
 
 
-def claimed_row(execution: Execution) -> tuple[Any, ...]:
-    """Encode a newly claimed execution as ``CLAIMED_COLUMNS``, at half the cost of a full row."""
+def first_claim_row(execution: Execution) -> tuple[Any, ...]:
+    """Encode only the columns that a newly claimed execution sets, which halves the cost."""
     return (
         execution.id,
         execution.job_id,
@@ -342,16 +351,8 @@ def _corrupt_row_error(subject: str, error: Exception) -> StoreCorrupt:
 
 def node_row(node: Node) -> dict[str, Any]:
     """Encode a ``nodes`` row."""
-    return {
-        "incarnation": node.incarnation,
-        "name": sanitize_text(node.name),
-        "address": sanitize_text(node.address),
-        "version": node.version,
-        "started_at": node.started_at,
-        "heartbeat_at": node.heartbeat_at,
-        "lease_until": node.lease_until,
-        "load": encode_node_load(node.load),
-    }
+    text = {"name": sanitize_text(node.name), "address": sanitize_text(node.address)}
+    return asdict(node) | text | {"load": encode_node_load(node.load)}
 
 
 def encode_node_load(load: Json) -> str | None:
@@ -366,14 +367,8 @@ def node_from_row(row: Mapping[str, Any]) -> Node:
 
 def request_row(request: IdempotentRequest) -> dict[str, Any]:
     """Encode a ``requests`` row."""
-    return {
-        "namespace": request.namespace,
-        "operation": request.operation,
-        "key": sanitize_text(request.key),
-        "fingerprint": request.fingerprint,
-        "result": dump_json(request.result),
-        "created_at": request.created_at,
-    }
+    row = {column.name: getattr(request, column.name) for column in requests.columns}
+    return row | {"key": sanitize_text(request.key), "result": dump_json(request.result)}
 
 
 def request_from_row(row: Mapping[str, Any]) -> IdempotentRequest:

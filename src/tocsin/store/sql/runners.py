@@ -1,29 +1,24 @@
 """The SQL implementation of ``RunnerStore``."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from msgspec import convert, to_builtins
 from sqlalchemy import ColumnElement, Connection, Row, bindparam, delete, func, select, update
-from sqlalchemy.dialects import postgresql, sqlite
 from typing_extensions import override
 
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis
-from tocsin.domain.runners import Host, Runner
+from tocsin.domain.runners import Runner, RunnerHost
 from tocsin.store.port.runners import RunnerStore
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.rows import dump_json, load_json, sanitize_text
 from tocsin.store.sql.tables import runners
+from tocsin.store.sql.upsert import insert_if_new
 
-_BY_KEY = select(runners).where(runners.c.key_hash == bindparam("key_hash"))
-# SQLAlchemy offers ON CONFLICT only on dialect-specific inserts.
-_ADD = {
-    "sqlite": sqlite.insert(runners).on_conflict_do_nothing().returning(runners.c.name),
-    "postgresql": postgresql.insert(runners).on_conflict_do_nothing().returning(runners.c.name),
-}
+_BY_KEYS = select(runners).where(runners.c.key_hash.in_(bindparam("key_hashes", expanding=True)))
 
 
 class SqlRunners(StoreBase, RunnerStore):
@@ -48,16 +43,15 @@ class SqlRunners(StoreBase, RunnerStore):
 
     @override
     @read_transaction
-    def find_runner(self, conn: Connection, key_hash: str) -> Runner | None:
-        row = conn.execute(_BY_KEY, {"key_hash": key_hash}).first()
-        return None if row is None else _runner_from_row(row)
+    def find_runners(self, conn: Connection, key_hashes: Collection[str]) -> Mapping[str, Runner]:
+        return load_runners(conn, key_hashes)
 
     @override
     @write_transaction
     def add_runner(
         self, conn: Connection, runner: Runner, *, audit: Sequence[AuditEntry] = ()
     ) -> bool:
-        added = _insert(conn, runner)
+        added = _insert_runner(conn, runner)
         if added:
             write_audit(conn, self._statements, audit)
         return added
@@ -77,8 +71,10 @@ class SqlRunners(StoreBase, RunnerStore):
         runner = Runner(
             namespace=namespace, name=name, labels=tuple(labels), key_hash=key_hash, created_at=now
         )
-        if not _insert(conn, runner):
-            conn.execute(update(runners).where(_named(namespace, name)).values(key_hash=key_hash))
+        if not _insert_runner(conn, runner):
+            conn.execute(
+                update(runners).where(_has_name(namespace, name)).values(key_hash=key_hash)
+            )
 
     @override
     @write_transaction
@@ -90,13 +86,15 @@ class SqlRunners(StoreBase, RunnerStore):
         *,
         labels: Sequence[str] | None = None,
         key_hash: str | None = None,
+        if_revision: int | None = None,
         audit: Sequence[AuditEntry] = (),
     ) -> Runner | None:
-        change = update(runners).where(_named(namespace, name))
-        change = change.values(
-            labels=runners.c.labels if labels is None else dump_json(list(labels)),
-            key_hash=key_hash or runners.c.key_hash,
-        )
+        change = update(runners).where(_has_name(namespace, name))
+        change = change.values(key_hash=key_hash or runners.c.key_hash)
+        if labels is not None:
+            change = change.values(labels=dump_json(list(labels)), revision=runners.c.revision + 1)
+        if if_revision is not None:
+            change = change.where(runners.c.revision == if_revision)
         row = conn.execute(change.returning(runners)).first()
         if row is None:
             return None
@@ -108,7 +106,7 @@ class SqlRunners(StoreBase, RunnerStore):
     def delete_runner(
         self, conn: Connection, namespace: str, name: str, *, audit: Sequence[AuditEntry] = ()
     ) -> bool:
-        found = conn.execute(delete(runners).where(_named(namespace, name))).rowcount == 1
+        found = conn.execute(delete(runners).where(_has_name(namespace, name))).rowcount == 1
         if found:
             write_audit(conn, self._statements, audit)
         return found
@@ -121,7 +119,7 @@ class SqlRunners(StoreBase, RunnerStore):
         key_hashes: Collection[str],
         now: Millis,
         *,
-        host: Host | None = None,
+        host: RunnerHost | None = None,
     ) -> None:
         change = update(runners).values(last_seen_at=now)
         if host is not None:
@@ -130,16 +128,25 @@ class SqlRunners(StoreBase, RunnerStore):
             conn.execute(change.where(runners.c.key_hash.in_(part)))
 
 
-def _insert(conn: Connection, runner: Runner) -> bool:
+def load_runners(conn: Connection, key_hashes: Collection[str]) -> dict[str, Runner]:
+    """Return the runners that have these keys, by the hash of the key."""
+    rows = conn.execute(_BY_KEYS, {"key_hashes": list(key_hashes)})
+    return {row.key_hash: _runner_from_row(row) for row in rows}
+
+
+def _insert_runner(conn: Connection, runner: Runner) -> bool:
     row = to_builtins(runner)
     row |= {"labels": dump_json(row["labels"]), "host": dump_json(row["host"])}
-    return conn.execute(_ADD[conn.dialect.name], row).first() is not None
+    return insert_if_new(conn, runners, row)
 
 
-def _named(namespace: str, name: str) -> ColumnElement[bool]:
+def _has_name(namespace: str, name: str) -> ColumnElement[bool]:
     return (runners.c.namespace == namespace) & (runners.c.name == sanitize_text(name))
 
 
 def _runner_from_row(row: Row[Any]) -> Runner:
-    decoded = {"labels": tuple(load_json(row.labels)), "host": convert(load_json(row.host), Host)}
+    decoded = {
+        "labels": tuple(load_json(row.labels)),
+        "host": convert(load_json(row.host), RunnerHost),
+    }
     return Runner(**row._asdict() | decoded)

@@ -12,11 +12,11 @@ from tocsin.domain.search import Pattern, SearchHit, SearchTerm
 from tocsin.store.port.search import SearchQuery, SearchStore
 from tocsin.store.sql.base import StoreBase, read_transaction
 from tocsin.store.sql.monitoring_tables import monitor_tags, monitors
-from tocsin.store.sql.rows import load_json, sanitize_text
+from tocsin.store.sql.rows import fold_case, load_json, sanitize_text
 from tocsin.store.sql.tables import NOT_DELETED, job_tags, jobs
 
 
-class _Source(NamedTuple):
+class _SearchedTable(NamedTuple):
     table: Table
     tag: Column[str]
     tagged_id: Column[str]
@@ -25,7 +25,7 @@ class _Source(NamedTuple):
     def has_tag(self, condition: ColumnElement[bool]) -> ColumnElement[bool]:
         return self.table.c.id.in_(select(self.tagged_id).where(condition).correlate(None))
 
-    def visible(self, any_tags: tuple[str, ...] | None) -> ColumnElement[bool]:
+    def is_visible(self, any_tags: tuple[str, ...] | None) -> ColumnElement[bool]:
         if any_tags is None:
             return and_(true(), self.exists)
         return and_(self.exists, self.has_tag(self.tag.in_(map(sanitize_text, any_tags))))
@@ -33,20 +33,26 @@ class _Source(NamedTuple):
     def matches(self, term: SearchTerm) -> ColumnElement[bool]:
         exact = [(term.word,)]
         return or_(
-            _contains(self.table.c.search, exact),
-            *([_contains(self.table.c.name, term.typos)] if term.typos else []),
-            self.has_tag(_contains(func.lower(self.tag), [*exact, *term.typos])),
+            _matches_any_pattern(self.table.c.search, exact),
+            *(
+                [_matches_any_pattern(self.table.c.name, term.typo_patterns)]
+                if term.typo_patterns
+                else []
+            ),
+            self.has_tag(_matches_any_pattern(func.lower(self.tag), [*exact, *term.typo_patterns])),
         )
 
 
 _SOURCES = {
-    SubjectKind.JOB: _Source(jobs, job_tags.c.tag, job_tags.c.job_id, text(NOT_DELETED)),
-    SubjectKind.MONITOR: _Source(monitors, monitor_tags.c.tag, monitor_tags.c.monitor_id, true()),
+    SubjectKind.JOB: _SearchedTable(jobs, job_tags.c.tag, job_tags.c.job_id, text(NOT_DELETED)),
+    SubjectKind.MONITOR: _SearchedTable(
+        monitors, monitor_tags.c.tag, monitor_tags.c.monitor_id, true()
+    ),
 }
 
 
 class SqlSearch(StoreBase, SearchStore):
-    """Scans names, search texts and tags; there is no text index to maintain on writes."""
+    """The SQL implementation of ``SearchStore``; it scans, so that writes update no text index."""
 
     @override
     @read_transaction
@@ -54,7 +60,7 @@ class SqlSearch(StoreBase, SearchStore):
         source = _SOURCES[query.kind]
         row = source.table.c
         best = select(row.id, row.namespace, row.name, row.spec).where(
-            source.visible(query.any_tags), *map(source.matches, query.terms)
+            source.is_visible(query.any_tags), *map(source.matches, query.terms)
         )
         if query.namespaces is not None:
             best = best.where(row.namespace.in_(query.namespaces))
@@ -63,7 +69,7 @@ class SqlSearch(StoreBase, SearchStore):
         if len(words) == 1:
             order.insert(0, row.name != words[0])
         if words:
-            order.append(~and_(*(_contains(row.name, [(word,)]) for word in words)))
+            order.append(~and_(*(_matches_any_pattern(row.name, [(word,)]) for word in words)))
         order += [func.length(row.name), row.name, row.namespace]
         found = conn.execute(best.order_by(*order).limit(query.limit)).all()
         return [_build_hit(query.kind, one) for one in found]
@@ -84,15 +90,23 @@ class SqlSearch(StoreBase, SearchStore):
         counted = (
             select(source.tag, func.count())
             .join(source.table, row.id == source.tagged_id)
-            .where(row.namespace == namespace, source.visible(any_tags))
+            .where(row.namespace == namespace, source.is_visible(any_tags))
             .group_by(source.tag)
             .order_by(func.count().desc(), source.tag)
         )
         return {one[0]: one[1] for one in conn.execute(counted.limit(limit))}
 
 
-def _contains(column: ColumnElement[str], patterns: Sequence[Pattern]) -> ColumnElement[bool]:
-    """Build the condition that a column contains any of the patterns."""
+def contains_text(conn: Connection, column: ColumnElement[str], part: str) -> ColumnElement[bool]:
+    """Build the condition that a case-folded search column contains a text."""
+    # Avoid LIKE, which has wildcards and a pattern length limit.
+    position = func.instr if conn.dialect.name == "sqlite" else func.strpos
+    return position(column, fold_case(part)) > 0
+
+
+def _matches_any_pattern(
+    column: ColumnElement[str], patterns: Sequence[Pattern]
+) -> ColumnElement[bool]:
     escaped = (
         "_".join(re.sub(r"([/%_])", r"/\1", sanitize_text(part)) for part in parts)
         for parts in patterns

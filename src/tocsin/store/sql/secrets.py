@@ -4,8 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
 
-from sqlalchemy import Connection, delete, func, select, text, update
-from sqlalchemy.dialects import postgresql, sqlite
+from sqlalchemy import Connection, delete, func, select, text
 from typing_extensions import override
 
 from tocsin.domain.audit import AuditEntry
@@ -23,16 +22,12 @@ from tocsin.store.sql.tables import (
     jobs,
     secrets,
 )
+from tocsin.store.sql.upsert import put_if_version
 
 _MARK = select(
     func.count(), func.coalesce(func.sum(secrets.c.version), 0), func.max(secrets.c.updated_at)
 ).select_from(secrets)
 _ALL = select(secrets).order_by(secrets.c.namespace, secrets.c.name)
-# SQLAlchemy offers ON CONFLICT only on dialect-specific inserts.
-_ADD = {
-    "sqlite": sqlite.insert(secrets).on_conflict_do_nothing().returning(secrets.c.name),
-    "postgresql": postgresql.insert(secrets).on_conflict_do_nothing().returning(secrets.c.name),
-}
 _USING = {
     dialect: select(*(jobs.c[name] for name in READ_JOB_COLUMNS)).where(
         text(condition), text(NOT_DELETED)
@@ -68,15 +63,7 @@ class SqlSecrets(StoreBase, SecretStore):
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
         row = {column.name: getattr(secret, column.name) for column in secrets.columns}
-        if if_version is None:
-            stored = conn.execute(_ADD[conn.dialect.name], row).first() is not None
-        else:
-            same = (
-                secrets.c.namespace == secret.namespace,
-                secrets.c.name == secret.name,
-                secrets.c.version == if_version,
-            )
-            stored = conn.execute(update(secrets).where(*same).values(row)).rowcount == 1
+        stored = put_if_version(conn, secrets, row, if_version)
         if stored:
             write_audit(conn, self._statements, audit)
         return stored
@@ -86,18 +73,15 @@ class SqlSecrets(StoreBase, SecretStore):
     def delete_secret(
         self, conn: Connection, namespace: str, name: str, *, audit: Sequence[AuditEntry] = ()
     ) -> bool:
-        same = (
-            secrets.c.namespace == sanitize_text(namespace),
-            secrets.c.name == sanitize_text(name),
-        )
-        found = conn.execute(delete(secrets).where(*same)).rowcount == 1
+        key = {"namespace": sanitize_text(namespace), "name": sanitize_text(name)}
+        found = conn.execute(delete(secrets).filter_by(**key)).rowcount == 1
         if found:
             write_audit(conn, self._statements, audit)
         return found
 
     @override
     @read_transaction
-    def credential_users(
+    def jobs_using_credential(
         self, conn: Connection, namespace: str, name: str, *, limit: int
     ) -> list[str]:
         candidates = select(*(jobs.c[column] for column in READ_JOB_COLUMNS)).where(
@@ -119,7 +103,7 @@ class SqlSecrets(StoreBase, SecretStore):
 
     @override
     @read_transaction
-    def secret_uses(self, conn: Connection, namespace: str) -> dict[str, int]:
+    def count_secret_uses(self, conn: Connection, namespace: str) -> dict[str, int]:
         uses: Counter[str] = Counter()
         using = _USING[conn.dialect.name].where(jobs.c.namespace == sanitize_text(namespace))
         for row in conn.execute(using):

@@ -8,28 +8,27 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
 from sqlalchemy import Connection, bindparam, delete, exists, func, select, text
-from sqlalchemy.dialects import postgresql, sqlite
 
 from tocsin.domain.alerts.grouping import JobPauseRequest
+from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
-from tocsin.store.sql.facts import lock_fact
 from tocsin.store.sql.ids import CHUNK, sorted_chunks
 from tocsin.store.sql.job_deadlines import clear_deadlines
+from tocsin.store.sql.metadata_keys import lock_metadata
 from tocsin.store.sql.monitoring_rows import SIGNAL, Codec
 from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects, job_deadlines, signals
+from tocsin.store.sql.upsert import insert_new_rows
 
 LAST_INCIDENT = "last_incident"
-"""The fact that holds the number of the newest incident."""
+"""The metadata key for the number of the newest incident."""
+
+FULL_SWEEP_AT = "full_sweep_at"
+"""The name of the stored time at which the next full sweep was requested to run."""
 
 _PAUSE = Codec(JobPauseRequest)
 _PAUSING = "pause"
 
-# SQLAlchemy offers ON CONFLICT only on dialect-specific inserts.
-_ADD = {
-    "sqlite": sqlite.insert(signals).on_conflict_do_nothing(),
-    "postgresql": postgresql.insert(signals).on_conflict_do_nothing(),
-}
 _DOWN = select(incident_subjects.c.subject_id).where(text(STILL_DOWN))
 _INCIDENT_OF = select(incident_subjects.c.incident_id).where(
     text(STILL_DOWN), incident_subjects.c.subject_id == bindparam("of")
@@ -45,12 +44,14 @@ _TAKE = (
 
 @dataclass(slots=True)
 class AlertWork:
-    """A transaction's pending alert work, stored in ``Connection.info[AlertWork]``."""
+    """The health changes and incident reviews that a transaction must process before it commits."""
 
     signals: list[Signal] = field(default_factory=list)
     now: Millis = 0
     reviews: set[str] = field(default_factory=set)
     """The incidents of subjects that were edited."""
+    sweep_at: Millis = FOREVER
+    """When a full sweep is needed."""
     wake: bool = False
     """Whether the engine has something to send, review or pause after the commit."""
 
@@ -60,7 +61,7 @@ def lock_incidents(conn: Connection) -> int:
 
     To avoid deadlocks, the caller must not then wait for a job, execution or monitor row.
     """
-    return int(lock_fact(conn, LAST_INCIDENT, "0"))
+    return int(lock_metadata(conn, LAST_INCIDENT, "0"))
 
 
 def add_signals(conn: Connection, found: Sequence[Signal], *, now: Millis = 0) -> None:
@@ -74,9 +75,17 @@ def add_signals(conn: Connection, found: Sequence[Signal], *, now: Millis = 0) -
         work.now = max(work.now, now, *(one.at for one in found))
 
 
-def request_subject_review(conn: Connection, subject_id: str) -> None:
-    """Schedule a re-evaluation of the open incident of an edited job or monitor."""
-    conn.info[AlertWork].reviews.update(conn.scalars(_INCIDENT_OF, {"of": subject_id}))
+def request_subject_review(conn: Connection, subject_id: str) -> bool:
+    """Have the open incident of an edited job or monitor re-evaluated; ``False`` if none."""
+    found = conn.scalars(_INCIDENT_OF, {"of": subject_id}).all()
+    conn.info[AlertWork].reviews.update(found)
+    return bool(found)
+
+
+def request_full_sweep(conn: Connection, at: Millis) -> None:
+    """Schedule a scan for jobs and monitors that are down without an incident, on any node."""
+    work: AlertWork = conn.info[AlertWork]
+    work.sweep_at = min(work.sweep_at, at)
 
 
 def store_signals(conn: Connection, found: Sequence[Signal]) -> None:
@@ -88,24 +97,25 @@ def store_signals(conn: Connection, found: Sequence[Signal]) -> None:
     last = _last_signal_positions(conn, {signal.id for signal in found})
     rows = []
     for signal in found:
-        place = last[signal.id] = max(signal.at, last.get(signal.id, -1) + 1)
+        position = last[signal.id] = max(signal.at, last.get(signal.id, -1) + 1)
         data = SIGNAL.dump(signal)
-        rows.append({"at": place, "subject_id": signal.id, "sign": signal.sign.value, "data": data})
-    conn.execute(_ADD[conn.dialect.name], rows)
+        rows.append(
+            {"at": position, "subject_id": signal.id, "sign": signal.sign.value, "data": data}
+        )
+    insert_new_rows(conn, signals, rows)
 
 
 def _last_signal_positions(conn: Connection, ids: Collection[str]) -> dict[str, int]:
     """Return the sort key of the last deferred health change of each job or monitor."""
     found: dict[str, int] = {}
-    wanted = sorted(ids)
-    for start in range(0, len(wanted), CHUNK):
-        of_them = signals.c.subject_id.in_(wanted[start : start + CHUNK])
-        last = select(signals.c.subject_id, func.max(signals.c.at)).where(of_them)
+    for part in sorted_chunks(ids):
+        in_chunk = signals.c.subject_id.in_(part)
+        last = select(signals.c.subject_id, func.max(signals.c.at)).where(in_chunk)
         found.update((row[0], row[1]) for row in conn.execute(last.group_by(signals.c.subject_id)))
     return found
 
 
-def record_successes(conn: Connection, job_ids: Collection[str]) -> set[str]:
+def clear_deadlines_on_success(conn: Connection, job_ids: Collection[str]) -> set[str]:
     """Clear the alert deadlines of jobs that succeeded; return the ids of any that were down.
 
     While all jobs are healthy, this takes one statement per batch.
@@ -120,7 +130,7 @@ def record_successes(conn: Connection, job_ids: Collection[str]) -> set[str]:
 
 
 def find_alerting_subjects(conn: Connection, ids: Collection[str]) -> set[str]:
-    """Return the job or monitor ids that are down in an incident or have deferred alert work."""
+    """Return the jobs and monitors that are down in an incident or have unprocessed changes."""
     found: set[str] = set()
     for part in sorted_chunks(ids):
         found.update(conn.scalars(_DOWN.where(incident_subjects.c.subject_id.in_(part))))
@@ -143,29 +153,29 @@ def pop_deferred_signals(conn: Connection, ids: Sequence[str]) -> list[Signal]:
         for start in range(0, len(ids), CHUNK)
         for row in conn.execute(_TAKE, {"ids": ids[start : start + CHUNK]})
     ]
-    return SIGNAL.read_all(data for _, data in sorted(rows))
+    return SIGNAL.load_readable(data for _, data in sorted(rows))
 
 
-def store_pauses(conn: Connection, pauses: Collection[JobPauseRequest]) -> None:
+def store_pause_requests(conn: Connection, pauses: Collection[JobPauseRequest]) -> None:
     """Store alert rules' requests to pause jobs, at most one per job."""
     if pauses:
         rows = [
             {"at": 0, "subject_id": one.job_id, "sign": _PAUSING, "data": _PAUSE.dump(one)}
             for one in pauses
         ]
-        conn.execute(_ADD[conn.dialect.name], rows)
+        insert_new_rows(conn, signals, rows)
         conn.info[AlertWork].wake = True
 
 
 def next_pause_requests(conn: Connection, done: Sequence[str]) -> list[JobPauseRequest]:
     """Delete the pause requests of jobs in ``done``, and return a batch of the rest."""
-    asked = signals.c.at == 0, ~_WAITS
-    forget = delete(signals).where(*asked)
+    is_pause = signals.c.at == 0, ~_WAITS
+    forget = delete(signals).where(*is_pause)
     if done:
         conn.execute(forget.where(signals.c.subject_id.in_(done)))
     found = []
-    for row in conn.execute(select(signals).where(*asked).limit(CHUNK)).all():
-        if (pause := _PAUSE.read(row.data)) is None:
+    for row in conn.execute(select(signals).where(*is_pause).limit(CHUNK)).all():
+        if (pause := _PAUSE.try_load(row.data)) is None:
             conn.execute(forget.where(signals.c.subject_id == row.subject_id))
         else:
             found.append(pause)

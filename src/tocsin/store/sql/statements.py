@@ -46,10 +46,10 @@ class ClaimExclusions(NamedTuple):
 class WriteOutcome(Enum):
     """The outcome of writing one row of a batch."""
 
-    YES = auto()
-    NOT_OURS = auto()
+    STORED = auto()
+    NOT_OWNED = auto()
     """The row is not claimed by that owner, or has other attempts by now."""
-    BAD = auto()
+    INVALID = auto()
     """The database cannot store the row."""
 
 
@@ -81,7 +81,7 @@ class ExecutionUpdate(Struct, frozen=True, gc=False):
 
     @property
     def is_plain_success(self) -> bool:
-        """Whether the execution simply succeeded, so that the shorter ``success_row`` suffices."""
+        """Whether the result is a success that can be stored by updating only a few columns."""
         after = self.after
         attempts = after.attempts
         return (
@@ -95,7 +95,7 @@ class ExecutionUpdate(Struct, frozen=True, gc=False):
         )
 
     def success_row(self) -> tuple[Any, ...]:
-        """Return the ``SUCCESS_COLUMNS`` values, then the expected owner and attempt range."""
+        """Return the SQL parameters that store a success: new values, then those to match."""
         after = self.after
         attempts = after.attempts
         return (
@@ -109,7 +109,7 @@ class ExecutionUpdate(Struct, frozen=True, gc=False):
         )
 
     def row(self) -> tuple[Any, ...]:
-        """Return the ``RESULT_COLUMNS`` values, then the expected owner and attempt range."""
+        """Return the SQL parameters that store any result: new values, then those to match."""
         after = self.after
         attempts = after.attempts
         return (
@@ -134,13 +134,13 @@ _SUCCEEDED = State.SUCCEEDED
 
 
 class NextDue(NamedTuple):
-    """When work is next due: claimable in advance (``ahead``), or only when due (``exact``)."""
+    """When work is next due that can be claimed early (``ahead``), and that cannot (``exact``)."""
 
     ahead: Millis | None
     exact: Millis | None
 
     @property
-    def any(self) -> Millis | None:
+    def earliest(self) -> Millis | None:
         """The earlier of ``ahead`` and ``exact``, or ``None`` if neither is set."""
         return min((at for at in self if at is not None), default=None)
 
@@ -150,10 +150,10 @@ def earliest_due(
     kinds: Sequence[bool],
     read: Callable[[T], Iterable[Millis | None]],
 ) -> NextDue:
-    """Build a ``NextDue`` from the earliest times that ``read`` returns for the sources.
+    """Return the earliest due times of work that can be claimed in advance, and of the rest.
 
-    Sources at even indexes supply the ``ahead`` field, and those at odd indexes ``exact``.
-    ``kinds`` selects the fields to compute (true for ``exact``).
+    ``alternating`` lists sources of the two kinds in turn, and ``read`` returns a source's due
+    times. ``kinds`` selects what to compute: false for ``ahead``, true for ``exact``.
     """
 
     def earliest(exact: bool) -> Millis | None:
@@ -196,9 +196,10 @@ class Statements(ReportStatements, Protocol):
         """Return whether a node's row exists, and block its deletion until commit."""
 
     def begin_claim(self, conn: Connection, incarnation: str) -> bool | None:
-        """Return whether any pool has entries, or ``None`` unless ``node_exists``.
+        """Check that a node is registered, and return whether any pool is in use.
 
-        It is one statement, so that pools cost nothing while they are not in use.
+        Returns ``None`` for an unregistered node. Both checks are one statement, so that pools cost
+        nothing while they are not in use.
         """
 
     def due_timers(
@@ -228,7 +229,7 @@ class Statements(ReportStatements, Protocol):
         Each row is ``EXECUTION_COLUMNS``, then the job version.
         """
 
-    def due_queued(
+    def due_queued_executions(
         self, conn: Connection, *, now: Millis, busy: ClaimExclusions, limit: int
     ) -> Sequence[Row]:
         """Return the oldest queued execution of each job that has none running.
@@ -246,10 +247,10 @@ class Statements(ReportStatements, Protocol):
         longer scan.
         """
 
-    def lock_live(self, conn: Connection, job_ids: Sequence[str]) -> None:
+    def lock_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> None:
         """Lock the jobs' unfinished executions in the same order as ``store_results``."""
 
-    def live_counts(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
+    def count_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
         """Count each job's running and queued executions, omitting jobs with none."""
 
     def planned_fires(
@@ -269,6 +270,14 @@ class Statements(ReportStatements, Protocol):
     def mark_claimed(self, conn: Connection, incarnation: str, ids: Sequence[str]) -> None:
         """Mark pending executions as claimed."""
 
+    # --- hand-over
+
+    def lock_executions(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
+        """Lock executions in id order; return their rows, with the job version last."""
+
+    def mark_deferred(self, conn: Connection, ids: Sequence[str]) -> None:
+        """Remove the owner of claimed executions, whose work continues outside the nodes."""
+
     # --- record
 
     def store_results(
@@ -276,24 +285,27 @@ class Statements(ReportStatements, Protocol):
     ) -> list[WriteOutcome]:
         """Write each execution result whose expected owner and attempt count still match."""
 
-    def read_counters(self, conn: Connection, minute: Millis, node: str) -> str | None:
+    def read_minute_counts(self, conn: Connection, minute: Millis, node: str) -> str | None:
         """Lock and return a node's execution counts for one minute."""
 
-    def write_counters(self, conn: Connection, minute: Millis, node: str, data: str) -> None:
+    def write_minute_counts(self, conn: Connection, minute: Millis, node: str, data: str) -> None:
         """Upsert a node's execution counts for one minute."""
+
+    def use_fast_compression(self, conn: Connection) -> None:
+        """Prefer speed to size if the database compresses long values in this transaction."""
 
     def append_journal(self, conn: Connection, row: Row) -> None:
         """Insert a row of ``reliability_journal``, unless its id exists."""
 
     def one_off_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
-        """Return the id and definition of those jobs that fire once, including deleted ones."""
+        """Return the id and definition of each given job that fires once, even if deleted."""
 
     def set_health(self, conn: Connection, rows: Sequence[JobHealth]) -> None:
-        """Upsert one health row per job, keeping ``since`` if the state is unchanged."""
+        """Store each job's health, keeping its start time (``since``) if the state is unchanged."""
 
     # --- jobs
 
-    def jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
+    def load_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
         """Return ``READ_JOB_COLUMNS`` rows by id, including deleted jobs."""
 
     def insert_jobs(self, conn: Connection, rows: Sequence[Row]) -> bool:

@@ -40,13 +40,8 @@ def counts_by_minute(
         .order_by(tallies.c.minute)
     )
     for minute, data, counter in rows:
-        if namespace is not None and counters.parse_namespace(counter) != namespace:
-            continue
-        tally = decode_execution_counts(data)
-        if minute in by_minute:
-            by_minute[minute].merge(tally)
-        else:
-            by_minute[minute] = tally
+        if namespace in {None, counters.parse_namespace(counter)}:
+            by_minute.setdefault(minute, ExecutionCounters()).merge(decode_execution_counts(data))
     return list(by_minute.items())
 
 

@@ -51,23 +51,21 @@ class SqlStore(
 ):
     """A ``Store`` on a SQLAlchemy database."""
 
-    def __init__(
-        self, database: Database, statements: Statements, *, cached_jobs: int = CACHED_JOBS
-    ) -> None:
-        cache = JobCache(cached_jobs)
-        self._alarming = AlertingDatabase(database, statements, cache)
-        super().__init__(self._alarming, statements, cache)
+    def __init__(self, database: Database, statements: Statements) -> None:
+        cache = JobCache(CACHED_JOBS)
+        self._alerting = AlertingDatabase(database, statements, cache)
+        super().__init__(self._alerting, statements, cache)
 
     @override
-    def on_alerts(self, listener: Callable[[], None]) -> None:
-        self._alarming.on_work = listener
+    def set_alert_listener(self, listener: Callable[[], None]) -> None:
+        self._alerting.on_work = listener
 
     @override
     async def open(self) -> None:
         await self._db.open()
         try:
             self._cache.clear()
-            await self._db.write(self._db.prepare)
+            await self._db.write(self._db.ensure_schema)
         except BaseException:
             await self.close()
             raise

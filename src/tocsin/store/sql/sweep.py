@@ -16,20 +16,20 @@ from tocsin.domain.alerts.job_deadlines import (
     START_WITHIN,
     JobDeadline,
     deadline_expiry,
-    expiry_in_pool,
     grace_after_outage,
     is_deadline_met,
     overdue_signal,
+    pool_wait_deadline,
 )
 from tocsin.domain.alerts.job_signals import failure_signal, run_duration_limit
 from tocsin.domain.alerts.lifecycle import ONE_OFF_EXPIRY
 from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
 from tocsin.domain.alerts.policy import FOREVER, AlertPolicy
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.deferred import silence_signal
+from tocsin.domain.deferred import missing_worker_signal
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.execution import Execution, State
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.monitors.state import Outage
@@ -37,10 +37,10 @@ from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.deferred_rows import decode_attempt
 from tocsin.store.sql.deferred_tables import OPEN_ATTEMPT, deferred_attempts
-from tocsin.store.sql.facts import get_fact, swap_fact
 from tocsin.store.sql.incidents import request_review
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.job_deadlines import add_stalled_run_deadlines, clear_deadlines
+from tocsin.store.sql.metadata_keys import get_metadata
 from tocsin.store.sql.monitoring_rows import MONITOR_STATE, monitor_from_row
 from tocsin.store.sql.monitoring_tables import (
     HAS_PENDING,
@@ -57,21 +57,21 @@ from tocsin.store.sql.monitoring_tables import (
     watches,
 )
 from tocsin.store.sql.policies import load_policies
-from tocsin.store.sql.signals import add_signals, lock_incidents
+from tocsin.store.sql.signals import add_signals, lock_incidents, request_full_sweep
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import FAILING, LIVE, executions, health, jobs, timers
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
-FULL_SWEEP_AT = "full_sweep_at"
-"""The fact that holds when a monitor whose incident a user closed may miss its next run."""
+CATCH_UP_RECHECK: Millis = 10 * SECOND
+"""How often a monitor's missed run is checked again while it is excused by a recent outage."""
 
 RECENT = 20
-"""The executions of a job that are read to describe why it is down."""
+"""How many of a job's executions are read to describe why it is down."""
 
 
 def job_is_active(job_id: Any) -> Any:
-    """Build the condition that a job is active or completed."""
+    """Build the SQL condition that a job is active or completed."""
     return (
         select(jobs.c.status).where(jobs.c.id == job_id).scalar_subquery() == JobStatus.ACTIVE.value
     )
@@ -140,6 +140,17 @@ _HAS_NO_INCIDENT = (
 _SILENT_RUNS = select(deferred_attempts.c.execution_id).where(
     *_IS_SILENT, select(executions.c.id).where(*_HAS_NO_INCIDENT).scalar_subquery().is_not(None)
 )
+_silent_attempts = (
+    select(func.count())
+    .where(deferred_attempts.c.execution_id == executions.c.id, *_IS_SILENT)
+    .correlate(executions)
+    .scalar_subquery()
+)
+_IS_FAILING = select(
+    exists().where(health.c.job_id == bindparam("of"), text(FAILING))
+    | exists().where(job_deadlines.c.job_id == bindparam("of"))
+    | exists().where(executions.c.job_id == bindparam("of"), text(LIVE), _silent_attempts > 0)
+)
 _DOWN_MONITORS = select(watches.c.monitor_id).where(
     text(NOT_UP),
     watches.c.data.contains('"told":true'),
@@ -157,6 +168,11 @@ _LEGACY = union_all(
 )
 
 
+def is_job_failing(conn: Connection, job_id: str) -> bool:
+    """Whether a job has failed, must succeed by a deadline, or has an unresponsive worker."""
+    return bool(conn.scalar(_IS_FAILING, {"of": job_id}))
+
+
 def find_stalled_jobs(conn: Connection, now: Millis) -> Sequence[str]:
     """Find jobs that have a long overdue timer or execution, but no alert deadline yet."""
     if not has_caught_up_after_outage(conn, now):
@@ -164,7 +180,7 @@ def find_stalled_jobs(conn: Connection, now: Millis) -> Sequence[str]:
     return conn.scalars(_WAITING, {"by": now - START_WITHIN}).all()
 
 
-def start_deadlines(conn: Connection, ids: Sequence[str], now: Millis) -> None:
+def add_stalled_job_deadlines(conn: Connection, ids: Sequence[str], now: Millis) -> None:
     """Give each job a deadline to succeed, counted from its oldest overdue run."""
     rows = conn.execute(_OLDEST_DUE, {"ids": ids})
     oldest = {job_id: min(timer or now, run or now) for job_id, timer, run in rows}
@@ -191,7 +207,7 @@ def check_deadlines(
     # A success deletes the row, so the lock orders this check and that success.
     locked = query.where(job_id.in_(ids)).with_for_update(of=job_deadlines, skip_locked=True)
     rows = conn.execute(locked, {"now": now}).all()
-    definitions = cache.decode_rows(statements.jobs(conn, ids))
+    definitions = cache.decode_rows(statements.load_jobs(conn, ids))
     policies = load_policies(conn)
     for row in rows:
         deadline = JobDeadline(
@@ -206,7 +222,7 @@ def check_deadlines(
             deadline, job.spec if job else None, recent, limit
         )
         if job is not None:
-            check_at = max(check_at or 0, expiry_in_pool(deadline, job.spec, recent, now))
+            check_at = max(check_at or 0, pool_wait_deadline(deadline, job.spec, recent, now))
         if check_at is not None and check_at <= now:
             add_signals(conn, [overdue_signal(deadline, recent, row.failures or 0, now)])
             check_at = _next_missed_run_time(job, now) if deadline.ended_at is None else None
@@ -246,13 +262,13 @@ def recheck_deadlines(conn: Connection, ids: Sequence[str], now: Millis) -> None
     conn.execute(_RECHECK, [{"of": job_id, "at": now} for job_id in ids])
 
 
-def find_silent_runs(conn: Connection, _now: Millis) -> Sequence[str]:
-    """Find the executions of active jobs whose deferred attempt is silent, without an incident."""
+def find_overdue_heartbeats(conn: Connection, _now: Millis) -> Sequence[str]:
+    """Find running executions whose worker's heartbeat is overdue, and that have no incident."""
     return conn.scalars(_SILENT_RUNS).all()
 
 
-def report_silent_runs(conn: Connection, ids: Sequence[str], now: Millis) -> None:
-    """Evaluate each silence again under the current alert rules, unless it had an incident."""
+def report_overdue_heartbeats(conn: Connection, ids: Sequence[str], now: Millis) -> None:
+    """Apply the current alert rules to executions whose worker's heartbeat is overdue."""
     query = (
         select(deferred_attempts.c.data, last_incident_end(executions.c.job_id).label("left_at"))
         .where(*_IS_SILENT, *_HAS_NO_INCIDENT, executions.c.id.in_(ids))
@@ -260,7 +276,7 @@ def report_silent_runs(conn: Connection, ids: Sequence[str], now: Millis) -> Non
     )
     for row in conn.execute(query).all():
         attempt = decode_attempt(row.data)
-        signal = silence_signal(attempt, now)
+        signal = missing_worker_signal(attempt, now)
         if attempt.silent and row.left_at < (signal.since or now):
             add_signals(conn, [signal], now=now)
 
@@ -271,7 +287,7 @@ def find_down_monitors(conn: Connection, _now: Millis) -> Sequence[str]:
 
 
 def report_down_monitors(conn: Connection, ids: Sequence[str], now: Millis) -> None:
-    """Raise alerts for down monitors that have no incident, now or at their next missed run."""
+    """Raise alerts for down monitors that have no incident, or schedule them if not yet due."""
     left_at = last_incident_end(monitors.c.id)
     query = (
         _DOWN_MONITORS.add_columns(monitors, watches.c.data, left_at.label("left_at"))
@@ -291,16 +307,9 @@ def report_down_monitors(conn: Connection, ids: Sequence[str], now: Millis) -> N
         if signal.at <= now and (caught_up or row.left_at < state.since):
             add_signals(conn, [signal], now=now)
         else:
-            again_at = min(again_at, signal.at)
+            again_at = min(again_at, signal.at if signal.at > now else now + CATCH_UP_RECHECK)
     if again_at < FOREVER:
-        schedule_full_sweep(conn, again_at)
-
-
-def schedule_full_sweep(conn: Connection, at: Millis) -> None:
-    """Schedule a full scan for unreported failures, to run on any node no later than ``at``."""
-    lock_incidents(conn)
-    if at < int(get_fact(conn, FULL_SWEEP_AT) or FOREVER):
-        swap_fact(conn, FULL_SWEEP_AT, str(at))
+        request_full_sweep(conn, again_at)
 
 
 def find_legacy_incidents(conn: Connection, _now: Millis) -> Sequence[str]:
@@ -316,7 +325,7 @@ def upgrade_legacy_incidents(conn: Connection, ids: Sequence[str], _now: Millis)
 
 def has_caught_up_after_outage(conn: Connection, now: Millis) -> bool:
     """Return whether the nodes have had time to start the runs that an outage delayed."""
-    running_at = get_fact(conn, LAST_AVAILABLE_AT)
+    running_at = get_metadata(conn, LAST_AVAILABLE_AT)
     if running_at is None or now - int(running_at) > SHORTEST_OUTAGE:
         return False  # An outage has just ended, and is not recorded yet.
     recent = [Outage(start=start, end=end) for start, end in conn.execute(_LAST_OUTAGES)]

@@ -21,7 +21,7 @@ from sqlalchemy import (
     text,
 )
 
-from tocsin.store.sql.columns import Id, Name, metadata
+from tocsin.store.sql.columns import Id, Name, metadata, partial_index
 
 # --- jobs ---------------------------------------------------------------------------------------
 
@@ -56,31 +56,13 @@ jobs = Table(
     Column("spec", Text, nullable=False),
 )
 # Names of deleted jobs can be reused.
-Index(
-    "jobs_name",
-    jobs.c.namespace,
-    jobs.c.name,
-    unique=True,
-    sqlite_where=text(NOT_DELETED),
-    postgresql_where=text(NOT_DELETED),
-)
+partial_index("jobs_name", jobs.c.namespace, jobs.c.name, unique=True, where=NOT_DELETED)
 Index("jobs_created", jobs.c.namespace, jobs.c.created_at, jobs.c.id)
 Index("jobs_updated", jobs.c.namespace, jobs.c.updated_at, jobs.c.id)
-Index(
-    "jobs_set_aside",
-    jobs.c.namespace,
-    jobs.c.status,
-    jobs.c.id,
-    sqlite_where=text(PAUSED_OR_CANCELLED),
-    postgresql_where=text(PAUSED_OR_CANCELLED),
+partial_index(
+    "jobs_set_aside", jobs.c.namespace, jobs.c.status, jobs.c.id, where=PAUSED_OR_CANCELLED
 )
-Index(
-    "jobs_deleted",
-    jobs.c.updated_at,
-    jobs.c.id,
-    sqlite_where=text(DELETED),
-    postgresql_where=text(DELETED),
-)
+partial_index("jobs_deleted", jobs.c.updated_at, jobs.c.id, where=DELETED)
 
 USES_SECRET = "instr(spec, 'secret') > 0"  # noqa: S105  # a condition
 USES_SECRET_POSTGRES = "strpos(spec, 'secret') > 0"  # noqa: S105
@@ -123,7 +105,7 @@ health = Table(
     Column("failures", Integer, nullable=False, server_default="0"),
     sqlite_with_rowid=False,
 )
-Index("health_failing", health.c.job_id, sqlite_where=text(FAILING), postgresql_where=text(FAILING))
+partial_index("health_failing", health.c.job_id, where=FAILING)
 
 # --- fires --------------------------------------------------------------------------------------
 
@@ -192,54 +174,29 @@ executions = Table(
 Index("executions_job", executions.c.job_id, executions.c.id)
 # Both indexes cover their conditions, for index-only counts. The second keeps each owner's rows in
 # insertion order; ordered by id, each result would dirty a different page.
-Index(
-    "executions_live",
-    executions.c.job_id,
-    executions.c.id,
-    executions.c.finished_at,
-    sqlite_where=text(LIVE),
-    postgresql_where=text(LIVE),
+partial_index(
+    "executions_live", executions.c.job_id, executions.c.id, executions.c.finished_at, where=LIVE
 )
-Index(
-    "executions_owned",
-    executions.c.owner,
-    executions.c.state,
-    sqlite_where=text(CLAIMED),
-    postgresql_where=text(CLAIMED),
-)
-Index(
+partial_index("executions_owned", executions.c.owner, executions.c.state, where=CLAIMED)
+partial_index(
     "executions_waiting",
     executions.c.exact,
     executions.c.available_at,
     executions.c.id,
     executions.c.lane,
-    sqlite_where=text(WAITING),
-    postgresql_where=text(WAITING),
+    where=WAITING,
 )
-Index(
-    "executions_queued",
-    executions.c.job_id,
-    executions.c.id,
-    sqlite_where=text(QUEUED),
-    postgresql_where=text(QUEUED),
-)
-Index(
-    "executions_notable",
-    executions.c.state,
-    executions.c.id,
-    sqlite_where=text(UNSUCCESSFUL),
-    postgresql_where=text(UNSUCCESSFUL),
-)
-Index(
+partial_index("executions_queued", executions.c.job_id, executions.c.id, where=QUEUED)
+partial_index("executions_notable", executions.c.state, executions.c.id, where=UNSUCCESSFUL)
+partial_index(
     "executions_notable_job",
     executions.c.job_id,
     executions.c.state,
     executions.c.id,
-    sqlite_where=text(UNSUCCESSFUL),
-    postgresql_where=text(UNSUCCESSFUL),
+    where=UNSUCCESSFUL,
 )
 
-# --- nodes and the rest -------------------------------------------------------------------------
+# --- nodes, counters and metadata ---------------------------------------------------------------
 
 nodes = Table(
     "nodes",
@@ -326,20 +283,9 @@ api_keys = Table(
     Column("old_until", BigInteger),
 )
 Index("api_keys_hash", api_keys.c.hash, unique=True)
-Index(
-    "api_keys_old_hash",
-    api_keys.c.old_hash,
-    sqlite_where=text(ROTATED),
-    postgresql_where=text(ROTATED),
-)
+partial_index("api_keys_old_hash", api_keys.c.old_hash, where=ROTATED)
 # Ensures a single bootstrap key, even if several nodes start at once on an empty database.
-Index(
-    "api_keys_first",
-    api_keys.c.origin,
-    unique=True,
-    sqlite_where=text(FIRST),
-    postgresql_where=text(FIRST),
-)
+partial_index("api_keys_first", api_keys.c.origin, unique=True, where=FIRST)
 
 sessions = Table(
     "sessions",
@@ -355,7 +301,7 @@ sessions = Table(
 )
 Index("sessions_expires", sessions.c.expires_at)
 
-# Written with every change and read seldom, so it has no index but its ids, which sort by time.
+# Written with every change and rarely read, so queries use the ids, which sort by time.
 audit = Table(
     "audit",
     metadata,
@@ -375,13 +321,7 @@ audit = Table(
     sqlite_with_rowid=False,
 )
 PAUSING = "action IN ('job.pause', 'job.resume')"
-Index(
-    "audit_pauses",
-    audit.c.namespace,
-    audit.c.id,
-    sqlite_where=text(PAUSING),
-    postgresql_where=text(PAUSING),
-)
+partial_index("audit_pauses", audit.c.namespace, audit.c.id, where=PAUSING)
 
 # --- secrets ------------------------------------------------------------------------------------
 
@@ -413,6 +353,7 @@ runners = Table(
     Column("created_at", BigInteger, nullable=False),
     Column("last_seen_at", BigInteger),
     Column("host", Text, nullable=False),
+    Column("revision", Integer, nullable=False, server_default="1"),
     Index("runners_by_key", "key_hash", unique=True),
     sqlite_with_rowid=False,
 )

@@ -1,10 +1,10 @@
-"""Upserts for both SQL dialects."""
+"""Upserts and conditional inserts for both SQL dialects."""
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from typing import Any
 
-from sqlalchemy import Connection, Table
+from sqlalchemy import Connection, Table, update
 from sqlalchemy.dialects import postgresql, sqlite
 
 # SQLAlchemy offers ON CONFLICT only on dialect-specific inserts.
@@ -18,6 +18,34 @@ def upsert_rows(conn: Connection, table: Table, rows: Sequence[Mapping[str, obje
     """Insert rows, or replace those with the same key."""
     if rows:
         conn.execute(_upsert_statement(table, conn.dialect.name), list(rows))
+
+
+def insert_new_rows(conn: Connection, table: Table, rows: Sequence[Mapping[str, object]]) -> None:
+    """Insert rows, skipping those whose key exists."""
+    if rows:
+        conn.execute(_insert_new_statement(table, conn.dialect.name), list(rows))
+
+
+def insert_if_new(conn: Connection, table: Table, row: Mapping[str, object]) -> bool:
+    """Insert a row unless its key exists; return whether it was inserted."""
+    statement = _insert_new_statement(table, conn.dialect.name, returning=True)
+    return conn.execute(statement, row).first() is not None
+
+
+def put_if_version(
+    conn: Connection, table: Table, row: Mapping[str, object], version: int | None
+) -> bool:
+    """Write a row only if the stored version matches (``None`` for a new row); return success."""
+    if version is None:
+        return insert_if_new(conn, table, row)
+    key = {column.name: row[column.name] for column in table.primary_key}
+    return conn.execute(update(table).filter_by(**key, version=version).values(row)).rowcount == 1
+
+
+@cache
+def _insert_new_statement(table: Table, dialect: str, *, returning: bool = False) -> Any:
+    statement = _INSERT[dialect](table).on_conflict_do_nothing()
+    return statement.returning(*table.primary_key) if returning else statement
 
 
 @cache

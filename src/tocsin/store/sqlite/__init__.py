@@ -8,8 +8,15 @@
 - ``errors``: error translation
 """
 
-from tocsin.store.sqlite.runner import InlineRunner, Runner, ThreadRunner
+from tocsin.store.sqlite.runner import BlockingRunner, InlineRunner, ThreadRunner
 from tocsin.store.sqlite.schema import check_schema, migrate
 from tocsin.store.sqlite.store import SqliteStore
 
-__all__ = ["InlineRunner", "Runner", "SqliteStore", "ThreadRunner", "check_schema", "migrate"]
+__all__ = [
+    "BlockingRunner",
+    "InlineRunner",
+    "SqliteStore",
+    "ThreadRunner",
+    "check_schema",
+    "migrate",
+]

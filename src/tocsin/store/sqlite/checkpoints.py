@@ -55,15 +55,15 @@ class CheckpointLock:
 
     @contextmanager
     def allow_checkpoint(self, driver: sqlite3.Connection) -> Iterator[None]:
-        """Allow a checkpoint at the block's commit, if one is due and the lock is free.
+        """Allow a commit inside the ``with`` block to run a WAL checkpoint, if one is due.
 
-        The write transaction must have begun, so that the WAL exists.
+        Skipped if another process holds the lock. Begin the transaction first, so the WAL exists.
         """
         if not SERIALIZE_CHECKPOINTS or time.monotonic() < self._next:
             yield
             return
-        with self._lock() as is_ours:
-            if not is_ours:
+        with self._lock() as acquired:
+            if not acquired:
                 yield
                 return
             driver.execute(f"PRAGMA wal_autocheckpoint = {CHECKPOINT_PAGES}")
@@ -77,13 +77,13 @@ class CheckpointLock:
     @contextmanager
     def _lock(self) -> Iterator[bool]:
         """Try to hold the checkpoint lock for the block; yield whether it was acquired."""
-        with ExitStack() as held:
-            is_ours = True
+        with ExitStack() as stack:
+            acquired = True
             # A file system without flock supports only one process anyway.
             with suppress(OSError):
-                log = held.enter_context(Path(self._log).open("rb+", buffering=0))
+                log = stack.enter_context(Path(self._log).open("rb+", buffering=0))
                 try:
                     fcntl.flock(log, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 except BlockingIOError:
-                    is_ours = False
-            yield is_ours
+                    acquired = False
+            yield acquired

@@ -3,7 +3,7 @@
 import sqlite3
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache
 from pathlib import Path
@@ -15,6 +15,7 @@ from sqlalchemy.dialects.sqlite.base import SQLiteCompiler
 from sqlalchemy.pool import NullPool
 
 from tocsin.domain.errors import StoreError, StoreLocked, StoreUnavailable
+from tocsin.store.sql.errors import translated_errors
 from tocsin.store.sqlite.checkpoints import CheckpointLock, autocheckpoint_pages
 from tocsin.store.sqlite.errors import translate_error
 from tocsin.store.sqlite.statements import raw_connection
@@ -30,7 +31,7 @@ LOCK_POLL_INTERVAL = 700
 JOURNAL_BYTES = 64 * 1024 * 1024
 """The size to which the WAL is truncated after a peak."""
 
-WRITER_CACHE_KIB = 32 * 1024
+WRITER_CACHE_KIB = 16 * 1024
 READER_CACHE_KIB = 8 * 1024
 
 Mode: TypeAlias = Literal["rw", "rwc"]
@@ -60,7 +61,7 @@ def connect(
     name = MEMORY if path == MEMORY else f"{Path(path).absolute().as_uri()}?mode={mode}"
 
     def make() -> sqlite3.Connection:
-        made = sqlite3.connect(
+        driver = sqlite3.connect(
             name,
             uri=path != MEMORY,
             timeout=(BUSY_TIMEOUT if timeout is None else timeout) / 1_000,
@@ -70,11 +71,11 @@ def connect(
             cached_statements=512,
         )
         try:
-            _configure_connection(made, path, reader=reader)
+            _configure_connection(driver, path, reader=reader)
         except BaseException:
-            made.close()
+            driver.close()
             raise
-        return made
+        return driver
 
     _make.set(make)
     return _shared_engine().connect()
@@ -94,23 +95,23 @@ def _shared_engine() -> Engine:
     return engine
 
 
-def _configure_connection(made: sqlite3.Connection, path: str, *, reader: bool) -> None:
+def _configure_connection(driver: sqlite3.Connection, path: str, *, reader: bool) -> None:
     # WAL mode persists in the file.
-    mode = made.execute("PRAGMA journal_mode = WAL").fetchone()[0]
+    mode = driver.execute("PRAGMA journal_mode = WAL").fetchone()[0]
     if mode not in {"wal", "memory"}:
         raise StoreUnavailable(
             f"the file system of {path} does not support a write-ahead log (the mode is {mode}); "
             "put the database on a local disk"
         )
     # A commit is on the disk when it returns.
-    made.execute("PRAGMA synchronous = FULL")
-    made.execute(f"PRAGMA cache_size = -{READER_CACHE_KIB if reader else WRITER_CACHE_KIB}")
-    made.execute("PRAGMA temp_store = MEMORY")
+    driver.execute("PRAGMA synchronous = FULL")
+    driver.execute(f"PRAGMA cache_size = -{READER_CACHE_KIB if reader else WRITER_CACHE_KIB}")
+    driver.execute("PRAGMA temp_store = MEMORY")
     if reader:
-        made.execute("PRAGMA query_only = ON")
+        driver.execute("PRAGMA query_only = ON")
     else:
-        made.execute(f"PRAGMA wal_autocheckpoint = {autocheckpoint_pages()}")
-        made.execute(f"PRAGMA journal_size_limit = {JOURNAL_BYTES}")
+        driver.execute(f"PRAGMA wal_autocheckpoint = {autocheckpoint_pages()}")
+        driver.execute(f"PRAGMA journal_size_limit = {JOURNAL_BYTES}")
 
 
 @contextmanager
@@ -155,7 +156,7 @@ def _begin_write_transaction(driver: sqlite3.Connection) -> None:
             return
 
 
-class Connections:
+class ConnectionPool:
     """One write connection and a pool of read connections, opened on demand.
 
     Only ``read`` is thread-safe. A connection is replaced after a database error, so the store
@@ -208,13 +209,12 @@ class Connections:
             driver = raw_connection(conn)
             try:
                 _begin_write_transaction(driver)
-                turn = (
-                    nullcontext()
-                    if self._checkpoint_lock is None
-                    else self._checkpoint_lock.allow_checkpoint(driver)
-                )
-                with turn, _commit_or_rollback(driver):
-                    return work(conn)
+                lock, changes = self._checkpoint_lock, driver.total_changes
+                with ExitStack() as until_committed, _commit_or_rollback(driver):
+                    result = work(conn)
+                    if lock is not None and driver.total_changes != changes:
+                        until_committed.enter_context(lock.allow_checkpoint(driver))
+                    return result
             except Exception as error:
                 if _is_database_error(error) and self.path != MEMORY:
                     self._writer = None
@@ -230,33 +230,24 @@ class Connections:
                 conn = self._idle.pop() if self._idle else None
             if conn is None:
                 conn = connect(self.path, "rw", reader=True)
+            is_broken = False
             try:
                 with transaction(conn, "BEGIN"):
-                    result = work(conn)
-            except BaseException as error:
-                if isinstance(error, Exception) and _is_database_error(error):
+                    return work(conn)
+            except Exception as error:
+                is_broken = _is_database_error(error)
+                raise
+            finally:
+                if is_broken:
                     _close_connection(conn)
                 else:
-                    self._release_connection(conn)
-                raise
-            self._release_connection(conn)
-            return result
+                    with self._lock:
+                        self._idle.append(conn)
 
-    def _release_connection(self, conn: Connection) -> None:
-        with self._lock:
-            self._idle.append(conn)
-
-    @contextmanager
-    def _translate_errors(self) -> Iterator[None]:
+    def _translate_errors(self) -> AbstractContextManager[None]:
         if self._closed:
             raise StoreUnavailable(f"the database {self.path} is not open")
-        try:
-            yield
-        except Exception as error:
-            translated = translate_error(error, self.path)
-            if translated is None:
-                raise
-            raise translated from error
+        return translated_errors(translate_error, self.path)
 
 
 def _is_database_error(error: Exception) -> bool:

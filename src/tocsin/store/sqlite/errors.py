@@ -84,21 +84,20 @@ def _error_for_code(code: int, message: str, path: str) -> StoreError:
 
 
 def _permission_hint(path: str) -> str:
-    """Suggest how to make the database file and its directory writable."""
     file = Path(path).absolute()
     folder = file.parent
     if not folder.is_dir():
         return f"there is no directory {folder}"
-    beside = [file.with_name(file.name + end) for end in ("", "-wal", "-shm")]
-    closed = [one for one in (folder, *beside) if one.exists() and not os.access(one, os.W_OK)]
-    if sys.platform == "win32" or not closed or os.statvfs(folder).f_flag & os.ST_RDONLY:
+    files = [file.with_name(file.name + end) for end in ("", "-wal", "-shm")]
+    unwritable = [one for one in (folder, *files) if one.exists() and not os.access(one, os.W_OK)]
+    if sys.platform == "win32" or not unwritable or os.statvfs(folder).f_flag & os.ST_RDONLY:
         return "check that this user may write to both the file and the directory"
     user = os.getuid()
-    others = [one for one in closed if one.stat().st_uid != user]
-    places = shlex.join(map(str, others or closed))
+    others = [one for one in unwritable if one.stat().st_uid != user]
+    paths = shlex.join(map(str, others or unwritable))
     if not others:
-        return f"user {user} may not write there; run: chmod u+w {places}"
+        return f"user {user} may not write there; run: chmod u+w {paths}"
     return (
-        f"user {user} may not write there; as root run: chown {user}:{os.getgid()} {places} "
+        f"user {user} may not write there; as root run: chown {user}:{os.getgid()} {paths} "
         "(a folder that is mounted into a container: on the host, by its path there)"
     )

@@ -66,7 +66,8 @@ TIMERS_AS_JSON = """
 def due_executions_sql(*, lanes: bool, jobs: bool, newest: bool) -> str:
     """Build the query for due pending executions.
 
-    Bind parameters: the ``exact`` column, latest due time, those of ``_claim_filter_sql``, limit.
+    Its parameters are: whether to find executions that are claimed only when due, the latest due
+    time, the parameters of ``_claim_filter_sql``, and the maximum number of rows.
     """
     order = "DESC" if newest else "ASC"
     return f"""
@@ -170,10 +171,10 @@ END_TIMERS = "DELETE FROM timers WHERE job_id IN (VALUES (?))"
 MARK_CLAIMED = f"""
     UPDATE executions SET state = '{State.CLAIMED.value}', owner = ?, queued = 0
     WHERE id IN {_LIST} AND state = '{State.PENDING.value}'"""  # noqa: S608
-STORE_RESULT = f"""
-    UPDATE executions SET state = ?, finished_at = ?, queued = ?, owner = ?, available_at = ?,
-        reason = ?, attempt_count = ?, error_kind = ?, attempts = ?
-    WHERE id = ? AND {CLAIMED} AND owner = ? AND attempt_count BETWEEN ? AND ?"""  # noqa: S608
+READ_EXECUTIONS = f"""
+    SELECT {_E_COLUMNS}, (SELECT version FROM jobs WHERE id = e.job_id)
+    FROM executions e WHERE e.id IN {_LIST}"""  # noqa: S608
+MARK_DEFERRED = f"UPDATE executions SET owner = NULL WHERE id IN {_LIST}"  # noqa: S608
 STORE_RESULTS = f"""
     UPDATE executions SET state = v.column1, finished_at = v.column2, queued = v.column3,
         owner = v.column4, available_at = v.column5, reason = v.column6,
@@ -193,8 +194,8 @@ STORE_SUCCESSES = f"""
 ADD_TO_COUNTER = """
     INSERT INTO counters (shard, name, value) VALUES (?, ?, ?)
     ON CONFLICT (shard, name) DO UPDATE SET value = value + excluded.value"""
-READ_COUNTERS = "SELECT data FROM tallies WHERE minute = ? AND node = ?"
-WRITE_COUNTERS = """
+READ_MINUTE_COUNTS = "SELECT data FROM tallies WHERE minute = ? AND node = ?"
+WRITE_MINUTE_COUNTS = """
     INSERT INTO tallies (minute, node, data) VALUES (?, ?, ?)
     ON CONFLICT (minute, node) DO UPDATE SET data = excluded.data"""
 APPEND_JOURNAL = "INSERT INTO reliability_journal VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING"

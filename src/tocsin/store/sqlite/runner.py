@@ -1,4 +1,4 @@
-"""Runners for the store's blocking functions.
+"""Execution of the SQLite store's blocking functions, in threads or inline.
 
 SQLite blocks during each statement and fsync. The service runs this work in threads, so that
 outgoing calls are not delayed. Simulations run it inline, to stay deterministic. See
@@ -9,7 +9,6 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
-from functools import partial
 from typing import Protocol, TypeAlias, TypeVar
 
 from tocsin.domain.errors import StoreUnavailable
@@ -23,7 +22,7 @@ NOT_OPEN = "the store is not open"
 _WriteTask: TypeAlias = Callable[[], None]
 
 
-class Runner(Protocol):
+class BlockingRunner(Protocol):
     """Runs blocking functions, serializing writes."""
 
     def open(self) -> None:
@@ -84,27 +83,28 @@ class ThreadRunner:
             raise StoreUnavailable(NOT_OPEN)
         done: Future[T] = Future()
 
-        def turn() -> None:
+        def task() -> None:
             if done.set_running_or_notify_cancel():
                 try:
                     result = work()
-                except BaseException as error:  # noqa: BLE001  # its caller gets to see it
+                except BaseException as error:  # noqa: BLE001  # raised in the caller
                     done.set_exception(error)
                 else:
                     done.set_result(result)
 
-        (self._first if first else self._waiting).append(turn)
+        (self._first if first else self._waiting).append(task)
         self._writing.submit(self._run_next_write)
         return await asyncio.wrap_future(done)
 
     def _run_next_write(self) -> None:
-        """Run the next queued write, priority writes first."""
-        turn = self._first.popleft() if self._first else self._waiting.popleft()
-        turn()
+        task = (self._first or self._waiting).popleft()
+        task()
 
     async def read(self, work: Callable[[], T]) -> T:
         """Run a read on a reader thread."""
-        return await self._run(self._reading, work)
+        if self._reading is None:
+            raise StoreUnavailable(NOT_OPEN)
+        return await asyncio.get_running_loop().run_in_executor(self._reading, work)
 
     async def close(self, last: Callable[[], None]) -> None:
         """Finish pending work, call the cleanup function ``last``, and stop the threads."""
@@ -123,8 +123,3 @@ class ThreadRunner:
         writing.shutdown(wait=False)
         # Shutdown must finish even if the caller is cancelled.
         await asyncio.shield(done)
-
-    async def _run(self, threads: ThreadPoolExecutor | None, work: Callable[[], T]) -> T:
-        if threads is None:
-            raise StoreUnavailable(NOT_OPEN)
-        return await asyncio.get_running_loop().run_in_executor(threads, partial(work))

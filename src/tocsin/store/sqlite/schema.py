@@ -12,6 +12,7 @@ from sqlalchemy.schema import CreateIndex, CreateTable, DDLElement
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.store import migrations
 from tocsin.store.sql.all_tables import metadata
+from tocsin.store.sql.errors import translated_errors
 from tocsin.store.sqlite.engine import BUSY_TIMEOUT, MEMORY, connect, transaction
 from tocsin.store.sqlite.errors import translate_error
 from tocsin.store.sqlite.statements import raw_connection
@@ -27,21 +28,12 @@ def migrate(path: str) -> bool:
     is newer than this program, and ``StoreCorrupt``, ``StoreFull`` or ``StoreUnavailable`` if the
     file is damaged, out of space or inaccessible.
     """
-    try:
+    with translated_errors(translate_error, path):
         create_private_file(path)
-        conn = _connect_with_retries(path)
-        try:
-            with transaction(conn, "BEGIN IMMEDIATE"):
-                # A file used outside its cluster diverges, so it is no longer a replica.
-                raw_connection(conn).execute("DROP TABLE IF EXISTS replica")
-                return migrations.upgrade(conn, path)
-        finally:
-            conn.close()
-    except Exception as error:
-        translated = translate_error(error, path)
-        if translated is None:
-            raise
-        raise translated from error
+        with _connect_with_retries(path) as conn, transaction(conn, "BEGIN IMMEDIATE"):
+            # A file used outside its cluster diverges, so it is no longer a replica.
+            raw_connection(conn).execute("DROP TABLE IF EXISTS replica")
+            return migrations.upgrade(conn, path)
 
 
 def create_private_file(path: str) -> bool:
@@ -60,17 +52,8 @@ def create_private_file(path: str) -> bool:
 
 def check_schema(path: str) -> None:
     """Raise ``SchemaMismatch`` unless the file has the current schema."""
-    try:
-        conn = connect(path, "rw")
-        try:
-            migrations.require_head(conn, path)
-        finally:
-            conn.close()
-    except Exception as error:
-        translated = translate_error(error, path)
-        if translated is None:
-            raise
-        raise translated from error
+    with translated_errors(translate_error, path), connect(path, "rw") as conn:
+        migrations.require_current_schema(conn, path)
 
 
 def create_tables(conn: Connection) -> None:
@@ -81,11 +64,11 @@ def create_tables(conn: Connection) -> None:
 
 @cache
 def _schema_ddl_statements() -> tuple[str, ...]:
-    made: list[DDLElement] = []
+    statements: list[DDLElement] = []
     for table in metadata.sorted_tables:
-        made.append(CreateTable(table))
-        made += [CreateIndex(index) for index in table.indexes]
-    return tuple(str(statement.compile(dialect=dialect.dialect())) for statement in made)
+        statements.append(CreateTable(table))
+        statements += [CreateIndex(index) for index in table.indexes]
+    return tuple(str(statement.compile(dialect=dialect.dialect())) for statement in statements)
 
 
 def _connect_with_retries(path: str) -> Connection:

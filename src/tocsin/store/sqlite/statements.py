@@ -19,8 +19,8 @@ from tocsin.domain.planning import LiveCounts, Timer
 from tocsin.store.sql.ids import duplicate_ids, min_id_at_time
 from tocsin.store.sql.rows import (
     Row,
-    claimed_row,
     execution_row,
+    first_claim_row,
     is_first_claim,
 )
 from tocsin.store.sql.statements import (
@@ -46,6 +46,7 @@ from tocsin.store.sqlite.queries import (
     INSERT_TIMER,
     LIVE_COUNTS,
     MARK_CLAIMED,
+    MARK_DEFERRED,
     MOVE_TIMERS,
     NEWEST_EXECUTION,
     NEXT_DUE,
@@ -54,15 +55,15 @@ from tocsin.store.sqlite.queries import (
     OLDER_EXECUTIONS,
     ONE_OFF_JOBS,
     PLANNED_FIRES,
-    READ_COUNTERS,
+    READ_EXECUTIONS,
     READ_JOBS,
+    READ_MINUTE_COUNTS,
     REPLACE_JOB,
     SET_HEALTH,
-    STORE_RESULT,
     STORE_RESULTS,
     STORE_SUCCESSES,
     TIMERS_AS_JSON,
-    WRITE_COUNTERS,
+    WRITE_MINUTE_COUNTS,
     due_executions_sql,
     due_queued_sql,
     due_timers_sql,
@@ -134,7 +135,7 @@ class SqliteStatements(SqliteReportStatements):
         return raw_connection(conn).execute(NODE_EXISTS, (incarnation,)).fetchone() is not None
 
     def begin_claim(self, conn: Connection, incarnation: str) -> bool | None:
-        """Return whether any pool has entries, or ``None`` if the node's row does not exist."""
+        """Return ``None`` if the node is not registered, or else whether any job pool is in use."""
         row = raw_connection(conn).execute(BEGIN_CLAIM, (incarnation,)).fetchone()
         return None if row is None else bool(row[0])
 
@@ -169,7 +170,7 @@ class SqliteStatements(SqliteReportStatements):
         statement = due_executions_sql(**flags, newest=newest)
         return raw_connection(conn).execute(statement, (exact, until, *excluded, limit)).fetchall()
 
-    def due_queued(
+    def due_queued_executions(
         self, conn: Connection, *, now: Millis, busy: ClaimExclusions, limit: int
     ) -> Sequence[Row]:
         """Return the oldest queued execution of each job that has none running."""
@@ -192,10 +193,10 @@ class SqliteStatements(SqliteReportStatements):
             lambda statement: driver.execute(statement, parameters).fetchone(),
         )
 
-    def lock_live(self, conn: Connection, job_ids: Sequence[str]) -> None:
+    def lock_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> None:
         """Do nothing: the single writer needs no row locks."""
 
-    def live_counts(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
+    def count_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
         """Count each job's running and queued executions."""
         rows = raw_connection(conn).execute(LIVE_COUNTS, (_encode_json_array(job_ids),))
         return {
@@ -211,14 +212,14 @@ class SqliteStatements(SqliteReportStatements):
         return raw_connection(conn).execute(PLANNED_FIRES, parameters)
 
     def insert_executions(self, conn: Connection, executions: Sequence[Execution]) -> set[str]:
-        """Insert executions in bulk; return the ids that already existed, found by rowid."""
+        """Insert executions in bulk; return the ids of those that already existed."""
         driver = raw_connection(conn)
         ((newest,),) = driver.execute(NEWEST_EXECUTION)
         claimed: list[tuple[Any, ...]] = []
         others: list[tuple[Any, ...]] = []
         for execution in executions:
             if is_first_claim(execution):
-                claimed.append(claimed_row(execution))
+                claimed.append(first_claim_row(execution))
             else:
                 others.append(execution_row(execution))
         added = _INSERT_CLAIMED.run(driver, claimed) + _INSERT_EXECUTIONS.run(driver, others)
@@ -248,6 +249,16 @@ class SqliteStatements(SqliteReportStatements):
         """Mark pending executions as claimed."""
         raw_connection(conn).execute(MARK_CLAIMED, (incarnation, _encode_json_array(ids)))
 
+    # --- hand-over
+
+    def lock_executions(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
+        """Return execution rows, with the job version last; the single writer needs no locks."""
+        return raw_connection(conn).execute(READ_EXECUTIONS, (_encode_json_array(ids),)).fetchall()
+
+    def mark_deferred(self, conn: Connection, ids: Sequence[str]) -> None:
+        """Remove the owner of claimed executions, whose work continues outside the nodes."""
+        raw_connection(conn).execute(MARK_DEFERRED, (_encode_json_array(ids),))
+
     # --- record
 
     def store_results(
@@ -269,26 +280,29 @@ class SqliteStatements(SqliteReportStatements):
             stored = -1
         if stored == len(results):
             driver.execute("RELEASE results")
-            return [WriteOutcome.YES] * stored
+            return [WriteOutcome.STORED] * stored
         driver.execute("ROLLBACK TO results")
         driver.execute("RELEASE results")
         return _store_results_row_by_row(driver, results)
 
-    def read_counters(self, conn: Connection, minute: Millis, node: str) -> str | None:
+    def read_minute_counts(self, conn: Connection, minute: Millis, node: str) -> str | None:
         """Return a node's execution counts for one minute."""
-        row = raw_connection(conn).execute(READ_COUNTERS, (minute, node)).fetchone()
+        row = raw_connection(conn).execute(READ_MINUTE_COUNTS, (minute, node)).fetchone()
         return None if row is None else str(row[0])
 
-    def write_counters(self, conn: Connection, minute: Millis, node: str, data: str) -> None:
+    def write_minute_counts(self, conn: Connection, minute: Millis, node: str, data: str) -> None:
         """Upsert a node's execution counts for one minute."""
-        raw_connection(conn).execute(WRITE_COUNTERS, (minute, node, data))
+        raw_connection(conn).execute(WRITE_MINUTE_COUNTS, (minute, node, data))
+
+    def use_fast_compression(self, conn: Connection) -> None:
+        """Do nothing, because SQLite does not compress."""
 
     def append_journal(self, conn: Connection, row: Row) -> None:
         """Insert a row of ``reliability_journal``, unless its id exists."""
         raw_connection(conn).execute(APPEND_JOURNAL, row)
 
     def one_off_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
-        """Return the id and definition of those jobs that fire once, including deleted ones."""
+        """Return the id and definition of each given job that fires once, even if deleted."""
         return raw_connection(conn).execute(ONE_OFF_JOBS, (_encode_json_array(ids),)).fetchall()
 
     def set_health(self, conn: Connection, rows: Sequence[JobHealth]) -> None:
@@ -297,7 +311,7 @@ class SqliteStatements(SqliteReportStatements):
 
     # --- jobs
 
-    def jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
+    def load_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
         """Return job rows by id, including deleted jobs."""
         return raw_connection(conn).execute(READ_JOBS, (_encode_json_array(ids),)).fetchall()
 
@@ -341,7 +355,7 @@ class SqliteStatements(SqliteReportStatements):
 def raw_connection(conn: Connection) -> sqlite3.Connection:
     """Return the underlying ``sqlite3`` connection."""
     driver: Any = conn.connection.driver_connection
-    assert isinstance(driver, sqlite3.Connection)  # noqa: S101  # tells the type
+    assert isinstance(driver, sqlite3.Connection)  # noqa: S101  # narrows the type
     return driver
 
 
@@ -353,18 +367,17 @@ def _store_results_row_by_row(
     A statement that fails leaves the transaction as it was before, so a bad row needs no
     savepoint.
     """
-    execute = driver.cursor().execute
     outcomes: list[WriteOutcome] = []
     for result in results:
         try:
-            found = execute(STORE_RESULT, result.row()).rowcount
+            found = _STORE_RESULTS.run(driver, [result.row()])
         except _BAD_ROW:
             log.exception(
                 "result.rejected", execution_id=result.after.id, job=result.after.job_name
             )
-            outcomes.append(WriteOutcome.BAD)
+            outcomes.append(WriteOutcome.INVALID)
         else:
-            outcomes.append(WriteOutcome.YES if found else WriteOutcome.NOT_OURS)
+            outcomes.append(WriteOutcome.STORED if found else WriteOutcome.NOT_OWNED)
     return outcomes
 
 

@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
@@ -9,9 +10,10 @@ from sqlalchemy import Connection
 
 from tocsin.domain.instant import Millis
 from tocsin.store import migrations
-from tocsin.store.sql.store import CACHED_JOBS, SqlStore
-from tocsin.store.sqlite.engine import MEMORY, Connections
-from tocsin.store.sqlite.runner import Runner, ThreadRunner
+from tocsin.store.sql.base import WriteKind
+from tocsin.store.sql.store import SqlStore
+from tocsin.store.sqlite.engine import MEMORY, ConnectionPool
+from tocsin.store.sqlite.runner import BlockingRunner, ThreadRunner
 from tocsin.store.sqlite.schema import create_tables
 from tocsin.store.sqlite.statements import SqliteStatements
 
@@ -25,12 +27,14 @@ class SqliteStore(SqlStore):
     """
 
     def __init__(
-        self, path: str | Path, *, runner: Runner | None = None, cached_jobs: int = CACHED_JOBS
+        self,
+        path: str | Path,
+        *,
+        runner: BlockingRunner | None = None,
     ) -> None:
         super().__init__(
             _SqliteDatabase(str(path), ThreadRunner() if runner is None else runner),
             SqliteStatements(),
-            cached_jobs=cached_jobs,
         )
 
     async def time(self) -> Millis | None:
@@ -41,8 +45,8 @@ class SqliteStore(SqlStore):
 class _SqliteDatabase:
     """The ``Database`` implementation for SQLite: one writer and several readers."""
 
-    def __init__(self, path: str, runner: Runner) -> None:
-        self._connections = Connections(path)
+    def __init__(self, path: str, runner: BlockingRunner) -> None:
+        self._connections = ConnectionPool(path)
         self._runner = runner
 
     async def open(self) -> None:
@@ -54,35 +58,18 @@ class _SqliteDatabase:
         """Close the runner and all connections."""
         await self._runner.close(self._connections.close)
 
-    def prepare(self, conn: Connection) -> None:
+    def ensure_schema(self, conn: Connection) -> None:
         """Check the schema, or create the tables of an in-memory database."""
         if self._connections.path == MEMORY:
             create_tables(conn)
         else:
-            migrations.require_head(conn, self._connections.path)
+            migrations.require_current_schema(conn, self._connections.path)
 
-    async def write(self, work: Callable[[Connection], T]) -> T:
-        """Run a write transaction."""
-        return await self._write(work)
-
-    async def write_first(self, work: Callable[[Connection], T]) -> T:
-        """Run a scheduler write without priority; queued writes are too short to delay it much."""
-        return await self.write(work)
-
-    async def write_at_once(self, work: Callable[[Connection], T]) -> T:
-        """Run a short, latency-critical write ahead of queued writes."""
-        return await self._write(work, first=True)
-
-    async def _write(self, work: Callable[[Connection], T], *, first: bool = False) -> T:
-        requested_at = time.monotonic()
-        return await self._runner.write(
-            lambda: self._connections.write(work, requested_at=requested_at), first=first
-        )
+    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
+        """Run a write transaction. Queued writes are short, so the engine needs no priority."""
+        write = partial(self._connections.write, work, requested_at=time.monotonic())
+        return await self._runner.write(write, first=kind in {"urgent", "lease"})
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction."""
         return await self._runner.read(lambda: self._connections.read(work))
-
-    async def renew(self, work: Callable[[Connection], T]) -> T:
-        """Run a lease renewal ahead of queued writes."""
-        return await self.write_at_once(work)

@@ -3,7 +3,7 @@
 import os
 import time
 from collections.abc import Generator, Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from pathlib import Path
 from typing import Any, TypeAlias
 
@@ -14,8 +14,10 @@ from tocsin.domain.instant import DAY, Millis
 from tocsin.store.postgres import database, partitions
 from tocsin.store.postgres import errors as postgres_errors
 from tocsin.store.postgres import statements as postgres
+from tocsin.store.postgres.queries import ADVISORY_LOCK
 from tocsin.store.postgres.schema import MIGRATION_LOCK
 from tocsin.store.replicated.replica_file import open_reader
+from tocsin.store.sql.errors import translated_errors
 from tocsin.store.sql.tables import executions
 from tocsin.store.sqlite import engine
 from tocsin.store.sqlite import errors as sqlite_errors
@@ -25,7 +27,7 @@ from tocsin.store.sqlite.schema import create_private_file
 Batch: TypeAlias = Sequence[tuple[Any, ...]]
 
 BATCH = 500
-"""Rows that are in memory at a time."""
+"""The number of rows that are held in memory at a time."""
 
 _NO_TIMEOUTS = """SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0;
     SET LOCAL idle_in_transaction_session_timeout = 0"""
@@ -38,18 +40,18 @@ class SqliteEndpoint:
         self.name = path
 
     @contextmanager
-    def reading(self) -> Iterator[Connection]:
+    def read_transaction(self) -> Iterator[Connection]:
         """Open a read-only snapshot, which also works on a write-protected backup."""
-        if not os.path.isfile(self.name):  # noqa: PTH113  # also where it may not be looked at
+        if not os.path.isfile(self.name):  # noqa: PTH113  # False on a permission error
             raise NotFound(f"there is no file {Path(self.name).absolute()} that this user may read")
-        made = create_engine(
+        reader = create_engine(
             "sqlite://", creator=lambda: open_reader(Path(self.name)), poolclass=NullPool
         )
-        with _translate_errors(self), made.connect() as conn, engine.transaction(conn, "BEGIN"):
+        with _translate_errors(self), reader.connect() as conn, engine.transaction(conn, "BEGIN"):
             yield conn
 
     @contextmanager
-    def writing(self) -> Iterator[Connection]:
+    def write_transaction(self) -> Iterator[Connection]:
         """Open a write transaction; on failure, also delete a newly created file."""
         is_new = create_private_file(self.name)
         try:
@@ -67,14 +69,14 @@ class SqliteEndpoint:
         """Return the current time on the clock used for leases."""
         return time.time_ns() // 1_000_000
 
-    def read(self, conn: Connection, query: str) -> Generator[Batch, None, None]:
+    def read_batches(self, conn: Connection, query: str) -> Generator[Batch, None, None]:
         """Stream a query's rows in batches."""
         with _translate_errors(self):
             cursor = sqlite.raw_connection(conn).execute(query)
             while batch := cursor.fetchmany(BATCH):
                 yield batch
 
-    def add(self, conn: Connection, table: Table, batch: Batch) -> None:
+    def insert_rows(self, conn: Connection, table: Table, batch: Batch) -> None:
         """Insert a batch of rows into a table."""
         marks = ", ".join("?" * len(table.columns))
         with _translate_errors(self):
@@ -92,36 +94,31 @@ class PostgresEndpoint:
         self._engine = database.make_engine(url, prepare=False)
         self._days: set[Millis] = set()
 
-    @contextmanager
-    def reading(self) -> Iterator[Connection]:
+    def read_transaction(self) -> AbstractContextManager[Connection]:
         """Open a read-only snapshot."""
-        begin = f"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; {_NO_TIMEOUTS}"
-        with (
-            _translate_errors(self),
-            self._engine.connect() as conn,
-            database.transaction(conn, begin),
-        ):
+        return self._transaction("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
+
+    @contextmanager
+    def write_transaction(self) -> Iterator[Connection]:
+        """Open a write transaction under the migration lock, so that starting nodes wait."""
+        with self._transaction("BEGIN; SET LOCAL synchronous_commit = on") as conn:
+            postgres.raw_connection(conn).execute(ADVISORY_LOCK, (MIGRATION_LOCK,))
             yield conn
 
     @contextmanager
-    def writing(self) -> Iterator[Connection]:
-        """Open a write transaction under the migration lock, so that starting nodes wait."""
-        begin = f"BEGIN; SET LOCAL synchronous_commit = on; {_NO_TIMEOUTS}"
+    def _transaction(self, begin: str) -> Iterator[Connection]:
         with (
             _translate_errors(self),
             self._engine.connect() as conn,
-            database.transaction(conn, begin),
+            database.transaction(conn, f"{begin}; {_NO_TIMEOUTS}"),
         ):
-            postgres.raw_connection(conn).execute(
-                "SELECT pg_advisory_xact_lock(%s)", (MIGRATION_LOCK,)
-            )
             yield conn
 
     def now(self, conn: Connection) -> Millis:
         """Return the current time on the clock used for leases."""
         return postgres.database_time(conn)
 
-    def read(self, conn: Connection, query: str) -> Generator[Batch, None, None]:
+    def read_batches(self, conn: Connection, query: str) -> Generator[Batch, None, None]:
         """Stream a query's rows in batches."""
         with (
             _translate_errors(self),
@@ -131,7 +128,7 @@ class PostgresEndpoint:
             while batch := cursor.fetchmany(BATCH):
                 yield batch
 
-    def add(self, conn: Connection, table: Table, batch: Batch) -> None:
+    def insert_rows(self, conn: Connection, table: Table, batch: Batch) -> None:
         """Insert rows, creating daily partitions for executions as needed."""
         driver = postgres.raw_connection(conn)
         with _translate_errors(self):
@@ -156,17 +153,6 @@ def _table_and_columns_sql(table: Table) -> str:
     return f"{table.name} ({names})"
 
 
-@contextmanager
-def _translate_errors(end: TransferEndpoint) -> Iterator[None]:
-    wrapped = (
-        sqlite_errors.translate_error
-        if isinstance(end, SqliteEndpoint)
-        else postgres_errors.translate_error
-    )
-    try:
-        yield
-    except Exception as error:
-        translated = wrapped(error, end.name)
-        if translated is None:
-            raise
-        raise translated from error
+def _translate_errors(endpoint: TransferEndpoint) -> AbstractContextManager[None]:
+    errors = sqlite_errors if isinstance(endpoint, SqliteEndpoint) else postgres_errors
+    return translated_errors(errors.translate_error, endpoint.name)

@@ -39,12 +39,12 @@ def copy_all_tables(
 
     ``copied`` is called with each table's name and row count.
     """
-    with source.reading() as old:
+    with source.read_transaction() as old:
         if migrations.current_revision(old) is None:
             raise SchemaMismatch(f"{source.name} has no tables of Tocsin; name the source first")
-        migrations.require_head(old, source.name)
+        migrations.require_current_schema(old, source.name)
         _require_nodes_stopped(source, old)
-        with target.writing() as new:
+        with target.write_transaction() as new:
             _require_empty_target(target, new)
             migrations.upgrade(new, target.name)
             for table in metadata.sorted_tables:
@@ -54,7 +54,7 @@ def copy_all_tables(
                     raise StoreError(f"table {table.name} {error.problems[0].message}") from error
                 copied(table.name, count)
             # A supervisor may have started a node again.
-            with source.reading() as later:
+            with source.read_transaction() as later:
                 _require_nodes_stopped(source, later)
 
 
@@ -71,11 +71,11 @@ def _copy_table(
     )
     query = f"SELECT {columns} FROM {table.name}"  # noqa: S608
     sent, found = _RowChecksum(), _RowChecksum()
-    with closing(source.read(old, query)) as batches:
+    with closing(source.read_batches(old, query)) as batches:
         for batch in batches:
-            target.add(new, table, batch)
+            target.insert_rows(new, table, batch)
             sent.add(batch)
-    with closing(target.read(new, query)) as batches:
+    with closing(target.read_batches(new, query)) as batches:
         for batch in batches:
             found.add(batch)
     if found != sent:
@@ -88,10 +88,10 @@ def _copy_table(
 
 
 def _require_nodes_stopped(source: TransferEndpoint, conn: Connection) -> None:
-    living = conn.execute(select(nodes).where(nodes.c.lease_until > source.now(conn))).all()
-    if living:
-        names = ", ".join(sorted({one.name for one in living}))
-        until = format_instant(max(one.lease_until for one in living))
+    running = conn.execute(select(nodes).where(nodes.c.lease_until > source.now(conn))).all()
+    if running:
+        names = ", ".join(sorted({one.name for one in running}))
+        until = format_instant(max(one.lease_until for one in running))
         raise Conflict(
             f"nodes still run on {source.name} ({names}), and both databases would fire; stop "
             f"them, or if they were killed wait until their leases end at {until}"

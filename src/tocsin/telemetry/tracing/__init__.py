@@ -1,4 +1,4 @@
-"""OpenTelemetry tracing. Only ``config`` and ``logs`` can be imported without the extra.
+"""OpenTelemetry tracing. All modules but ``config`` and ``logs`` need the ``otel`` extra.
 
 Spans carry ids, names, route templates, statuses and timings. They never carry URLs, headers,
 bodies or error messages, any of which may contain a secret.

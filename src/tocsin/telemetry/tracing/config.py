@@ -23,30 +23,30 @@ class TracingConfig:
 def read_config(environment: Mapping[str, str]) -> TracingConfig | None:
     """Return the configuration, or ``None`` if tracing is off. Raises ``ValueError``."""
 
-    def read(name: str) -> str:
+    def getenv(name: str) -> str:
         return environment.get(name, "").strip().lower()
 
-    exporters = read("OTEL_TRACES_EXPORTER")
-    endpoint = read("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") or read("OTEL_EXPORTER_OTLP_ENDPOINT")
-    if read("OTEL_SDK_DISABLED") == "true" or exporters == "none" or not (exporters or endpoint):
+    exporters = getenv("OTEL_TRACES_EXPORTER")
+    endpoint = getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") or getenv("OTEL_EXPORTER_OTLP_ENDPOINT")
+    if getenv("OTEL_SDK_DISABLED") == "true" or exporters == "none" or not (exporters or endpoint):
         return None
     if exporters and "otlp" not in map(str.strip, exporters.split(",")):
         raise ValueError(f"OTEL_TRACES_EXPORTER must be otlp or none, not {exporters!r}")
     variable = "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"
-    if not read(variable):
+    if not getenv(variable):
         variable = "OTEL_EXPORTER_OTLP_PROTOCOL"
-    protocol = read(variable) or "http/protobuf"
+    protocol = getenv(variable) or "http/protobuf"
     if protocol not in EXPORTER_MODULES:
         raise ValueError(f"{variable} must be http/protobuf or grpc, not {protocol!r}")
-    sampler = read("OTEL_TRACES_SAMPLER") or "parentbased_always_on"
+    sampler = getenv("OTEL_TRACES_SAMPLER") or "parentbased_always_on"
     return TracingConfig(
         protocol=protocol,
-        ratio=_ratio(sampler, read("OTEL_TRACES_SAMPLER_ARG") or "1"),
+        ratio=_sampling_ratio(sampler, getenv("OTEL_TRACES_SAMPLER_ARG") or "1"),
         parent_based=sampler.startswith("parentbased_"),
     )
 
 
-def _ratio(sampler: str, argument: str) -> float:
+def _sampling_ratio(sampler: str, argument: str) -> float:
     match sampler.removeprefix("parentbased_"):
         case "always_on":
             return 1

@@ -23,7 +23,7 @@ _UNSET = Status(StatusCode.UNSET)
 
 
 def span_context(execution_id: str, attempt: int = 0) -> SpanContext:
-    """Return the context of an execution's span, or of an attempt's."""
+    """Return the OpenTelemetry span context of an execution or of one of its attempts."""
     return SpanContext(
         int(trace_id_of(execution_id), 16),
         int(span_id_of(execution_id, attempt), 16),
@@ -35,7 +35,7 @@ def span_context(execution_id: str, attempt: int = 0) -> SpanContext:
 def execution_spans(
     execution: Execution, resource: Resource, scope: InstrumentationScope
 ) -> Iterator[ReadableSpan]:
-    """Yield a span per attempt, and their parent."""
+    """Yield a tracing span for each attempt of an execution, and their parent span."""
     root = span_context(execution.id)
     end = (execution.finished_at or execution.due) * _NS_PER_MS
     start = min(execution.due * _NS_PER_MS, end)  # It can be cancelled before it is due.

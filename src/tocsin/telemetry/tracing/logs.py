@@ -27,7 +27,7 @@ def bind_trace_id(trace_id: int) -> Callable[[], None]:
 
 
 def add_trace_ids(events: Iterable[LogEvent]) -> None:
-    """Add ``trace_id`` to the events of executions, requests and notifications."""
+    """Add ``trace_id`` to log events that belong to an execution, request or notification."""
     if not _enabled:
         return
     bound = _bound.get(None)

@@ -1,4 +1,4 @@
-"""Spans for notifications."""
+"""OpenTelemetry spans for the delivery of alert notifications."""
 
 from opentelemetry.context import Context
 from opentelemetry.trace import SpanKind, StatusCode, Tracer

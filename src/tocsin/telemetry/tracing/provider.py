@@ -26,7 +26,10 @@ FLUSH_TIMEOUT = 3.0
 
 
 class Tracing:
-    """Exports spans on a background thread. The global provider is left to an embedding program."""
+    """A node's tracer, which exports spans on a background thread.
+
+    It does not set the global tracer provider, which a program that embeds Tocsin may own.
+    """
 
     def __init__(self, config: TracingConfig, *, version: str, node: str) -> None:
         defaults = {
@@ -51,7 +54,7 @@ class Tracing:
         self.is_sampled = ratio_sampler(config.ratio)
 
     def record_executions(self, executions: Sequence[Execution]) -> None:
-        """Export the executions that ended, and link the request that changed them, if any."""
+        """Export spans for finished executions, and link them from the current request's span."""
         is_sampled = self.is_sampled
         for execution in executions:
             if not is_sampled(execution.id):

@@ -6,7 +6,7 @@ from typing import Any
 
 import orjson
 
-from tocsin.api.compat.jobs import get_cron_expression, get_http_target, unescape_literal
+from tocsin.api.compat.jobs import get_http_target, unescape_literal
 from tocsin.api.compat.request_fields import RequestFields
 from tocsin.domain.codec import json_text
 from tocsin.domain.instant import (
@@ -14,7 +14,7 @@ from tocsin.domain.instant import (
     MIN_INSTANT,
     SECOND,
     Millis,
-    format_instant,
+    format_optional,
     parse_instant,
 )
 from tocsin.domain.job import Job, Json
@@ -47,27 +47,27 @@ _PLAIN = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", re.ASCII)
 _SECONDS = re.compile(r"\d{1,19}", re.ASCII)
 
 
-def read_job(given: RequestFields, now: Millis, *, strict: bool) -> dict[str, Any]:
+def read_job(body: RequestFields, now: Millis, *, strict: bool) -> dict[str, Any]:
     """Build a job definition from a request body; raise ``InvalidInput`` for invalid fields."""
-    given.require("type")
-    kind, job_id = given.choice("type", (_ONCE, _RECURRING)), given.text("id", 200)
-    at, until = _read_instant(given, "timestamp"), _read_instant(given, "last_date")
-    url = given.text("webhook_url")
+    body.require("type")
+    kind, job_id = body.choice("type", (_ONCE, _RECURRING)), body.text("id", 200)
+    at, until = _read_instant(body, "timestamp"), _read_instant(body, "last_date")
+    url = body.text("webhook_url")
     schedule: dict[str, Json] = {}
     if kind == _ONCE:
-        given.require("timestamp")
+        body.require("timestamp")
         if at is not None and at <= now:
-            given.add_error("timestamp", "is not in the future", "out_of_range")
-        schedule = {"at": None if at is None else format_instant(at)}
+            body.add_error("timestamp", "is not in the future", "out_of_range")
+        schedule = {"at": format_optional(at)}
     elif kind == _RECURRING:
-        given.require("cron_expression")
+        body.require("cron_expression")
         schedule = {
-            "cron": given.cron("cron_expression", 5),
-            "starts_at": None if at is None else format_instant(at),
-            "ends_at": None if until is None else format_instant(until),
+            "cron": body.cron("cron_expression", 5),
+            "starts_at": format_optional(at),
+            "ends_at": format_optional(until),
         }
-    given.raise_if_invalid()
-    payload = given["payload"]
+    body.raise_if_invalid()
+    payload = body["payload"]
     metadata: dict[str, Json] = {} if job_id is None else {"id": job_id}
     if url is None:
         target: dict[str, Json] = {"log": f"{NAME}: {{{{ job_name }}}}"}
@@ -97,7 +97,7 @@ def job_json(job: Job) -> dict[str, Json]:
     }
     if not once:
         rendered |= {
-            "cron_expression": get_cron_expression(job),
+            "cron_expression": job.spec.schedule.expression,
             "last_date": epoch_seconds(schedule.ends_at),
         }
     return rendered
@@ -124,11 +124,11 @@ def epoch_seconds(instant: Millis | None) -> int | None:
 
 
 def _webhook_body(job_id: str | None, kind: str, payload: Json, *, strict: bool) -> str:
-    """Build the webhook's JSON body as a text template, so the fire time can be unquoted.
+    """Build the webhook's JSON body as a text template, so that the fire time is sent as a number.
 
     ``scheduled-db`` documents the fields ``executed_at`` and ``payload`` but sends ``timestamp``
-    and ``data``, so both pairs are included. If the body would be too large, the second pair is
-    dropped; with ``strict`` it stays, and saving the job fails.
+    and ``data``, so all four are included. If the body would exceed the size limit, the last two
+    are omitted, unless ``strict`` is set, in which case saving the job fails.
     """
     name = '"{{ job_id }}"' if job_id is None else escape_placeholders(json_text(job_id))
     time, data = "{{ fire_time_s }}", escape_placeholders(json_text(payload))
@@ -150,15 +150,15 @@ def _extract_payload(job: Job) -> Json:
     return sent.get("payload") if isinstance(sent, dict) else None
 
 
-def _read_instant(given: RequestFields, name: str) -> Millis | None:
+def _read_instant(body: RequestFields, name: str) -> Millis | None:
     """Parse a field given as RFC 3339, Unix seconds or a UTC date and time, or record an error."""
-    value = given[name]
+    value = body[name]
     if value is None or value == "":
         return None
     try:
         return _parse_timestamp(value)
     except ValueError:
-        given.add_error(name, "is not RFC 3339, seconds since 1970, or YYYY-MM-DD HH:MM:SS (UTC)")
+        body.add_error(name, "is not RFC 3339, seconds since 1970, or YYYY-MM-DD HH:MM:SS (UTC)")
         return None
 
 

@@ -1,23 +1,23 @@
 """Cluster status for ``scheduled-db``. Without replication every node counts as leader."""
 
 from tocsin.domain.job import Json
-from tocsin.services.stats.cluster import Cluster
+from tocsin.services.stats.cluster import ClusterStatus
 
 
-def acts_as_leader(cluster: Cluster) -> bool:
+def acts_as_leader(cluster: ClusterStatus) -> bool:
     """Return whether this node is the replication leader, or the cluster is not replicated."""
     return cluster.replication is None or cluster.replication.leader == cluster.this_name
 
 
-def get_leader_address(cluster: Cluster) -> str:
+def get_leader_address(cluster: ClusterStatus) -> str:
     """Return the leader's address; empty if this node is the leader."""
     if cluster.replication is None or acts_as_leader(cluster):
         return ""
     return dict(_list_node_addresses(cluster)).get(cluster.replication.leader or "", "")
 
 
-def role_json(cluster: Cluster) -> dict[str, Json]:
-    """Render this node's role."""
+def node_role_json(cluster: ClusterStatus) -> dict[str, Json]:
+    """Render whether this node is the leader or a follower, in the ``scheduled-db`` format."""
     return {
         "role": "leader" if acts_as_leader(cluster) else "follower",
         "node_id": cluster.this_name,
@@ -25,7 +25,7 @@ def role_json(cluster: Cluster) -> dict[str, Json]:
     }
 
 
-def cluster_json(cluster: Cluster, jobs: int) -> dict[str, Json]:
+def cluster_json(cluster: ClusterStatus, jobs: int) -> dict[str, Json]:
     """Render the cluster status."""
     return {
         "node_id": cluster.this_name,
@@ -39,12 +39,12 @@ def cluster_json(cluster: Cluster, jobs: int) -> dict[str, Json]:
     }
 
 
-def is_member(cluster: Cluster, node_id: str, address: str) -> bool:
+def is_member(cluster: ClusterStatus, node_id: str, address: str) -> bool:
     """Return whether the cluster has a node with the given name or address."""
     return any(node_id == one[0] or address == one[1] for one in _list_node_addresses(cluster))
 
 
-def _list_node_addresses(cluster: Cluster) -> list[tuple[str, str]]:
+def _list_node_addresses(cluster: ClusterStatus) -> list[tuple[str, str]]:
     if cluster.replication is not None:
         return [(one.name, one.address) for one in cluster.replication.copies]
     return [(one.node.name, one.node.address) for one in cluster.members]

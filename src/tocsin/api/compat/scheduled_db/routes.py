@@ -20,7 +20,6 @@ from tocsin.api.compat.scheduled_db.jobs import (
 )
 from tocsin.api.context import ApiContext
 from tocsin.api.http.responses import json_response
-from tocsin.api.http.routing import allow_unknown_parameters
 from tocsin.api.system.metrics import metrics_endpoint
 from tocsin.domain.access import Action
 from tocsin.domain.codec import json_text
@@ -37,12 +36,12 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
     limits, stats, cluster = context.body_limits, context.services.stats, context.services.cluster
     strict = context.compat is not None and context.compat.strict
 
-    def jobs_of(request: Request) -> DialectJobs:
+    def scoped(request: Request) -> DialectJobs:
         return DialectJobs(context, request, NAME, FIELD_NAMES)
 
-    async def find(request: Request, job_id: str) -> JobView:
+    async def find_job(request: Request, job_id: str) -> JobView:
         """Find a job by its client-assigned id or Tocsin id."""
-        jobs = jobs_of(request)
+        jobs = scoped(request)
         for ref in dict.fromkeys([job_id, derive_job_name(job_id)]):
             try:
                 view = await jobs.find(ref)
@@ -52,9 +51,9 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
                 return view
         raise NotFound("Job not found")
 
-    async def full(error: CapacityExceeded, definition: Json) -> Response:
+    async def capacity_response(error: CapacityExceeded, definition: Json) -> Response:
         """Build the 507 response for an exceeded job limit."""
-        context.metrics.rejected(error.limit)
+        context.metrics.count_rejection(error.limit)
         usage, count = await stats.usage(), error.limit == "jobs"
         return json_response(
             {
@@ -69,11 +68,10 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
 
     @router.post("/jobs")
     @requires(Action.DEFINE)
-    @allow_unknown_parameters
     async def create_job(request: Request) -> Response:
-        given = await RequestFields.from_request(request, limits.body)
-        definition = read_job(given, context.now(), strict=strict)
-        jobs, job_id = jobs_of(request), given["id"] or None
+        body = await RequestFields.from_request(request, limits.body)
+        definition = read_job(body, context.now(), strict=strict)
+        jobs, job_id = scoped(request), body["id"] or None
         try:
             if job_id is None:
                 view = await jobs.create(definition)
@@ -83,23 +81,22 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
                     name, definition, same=lambda job: get_client_job_id(job) == job_id
                 )
         except CapacityExceeded as error:
-            return await full(error, definition)
+            return await capacity_response(error, definition)
         return json_response(job_json(view.job))
 
     @router.get("/jobs")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def list_jobs(request: Request) -> Response:
-        wanted = request.query_params.get("status")
-        if wanted not in status.STATUSES:
+        requested = request.query_params.get("status")
+        if requested not in status.STATUSES:
             raise InvalidInput.of(
-                "status", f"is not one of {', '.join(status.STATUSES)}", "not_one_of"
+                "status", f"must be one of {', '.join(status.STATUSES)}", "not_one_of"
             )
         now = context.now()
-        rendered = await jobs_of(request).all(
+        rendered = await scoped(request).render_all(
             lambda view: (
                 status.summary_json(view, now)
-                if status.derive_job_status(view, now) == wanted
+                if status.derive_job_status(view, now) == requested
                 else None
             )
         )
@@ -108,50 +105,45 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
 
     @router.get("/jobs/{job_id}")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def get_job(job_id: str, request: Request) -> Response:
-        return json_response(job_json((await find(request, job_id)).job))
+        return json_response(job_json((await find_job(request, job_id)).job))
 
     @router.delete("/jobs/{job_id}")
     @requires(Action.DEFINE)
-    @allow_unknown_parameters
     async def delete_job(job_id: str, request: Request) -> Response:
-        await jobs_of(request).delete((await find(request, job_id)).job.id)
+        await scoped(request).delete((await find_job(request, job_id)).job.id)
         return Response()
 
     @router.get("/jobs/{job_id}/status")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def get_status(job_id: str, request: Request) -> Response:
-        view = await find(request, job_id)
+        view = await find_job(request, job_id)
         members = (await cluster.snapshot()).members
         names = {one.node.incarnation: one.node.name for one in members}
         return json_response(status.state_json(view, context.now(), names))
 
     @router.get("/jobs/{job_id}/executions")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def list_executions(job_id: str, request: Request) -> Response:
-        job = (await find(request, job_id)).job
-        found = await jobs_of(request).executions(_MAX_EXECUTIONS, job=job)
+        job = (await find_job(request, job_id)).job
+        found = await scoped(request).executions(_MAX_EXECUTIONS, job=job)
         return json_response(
             {"job_id": get_client_job_id(job), "attempts": [*status.attempts_json(found)]}
         )
 
     @router.post("/jobs/{job_id}/cancel")
     @requires(Action.CANCEL)
-    @allow_unknown_parameters
     async def cancel_job(job_id: str, request: Request) -> Response:
-        given = await RequestFields.from_request(request, limits.body)
-        reason = given.text("reason", 1_000)
-        given.raise_if_invalid()
-        view, jobs = await find(request, job_id), jobs_of(request)
+        body = await RequestFields.from_request(request, limits.body)
+        reason = body.text("reason", 1_000)
+        body.raise_if_invalid()
+        view, jobs = await find_job(request, job_id), scoped(request)
         over = view.job.status is JobStatus.COMPLETED
         if over and status.derive_job_status(view, context.now()) == status.COMPLETED:
             raise Conflict("the job has completed, and nothing is left to cancel")
-        view = await jobs.cancel(view)
+        view = await jobs.service.cancel(view.job.id)
         if reason is not None:
-            await jobs.add_metadata(view, {"cancellation_reason": reason})
+            await jobs.service.patch(view.job.id, {"metadata": {"cancellation_reason": reason}})
         return json_response(
             {
                 "job_id": get_client_job_id(view.job),
@@ -162,24 +154,23 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
 
     @router.get("/health")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def get_health(request: Request) -> Response:
-        now, ready = context.now(), all(check.ok for check in await context.readiness())
+        now, ready = context.now(), await context.is_ready()
         degraded = ready and (await stats.health()).degraded
-        found = await jobs_of(request).all(
+        found = await scoped(request).render_all(
             lambda view: (status.derive_job_status(view, now), status.get_last_fire_time(view))
         )
-        counts = Counter(word for word, _ in found)
-        by_status = {word: counts[word] for word in status.STATUSES}
+        counts = Counter(one for one, _ in found)
+        by_status = {one: counts[one] for one in status.STATUSES}
         failures = counts[status.FAILED] + counts[status.TIMEOUT]
         last_at = epoch_seconds(max((last for _, last in found if last is not None), default=None))
         healthy = "ok" if strict else "healthy"
         usage = await stats.usage()
-        most, size = stats.limits.max_jobs, stats.limits.max_bytes
+        max_jobs, size = stats.limits.max_jobs, stats.limits.max_bytes
         return json_response(
             {
                 "status": "degraded" if degraded else healthy if ready else "unhealthy",
-                **nodes.role_json(await cluster.snapshot()),
+                **nodes.node_role_json(await cluster.snapshot()),
                 # Total usage requires access to all namespaces.
                 "memory": {
                     "current_bytes": usage.bytes,
@@ -191,8 +182,8 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
                 else None,
                 "jobs": {
                     "current_count": len(found),
-                    "limit": most,
-                    "available": max(0, most - len(found)),
+                    "limit": max_jobs,
+                    "available": max(0, max_jobs - len(found)),
                 },
                 "execution": {
                     **by_status,
@@ -207,30 +198,28 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
             }
         )
 
-    router.get("/metrics")(allow_unknown_parameters(metrics_endpoint(context)))
+    router.get("/metrics")(metrics_endpoint(context))
 
     @router.get("/debug/cluster")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def get_cluster(request: Request) -> Response:
-        jobs = await jobs_of(request).all(lambda view: view.job.id)
+        jobs = await scoped(request).render_all(lambda view: view.job.id)
         return json_response(nodes.cluster_json(await cluster.snapshot(), len(jobs)))
 
     @router.post("/join")
     @requires(Action.READ)
-    @allow_unknown_parameters
     async def join(request: Request) -> Response:
-        given = await RequestFields.from_request(request, limits.body)
-        given.require("node_id", "address")
-        node_id, address = given.text("node_id", 200), given.text("address", 500)
-        given.raise_if_invalid()
+        body = await RequestFields.from_request(request, limits.body)
+        body.require("node_id", "address")
+        node_id, address = body.text("node_id", 200), body.text("address", 500)
+        body.raise_if_invalid()
         found = await cluster.snapshot()
         if not nodes.acts_as_leader(found):
             raise Forbidden("not leader, cannot accept join requests")
         is_member = nodes.is_member(found, node_id or "", address or "")
         if not is_member and found.replication is not None:
             check_permission(
-                get_caller(request), RoutePermission(action=Action.ADMIN, everywhere=True)
+                get_caller(request), RoutePermission(action=Action.ADMIN, all_namespaces=True)
             )
             members = context.services.members.with_scope(get_caller(request).scope)
             node_id = await members.admit({"address": address})

@@ -50,7 +50,7 @@ def get_last_fire_time(view: JobView) -> Millis | None:
 
 
 def summary_json(view: JobView, now: Millis) -> dict[str, Json]:
-    """Render a job's status as a list item."""
+    """Render a job's status as an item of the ``scheduled-db`` job list."""
     last, status = view.last_execution, derive_job_status(view, now)
     ended = None if last is None or status != COMPLETED else last.finished_at
     return {
@@ -63,7 +63,7 @@ def summary_json(view: JobView, now: Millis) -> dict[str, Json]:
 
 
 def state_json(view: JobView, now: Millis, nodes: Mapping[str, str]) -> dict[str, Json]:
-    """Render a job's detailed status; ``nodes`` maps node process ids (incarnations) to names."""
+    """Render a job's detailed status as JSON; ``nodes`` maps the ids of nodes to their names."""
     last = view.last_execution
     attempts: Sequence[Attempt] = () if last is None else last.attempts
     running = last is not None and get_execution_stage(last, now) is ExecutionStage.RUNNING
@@ -80,7 +80,7 @@ def state_json(view: JobView, now: Millis, nodes: Mapping[str, str]) -> dict[str
 
 
 def attempts_json(executions: Sequence[Execution]) -> Iterator[dict[str, Json]]:
-    """Yield attempts oldest first, given executions sorted newest first."""
+    """Yield the attempts of executions as JSON, oldest first; the input must be newest first."""
     for execution in reversed(executions):
         for attempt in execution.attempts:
             kind, ended = attempt.error_kind, attempt.started_at + round(attempt.duration_ms)

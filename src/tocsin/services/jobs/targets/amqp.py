@@ -19,7 +19,7 @@ _EXAMPLE = "amqps://rabbit.example.com/production"
 _URL = re.compile(r"amqps?://[^/?#\s]+(/[\w.~%:+-]{0,127})?")
 
 
-class _Request(BinaryMessageIn, total=False):
+class _RequestFields(BinaryMessageIn, total=False):
     amqp: Annotated[
         str | None,
         Field(
@@ -41,13 +41,13 @@ class _Request(BinaryMessageIn, total=False):
     ]
 
 
-class _Response(RequestOut, total=False):
+class _ResponseFields(RequestOut, total=False):
     amqp: str
     exchange: str
     routing_key: str
 
 
-def _read(data: _Request, problems: Problems, defaults: TargetDefaults) -> AmqpTarget:
+def _read_target(data: _RequestFields, problems: Problems, defaults: TargetDefaults) -> AmqpTarget:
     url = str(data["amqp"])
     exchange, key = data.get("exchange") or "", data.get("routing_key") or ""
     if defaults.require_extras:
@@ -62,20 +62,20 @@ def _read(data: _Request, problems: Problems, defaults: TargetDefaults) -> AmqpT
         message = "may contain only ASCII letters, digits, spaces and _.:@#,/-"
         problems.append(target_problem("exchange", message, "pattern"))
     if len(check_routing_template("routing_key", key, problems).encode()) > MAX_ROUTING_KEY:
-        message = f"is longer than {MAX_ROUTING_KEY} bytes"
+        message = f"must be at most {MAX_ROUTING_KEY} bytes"
         problems.append(target_problem("routing_key", message, "too_long"))
     auth = data.get("auth")
     if auth is None or auth["type"] != "basic":
         message = "must be of type basic, with the broker's user name and password"
         problems.append(target_problem("auth", message, "required"))
-    origin = _read_origin(url, problems)
+    origin = _read_broker_url(url, problems)
     if origin is None:
         return AmqpTarget(request=HttpTarget(url=url))
     request = http.read_request(data, "amqp", origin, problems, defaults)
     return AmqpTarget(request=replace(request, url=url), exchange=exchange, routing_key=key)
 
 
-def _read_origin(url: str, problems: Problems) -> str | None:
+def _read_broker_url(url: str, problems: Problems) -> str | None:
     message = f"must be amqp[s]://HOST[:PORT][/VHOST], such as {_EXAMPLE}"
     if "@" in url:
         message = "must not contain credentials; put them in auth, with the password as a secret"
@@ -83,15 +83,15 @@ def _read_origin(url: str, problems: Problems) -> str | None:
         try:
             return as_http_origin(url)
         except ValueError:
-            message = "has an invalid host, or a port that is not a number from 1 to 65535"
+            message = "must have a valid host, and a port from 1 to 65535"
     problems.append(target_problem("amqp", message, "invalid_url"))
     return None
 
 
 SCHEMA = TargetSchema(
     kind=AmqpTarget.kind,
-    request=_Request,
-    response=_Response,
-    read=_read,
+    request=_RequestFields,
+    response=_ResponseFields,
+    read=_read_target,
     exclusive=http.SCHEMA.exclusive,
 )

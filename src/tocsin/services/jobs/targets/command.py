@@ -10,7 +10,7 @@ from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
 from tocsin.domain.placeholder import NAMES, Template
 from tocsin.domain.runners import COMMAND_NAME, LABEL, LABEL_RULE, MAX_LABELS
 from tocsin.domain.targets.command import HEARTBEAT_TIMEOUT, START_TIMEOUT, CommandTarget, OnSilence
-from tocsin.services.common.durations import read_duration
+from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.schemas import Duration
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults, TargetSchema, target_problem
 from tocsin.services.jobs.targets.http_schema import TIMEOUT_DESCRIPTION
@@ -96,10 +96,7 @@ class _ResponseFields(TypedDict, total=False):
 
 def _read_target(data: _RequestFields, problems: Problems, _: TargetDefaults) -> CommandTarget:
     def duration(name: str, low: Millis, high: Millis) -> Millis | None:
-        value = data.get(name)
-        if value is None:
-            return None
-        return read_duration(value, f"target.{name}", low, high, problems)
+        return read_optional_duration(data, f"target.{name}", low, high, problems)
 
     codes = data.get("exit_codes")
     target = CommandTarget(
@@ -119,18 +116,18 @@ def _read_target(data: _RequestFields, problems: Problems, _: TargetDefaults) ->
         heartbeat_timeout=duration("heartbeat_timeout", 5 * SECOND, DAY) or HEARTBEAT_TIMEOUT,
         on_silence=OnSilence(data.get("on_silence") or OnSilence.WAIT),
     )
-    _check_selection(target, problems)
+    _check_runner_selection(target, problems)
     _check_templates(target, problems)
-    (_check_named if target.shell is None else _check_free_form)(target, problems)
+    (_check_named_command if target.shell is None else _check_shell_command)(target, problems)
     return target
 
 
-def _check_selection(target: CommandTarget, problems: Problems) -> None:
+def _check_runner_selection(target: CommandTarget, problems: Problems) -> None:
     if not target.runner:
         message = 'is required: the name or the labels of a runner, such as ["db"]'
         problems.append(target_problem("runner", message, "required"))
     problems += [
-        target_problem(f"runner.{index}", f"is not a label: {LABEL_RULE}", "pattern")
+        target_problem(f"runner.{index}", f"must be a valid label: {LABEL_RULE}", "pattern")
         for index, label in enumerate(target.runner)
         if not LABEL.fullmatch(label)
     ]
@@ -145,7 +142,7 @@ def _check_templates(target: CommandTarget, problems: Problems) -> None:
         if _VARIABLE.fullmatch(name):
             texts[f"env.{name}"] = value
         else:
-            message = "is not a variable name: a letter or _, then up to 127 letters, digits and _"
+            message = "must be a variable name: a letter or _, then up to 127 letters, digits and _"
             problems.append(target_problem(f"env.{name[:100]}", message, "pattern"))
     for field, text in texts.items():
         try:
@@ -163,11 +160,11 @@ def _check_templates(target: CommandTarget, problems: Problems) -> None:
             problems.append(target_problem(field, message, "placeholder"))
 
 
-def _check_named(target: CommandTarget, problems: Problems) -> None:
+def _check_named_command(target: CommandTarget, problems: Problems) -> None:
     if not COMMAND_NAME.fullmatch(target.command):
         message = (
-            "is not the name of a command in a runner's file (up to 128 letters, digits, '.', '_' "
-            "and '-'); to run shell text, also set shell, such as /bin/sh"
+            "must be the name of a command in a runner's file (up to 128 letters, digits, '.', "
+            "'_' and '-'); to run shell text, also set shell, such as /bin/sh"
         )
         problems.append(target_problem("command", message, "pattern"))
     problems += [
@@ -177,16 +174,16 @@ def _check_named(target: CommandTarget, problems: Problems) -> None:
     ]
 
 
-def _check_free_form(target: CommandTarget, problems: Problems) -> None:
+def _check_shell_command(target: CommandTarget, problems: Problems) -> None:
     for name, path, example in (
         ("shell", target.shell, "/bin/sh"),
         ("directory", target.directory, "/srv/app"),
     ):
         if path is not None and not path.startswith("/"):
-            message = f"is not an absolute path, such as {example}"
+            message = f"must be an absolute path, such as {example}"
             problems.append(target_problem(name, message, "pattern"))
     if target.user is not None and not _USER.fullmatch(target.user):
-        problems.append(target_problem("user", "is not a user name, such as postgres", "pattern"))
+        problems.append(target_problem("user", "must be a user name, such as postgres", "pattern"))
 
 
 SCHEMA = TargetSchema(

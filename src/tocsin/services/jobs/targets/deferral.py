@@ -3,7 +3,7 @@
 from tocsin.domain.deferral import Deferral, OnSilence
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
-from tocsin.services.common.durations import read_duration
+from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.jobs.targets.base import Problems, target_problem
 from tocsin.services.jobs.targets.http_schema import DeferredIn
 
@@ -17,10 +17,7 @@ def read_deferral(data: DeferredIn, problems: Problems) -> Deferral:
     """Parse the settings of a deferred target, appending to ``problems`` if they are invalid."""
 
     def duration(name: str, low: Millis) -> Millis | None:
-        given = data.get(name)
-        if given is None:
-            return None
-        return read_duration(given, f"target.deferred.{name}", low, MAX_DEADLINE, problems)
+        return read_optional_duration(data, f"target.deferred.{name}", low, MAX_DEADLINE, problems)
 
     deadline = duration("deadline", SECOND) or HOUR
     timeout = duration("heartbeat_timeout", MIN_HEARTBEAT_TIMEOUT)

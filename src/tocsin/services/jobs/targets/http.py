@@ -25,6 +25,7 @@ from tocsin.domain.targets.http import (
     TargetAuth,
 )
 from tocsin.services.common.durations import read_duration
+from tocsin.services.common.validation import add_problem
 from tocsin.services.jobs.targets.base import (
     HostCheck,
     Problems,
@@ -74,7 +75,7 @@ def _read_target(data: HttpIn, problems: Problems, defaults: TargetDefaults) -> 
     method = (data.get("method") or "POST").upper()
     if method == "CONNECT":
         problems.append(
-            target_problem("method", "CONNECT opens a tunnel and calls nothing", "invalid")
+            target_problem("method", "must not be CONNECT, which only opens a tunnel", "invalid")
         )
     if limit is not None:
         timeout = read_duration(limit, "target.timeout", 1, DAY, problems) or timeout
@@ -96,7 +97,10 @@ def _read_target(data: HttpIn, problems: Problems, defaults: TargetDefaults) -> 
 def read_request(
     data: Any, field: str, url: str, problems: Problems, defaults: TargetDefaults
 ) -> HttpTarget:
-    """Read the HTTP fields of another kind, and report problems of ``url`` at its ``field``."""
+    """Validate the HTTP fields, such as headers and body, of another kind of target.
+
+    Errors in ``url`` are reported under the name ``field``.
+    """
     found: Problems = []
     request = _read_target(data | {"url": url}, found, defaults)
     problems += [
@@ -123,7 +127,7 @@ def _read_auth(
         return None
     if any(name.lower() == "authorization" for name, _ in headers):
         problems.append(
-            target_problem("auth", "conflicts with an Authorization header of its own", "conflict")
+            target_problem("auth", "conflicts with the Authorization header", "conflict")
         )
     given: Mapping[str, object] = data
     fields = _AUTH_FIELDS[data["type"]]
@@ -175,15 +179,11 @@ def _check_credential(name: str, text: str, problems: Problems) -> None:
 def check_json_body(body: Json, field: str, problems: Problems) -> bytes | None:
     """Serialize a JSON body; ``None`` if it is too large or too deep."""
     if nesting_depth(body, MAX_DEPTH) > MAX_DEPTH:
-        problems.append(
-            _field_problem(field, f"is nested deeper than {MAX_DEPTH} levels", "too_deep")
-        )
+        add_problem(problems, field, f"must be nested at most {MAX_DEPTH} levels deep", "too_deep")
         return None
     written = orjson.dumps(body)
     if len(written) > MAX_BODY:
-        problems.append(
-            _field_problem(field, f"is larger than {MAX_BODY:,} bytes as JSON", "too_long")
-        )
+        add_problem(problems, field, f"must be at most {MAX_BODY:,} bytes as JSON", "too_long")
         return None
     return written
 
@@ -226,14 +226,12 @@ def _read_body(data: Mapping[str, object], problems: Problems) -> tuple[BodyKind
         elif kind is BodyKind.TEXT:
             text = str(body)
             if not text.isascii() and len(text.encode()) > MAX_BODY:
-                problems.append(
-                    _field_problem(field, f"is larger than {MAX_BODY:,} bytes", "too_long")
-                )
+                add_problem(problems, field, f"must be at most {MAX_BODY:,} bytes", "too_long")
             Template.parse(text)
         else:
             _check_base64(str(body), problems)
     except ValueError as error:
-        problems.append(_field_problem(field, str(error), "placeholder"))
+        add_problem(problems, field, str(error), "placeholder")
     return kind, body
 
 
@@ -242,18 +240,18 @@ def _check_base64(text: str, problems: Problems) -> None:
         size = len(a2b_base64(text, strict_mode=True)) if text else 0
     except (Base64Error, ValueError):
         problems.append(
-            target_problem("body_base64", "is not base64 (RFC 4648, with padding)", "invalid")
+            target_problem("body_base64", "must be base64 (RFC 4648, with padding)", "invalid")
         )
         return
     if size > MAX_BODY:
         problems.append(
-            target_problem("body_base64", f"is larger than {MAX_BODY:,} bytes", "too_long")
+            target_problem("body_base64", f"must be at most {MAX_BODY:,} bytes", "too_long")
         )
 
 
 def url_problems(url: str, check_host: HostCheck | None) -> Sequence[FieldProblem]:
     """Validate a target's URL."""
-    problems = _url_problems(url)
+    problems = _url_syntax_problems(url)
     if problems or check_host is None:
         return problems
     rule = check_host(*_host_and_port(url))
@@ -262,18 +260,16 @@ def url_problems(url: str, check_host: HostCheck | None) -> Sequence[FieldProble
 
 # The jobs of a batch often have one target. Not many, because a URL can be 8 KiB long.
 @lru_cache(maxsize=512)
-def _url_problems(url: str) -> Sequence[FieldProblem]:
+def _url_syntax_problems(url: str) -> Sequence[FieldProblem]:
     unseen = _INVISIBLE.search(url)
     if unseen is not None:
         at = unseen.start()
-        place = "begins" if at == 0 else f"goes on after {url[:at][-30:]!r}"
-        message = (
-            f"{place} with a character that cannot be seen (U+{ord(unseen[0][0]):04X}); remove it"
-        )
+        place = "begins" if at == 0 else f"continues after {url[:at][-30:]!r}"
+        message = f"{place} with an invisible character (U+{ord(unseen[0][0]):04X}); remove it"
         return [target_problem("url", message, "invalid_url")]
     match = _URL.fullmatch(url)
     if match is None:
-        return [target_problem("url", "is not an absolute http:// or https:// URL", "invalid_url")]
+        return [target_problem("url", "must be an absolute http:// or https:// URL", "invalid_url")]
     if _CONTROL.search(url):
         return [target_problem("url", "contains a control character", "invalid_url")]
     problems: Problems = []
@@ -294,7 +290,6 @@ def _url_problems(url: str) -> Sequence[FieldProblem]:
 
 @lru_cache(maxsize=512)
 def _host_and_port(url: str) -> tuple[str, int]:
-    """Return the host and port of a valid URL."""
     match = _URL.fullmatch(url)
     assert match is not None  # noqa: S101  # it has no problems
     authority = match[2]
@@ -317,7 +312,7 @@ def _authority_problem(authority: str) -> str | None:
         try:
             ipaddress.IPv6Address(address)
         except ValueError:
-            return "has something in brackets that is not an IPv6 address"
+            return "has an invalid IPv6 address"
         return _port_problem(rest[1:])
     host, _, port = authority.partition(":")
     host = host.lower()
@@ -325,9 +320,9 @@ def _authority_problem(authority: str) -> str | None:
         try:
             host = idna.encode(host, uts46=True).decode("ascii")
         except idna.IDNAError:
-            return "has a host that is not a valid name"
+            return "has an invalid host name"
     if len(host) > 254 or not _HOST.fullmatch(host) or ".." in host:
-        return "has no host, or one that is not a valid name"
+        return "has a missing or invalid host name"
     return _port_problem(port)
 
 
@@ -335,7 +330,7 @@ def _port_problem(port: str) -> str | None:
     if port and not (
         port.isascii() and port.isdigit() and len(port) <= 5 and 0 < int(port) <= 65_535
     ):
-        return "has a port that is not a number from 1 to 65535"
+        return "must have a port from 1 to 65535"
     return None
 
 
@@ -373,14 +368,13 @@ def _read_headers(headers: Mapping[str, str], problems: Problems) -> tuple[tuple
 @lru_cache(maxsize=4_096)
 def _header_name_problem(name: str) -> tuple[str, str] | None:
     if not _TOKEN.fullmatch(name):
-        return "is not a header name (RFC 9110: letters, digits and !#$%&'*+.^_`|~-)", "invalid"
+        return (
+            "must be a valid header name (RFC 9110: letters, digits and !#$%&'*+.^_`|~-)",
+            "invalid",
+        )
     lower = name.lower()
     if lower in _FRAMING:
         return "is set by the HTTP client itself, from the URL and the body", "reserved"
     if lower in _OWN or lower.startswith(_OWN_PREFIXES):
         return "is set by Tocsin on every call, so that receivers can rely on it", "reserved"
     return None
-
-
-def _field_problem(field: str, message: str, code: str) -> FieldProblem:
-    return FieldProblem(field=field, message=message, code=code)

@@ -9,7 +9,7 @@ from tocsin.services.common.schemas import Duration
 from tocsin.services.common.validation import STRICT
 
 MAX_BODY: Final = 262_144
-"""Bytes of a target's body, or of the body that a trigger brings along: 256 KiB."""
+"""Bytes of a target's body, or of the body of a manual run: 256 KiB."""
 
 MAX_DEPTH: Final = 64
 """How deep the JSON of a body may be nested."""

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from typing import Any
 
-from tocsin.domain.errors import FieldProblem
 from tocsin.domain.targets.base import Target
+from tocsin.services.common.validation import add_problem
 from tocsin.services.jobs.targets import amqp, command, function, http, log, sqs
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults, target_problem
 
@@ -18,9 +18,9 @@ def read_target(
     found = [schema for schema in SCHEMAS if data.get(schema.kind) is not None]
     if len(found) != 1:
         *others, last = (schema.kind for schema in SCHEMAS)
-        given = " and ".join(schema.kind for schema in found) or "none"
-        message = f"needs exactly one of {', '.join(others)} and {last}; found {given}"
-        problems.append(FieldProblem(field="target", message=message, code="one_of"))
+        present = " and ".join(schema.kind for schema in found) or "none"
+        message = f"needs exactly one of {', '.join(others)} and {last}; found {present}"
+        add_problem(problems, "target", message, "one_of")
         return None
     schema, before = found[0], len(problems)
     for name, value in data.items():
@@ -31,12 +31,14 @@ def read_target(
 
 
 def drop_replaced_fields(merged: dict[str, Any], patch: Mapping[str, Any]) -> None:
-    """Remove from a patched target the old fields that conflict with those the patch sets."""
-    given = {name for name, value in patch.items() if value is not None}
+    """After a target is patched, remove its old fields that conflict with the new ones."""
+    present = {name for name, value in patch.items() if value is not None}
     switched = sum(schema.kind in merged for schema in SCHEMAS) > 1
     for schema in SCHEMAS:
-        kept = schema.request.__annotations__.keys() - (schema.not_inherited if switched else ())
-        for name in merged.keys() - given:
-            other_kind = schema.kind in given and name not in kept
-            if other_kind or (name in schema.exclusive and given.intersection(schema.exclusive)):
+        inherited = schema.request.__annotations__.keys() - (
+            schema.not_inherited if switched else ()
+        )
+        for name in merged.keys() - present:
+            other_kind = schema.kind in present and name not in inherited
+            if other_kind or (name in schema.exclusive and present.intersection(schema.exclusive)):
                 del merged[name]

@@ -19,7 +19,7 @@ _ATTRIBUTE = re.compile(r"(?!aws\.|amazon\.)[\w-]+(\.[\w-]+)*", re.ASCII | re.IG
 _FORBIDDEN = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]")
 
 
-class _Request(MessageIn, total=False):
+class _RequestFields(MessageIn, total=False):
     sqs: Annotated[
         str | None,
         Field(
@@ -38,13 +38,13 @@ class _Request(MessageIn, total=False):
     ]
 
 
-class _Response(RequestOut, total=False):
+class _ResponseFields(RequestOut, total=False):
     sqs: str
     credential: str
     message_group: str
 
 
-def _read(data: _Request, problems: Problems, defaults: TargetDefaults) -> SqsTarget:
+def _read_target(data: _RequestFields, problems: Problems, defaults: TargetDefaults) -> SqsTarget:
     url, group = str(data["sqs"]), data.get("message_group") or ""
     if data.get("credential") is None:
         message = "is required: the name of a credential of type aws"
@@ -86,8 +86,8 @@ def _check_attributes(headers: Mapping[str, str], problems: Problems) -> None:
 
 SCHEMA = TargetSchema(
     kind=SqsTarget.kind,
-    request=_Request,
-    response=_Response,
-    read=_read,
+    request=_RequestFields,
+    response=_ResponseFields,
+    read=_read_target,
     exclusive=http.SCHEMA.exclusive,
 )

@@ -1,28 +1,42 @@
-"""Reading and merging the daily counts, which are spread over a few rows per namespace and day."""
+"""Reading and merging the daily counts, which are split into a few rows per namespace and day.
+
+Further rows cache the totals of each week. When a day's counts change, its week's totals are
+cleared, and reports read the daily rows until the totals have been computed again.
+"""
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import TypeAlias
 
 from sqlalchemy import Connection, bindparam, select
 
 from tocsin.domain.reliability.counts import CountsBySubject, DailyCounts
-from tocsin.domain.reliability.period import Day, Period
-from tocsin.domain.reliability.subjects import GROUP_PREFIX
-from tocsin.domain.reliability.table import CountTable, all_keys, limit_groups, sum_tables
+from tocsin.domain.reliability.period import Day
+from tocsin.domain.reliability.report import ReliabilityQuery
+from tocsin.domain.reliability.table import (
+    CountTable,
+    WeeklyCounts,
+    all_keys,
+    merge_excess_groups,
+    sum_tables,
+)
 from tocsin.store.sql.monitoring_rows import StructCodec
 from tocsin.store.sql.reliability.tables import reliability_days as days
 
 DayRow: TypeAlias = Mapping[str, object]
 
 _GROUPS_SHARD = 16
-_SHARDS = {f"{number:x}": number for number in range(16)}
-"""By the last digit of an id."""
+_SHARDS = {f"{number:x}": number for number in range(16)} | {"]": _GROUPS_SHARD}
+"""The shard for the last character of a key: an id's digit, or the end of a group's JSON array."""
 
-_DAYS_AT_ONCE = 62
+_WEEKLY = 32
+"""Added to the number of a shard for its weekly rows, whose day is a multiple of seven."""
+
+_DAYS_AT_ONCE = 9 * 7
 """Bounds the memory that a report of a long period needs."""
 
 _TABLE = StructCodec(CountTable)
+_WEEK = StructCodec(WeeklyCounts)
 
 _OF_NAMESPACE = days.c.namespace == bindparam("of")
 _ONE_DAY = select(days.c.shard, days.c.data).where(
@@ -35,46 +49,90 @@ _ONE_SHARD = select(days.c.day, days.c.data).where(
     _OF_NAMESPACE,
     days.c.shard == bindparam("number"),
 )
+_UNSUMMED_WEEKS = (
+    select(days.c.namespace, days.c.shard, days.c.day)
+    .where(days.c.day <= bindparam("last"), days.c.shard >= _WEEKLY, days.c.data == "")
+    .limit(20)
+)
 
 
-def _shard_of(key: str) -> int:
-    return _GROUPS_SHARD if key[0] == GROUP_PREFIX else _SHARDS[key[-1]]
-
-
-def merge_days(conn: Connection, counts: DailyCounts) -> list[DayRow]:
+def merge_daily_counts(conn: Connection, counts: DailyCounts) -> list[DayRow]:
     """Return the rows that result from adding counts to the stored ones."""
     rows: list[DayRow] = []
+    weeks: set[tuple[str, int, Day]] = set()
     for (namespace, day), subjects in counts.items():
         shards: dict[int, CountsBySubject] = defaultdict(dict)
         for key, one in subjects.items():
-            shards[_shard_of(key)][key] = one
+            shards[_SHARDS[key[-1]]][key] = one
         found = conn.execute(_ONE_DAY, {"on": day, "of": namespace, "shards": [*shards]})
         stored = {row.shard: row.data for row in found}
         for shard, new in shards.items():
-            table = CountTable.of(new)
-            if shard in stored and (before := _TABLE.read(stored[shard])) is not None:
+            table = CountTable.from_counts(new)
+            if shard in stored and (before := _TABLE.try_load(stored[shard])) is not None:
                 table = sum_tables(all_keys([before, table]), [before, table])
             if shard == _GROUPS_SHARD:
-                table = limit_groups(namespace, table)
-            data = _TABLE.dump(table)
-            rows.append({"day": day, "namespace": namespace, "shard": shard, "data": data})
+                table = merge_excess_groups(namespace, table)
+            rows.append(_day_row(namespace, shard, day, _TABLE.dump(table)))
+            weeks.add((namespace, shard + _WEEKLY, day - day % 7))
+    return [*rows, *(_day_row(*week, "") for week in sorted(weeks))]
+
+
+def sum_weeks(conn: Connection, before: Day) -> list[DayRow]:
+    """Compute rows of weekly totals for a batch of weeks that lack them and end by ``before``."""
+    rows = []
+    for namespace, shard, start in conn.execute(_UNSUMMED_WEEKS, {"last": before - 7}).all():
+        daily = _read_counts(conn, namespace, shard - _WEEKLY, range(start, start + 7))
+        tables = list(daily.values())
+        totals = {day: table.total() for day, table in daily.items()}
+        week = WeeklyCounts(sum_tables(all_keys(tables), tables), totals)
+        rows.append(_day_row(namespace, shard, start, _WEEK.dump(week)))
     return rows
 
 
-def read_days(
-    conn: Connection, period: Period, namespace: str | None, subject: str | None
-) -> Iterator[tuple[str, dict[Day, CountTable]]]:
-    """Yield the stored counts of a period in parts; with ``subject``, only those next to it."""
-    query = select(days.c.namespace, days.c.shard, days.c.day).where(
-        days.c.day >= period.start, days.c.day < period.end
+def read_daily_counts(
+    conn: Connection, query: ReliabilityQuery
+) -> Iterator[tuple[str, dict[Day, CountTable], Iterable[WeeklyCounts]]]:
+    """Yield (namespace, daily counts, weekly totals) for a report's period and the one before."""
+    current, previous = query.period, query.period.previous
+    usable_weeks = {
+        day
+        for period in ((previous,) if query.needs_each_day else (previous, current))
+        for day in period.days
+        if day % 7 == 0 and day + 7 <= period.end
+    }
+    listing = select(days.c.namespace, days.c.shard, days.c.day).where(
+        days.c.day >= previous.start, days.c.day < current.end, days.c.shard < _WEEKLY
     )
-    if namespace is not None:
-        query = query.where(days.c.namespace == namespace)
-    if subject is not None:
-        query = query.where(days.c.shard == _shard_of(subject))
+    if query.namespace is not None:
+        listing = listing.where(days.c.namespace == query.namespace)
+    if query.subject is not None:
+        listing = listing.where(days.c.shard == _SHARDS[query.subject[-1]])
     parts: dict[tuple[str, int, int], list[Day]] = defaultdict(list)
-    for of, shard, day in conn.execute(query).all():
-        parts[of, shard, (day - period.start) // _DAYS_AT_ONCE].append(day)
-    for (of, shard, _), stored in parts.items():
-        rows = conn.execute(_ONE_SHARD, {"days": stored, "of": of, "number": shard}).all()
-        yield of, {day: _TABLE.read(data) or CountTable() for day, data in rows}
+    for namespace, shard, day in conn.execute(listing).all():
+        parts[namespace, shard, day // _DAYS_AT_ONCE].append(day)
+    for (namespace, shard, _), stored in parts.items():
+        starts = usable_weeks.intersection(day - day % 7 for day in stored)
+        found = _read_rows(conn, namespace, shard + _WEEKLY, starts)
+        weeks = {
+            day: week for day, data in found.items() if data and (week := _WEEK.try_load(data))
+        }
+        rest = [day for day in stored if day - day % 7 not in weeks]
+        yield namespace, _read_counts(conn, namespace, shard, rest), weeks.values()
+
+
+def _day_row(namespace: str, shard: int, day: Day, data: str) -> DayRow:
+    return {"day": day, "namespace": namespace, "shard": shard, "data": data}
+
+
+def _read_rows(conn: Connection, namespace: str, shard: int, on: Collection[Day]) -> dict[Day, str]:
+    if not on:
+        return {}
+    rows = conn.execute(_ONE_SHARD, {"days": [*on], "of": namespace, "number": shard})
+    return {row.day: row.data for row in rows}
+
+
+def _read_counts(
+    conn: Connection, namespace: str, shard: int, on: Collection[Day]
+) -> dict[Day, CountTable]:
+    rows = _read_rows(conn, namespace, shard, on)
+    return {day: _TABLE.try_load(data) or CountTable() for day, data in rows.items()}

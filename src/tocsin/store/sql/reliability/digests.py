@@ -1,8 +1,11 @@
-"""The outbox entries of reliability digests. Every write holds the incident lock."""
+"""The outbox entries of reliability digests, which send a report to a channel on a schedule.
+
+Every write holds the incident lock.
+"""
 
 from sqlalchemy import ColumnElement, Connection, bindparam, delete, select, update
 
-from tocsin.domain.alerts.notification import Summary
+from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.alerts.reconcile import retry_delay
 from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.period import Day
@@ -15,7 +18,7 @@ from tocsin.store.sql.reliability.tables import reliability_digests as digests
 from tocsin.store.sql.signals import AlertWork, lock_incidents
 from tocsin.store.sql.upsert import upsert_rows
 
-_SUMMARY = StructCodec(Summary)
+_SUMMARY = StructCodec(ReportSummary)
 _PENDING = digests.c.due_at.is_not(None)
 _NEXT = (
     select(digests)
@@ -25,24 +28,24 @@ _NEXT = (
 )
 
 
-def _entry(namespace: str, name: str) -> tuple[ColumnElement[bool], ...]:
+def _key_conditions(namespace: str, name: str) -> tuple[ColumnElement[bool], ...]:
     return digests.c.namespace == namespace, digests.c.name == name
 
 
-def last_queued(conn: Connection, digest: Document) -> Day:
+def last_queued_period(conn: Connection, digest: Document) -> Day:
     """Return the end of the newest period for which a message was queued, or 0."""
-    query = select(digests.c.period_end).where(*_entry(digest.namespace, digest.name))
+    query = select(digests.c.period_end).where(*_key_conditions(digest.namespace, digest.name))
     return conn.scalar(query) or 0
 
 
-def queue_summary(
-    conn: Connection, digest: Document, summary: Summary, period_end: Day, now: Millis
+def queue_digest_message(
+    conn: Connection, digest: Document, summary: ReportSummary, period_end: Day, now: Millis
 ) -> bool:
-    """Queue a digest's message, unless the period has one or the digest has been edited."""
+    """Queue a scheduled report, unless its period was queued before or it has been edited."""
     lock_incidents(conn)
     namespace, channel = digest.namespace, str(digest.data["channel"])
     current = digest in load_documents(conn, namespace, DocumentKind.DIGEST)
-    if not current or last_queued(conn, digest) >= period_end:
+    if not current or last_queued_period(conn, digest) >= period_end:
         return False
     row = {"namespace": namespace, "name": digest.name, "channel": channel, "tries": 0}
     message = {"period_end": period_end, "due_at": now, "data": _SUMMARY.dump(summary)}
@@ -53,10 +56,10 @@ def queue_summary(
     return True
 
 
-def next_summary(conn: Connection, namespace: str, channel: str) -> QueuedSummary | None:
+def next_digest_message(conn: Connection, namespace: str, channel: str) -> QueuedSummary | None:
     """Return the pending digest message that a channel is to send next."""
     row = conn.execute(_NEXT, {"of": namespace, "to": channel}).first()
-    if row is None or (summary := _SUMMARY.read(row.data)) is None:
+    if row is None or (summary := _SUMMARY.try_load(row.data)) is None:
         return None
     return QueuedSummary(
         name=row.name,
@@ -68,9 +71,11 @@ def next_summary(conn: Connection, namespace: str, channel: str) -> QueuedSummar
 
 
 def begin_attempt(conn: Connection, namespace: str, queued: QueuedSummary) -> None:
-    """Count an attempt to send a message, before it is made."""
+    """Increment the attempt count of a digest message, before it is sent."""
     conn.execute(
-        update(digests).where(*_entry(namespace, queued.name)).values(tries=queued.tries + 1)
+        update(digests)
+        .where(*_key_conditions(namespace, queued.name))
+        .values(tries=queued.tries + 1)
     )
 
 
@@ -85,11 +90,11 @@ def end_attempt(
 ) -> None:
     """Mark a message as sent, or schedule its retry."""
     due_at = now + retry_delay(queued.tries, permanent=permanent) if failed else None
-    same = *_entry(namespace, queued.name), digests.c.period_end == queued.period_end
+    same = *_key_conditions(namespace, queued.name), digests.c.period_end == queued.period_end
     conn.execute(update(digests).where(*same).values(due_at=due_at))
 
 
-def discard_summary(conn: Connection, namespace: str, name: str, *, deleted: bool) -> None:
-    """Discard the unsent message of an edited digest, or all that is known of a deleted one."""
-    entry = delete(digests).where(*_entry(namespace, name))
+def discard_digest_message(conn: Connection, namespace: str, name: str, *, deleted: bool) -> None:
+    """Discard a scheduled report's unsent message after an edit, or its row after deletion."""
+    entry = delete(digests).where(*_key_conditions(namespace, name))
     conn.execute(entry if deleted else entry.where(_PENDING))

@@ -1,11 +1,11 @@
-"""Incidents for reports: read from their own rows, and from an archive once those are purged."""
+"""Incident data for reliability reports, from live incidents and an archive of purged ones."""
 
 from collections import defaultdict
 from collections.abc import Sequence
 
 from sqlalchemy import ColumnElement, Connection, Table, bindparam, select
 
-from tocsin.domain.alerts.incident import Closing, Subject
+from tocsin.domain.alerts.incident import Closing, Subject, measure_downtime
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.instant import DAY
 from tocsin.domain.reliability.period import Period
@@ -33,7 +33,7 @@ def load_incident_records(
     namespace: str | None,
     subject: str | None,
 ) -> list[IncidentRecord]:
-    """Load the incidents that opened in a period; with ``subject``, at least those of it."""
+    """Load the incidents that opened in a period, optionally for one job or monitor."""
 
     def opened(table: Table) -> list[ColumnElement[bool]]:
         first, last = (min_id_at_time(day * DAY) for day in (period.start, period.end))
@@ -47,11 +47,11 @@ def load_incident_records(
         live = live.where(incidents.c.id.in_(own))
         purged = purged.where(archive.c.data.contains(subject))
     records = _build_records(conn, statements, query_incidents(conn, live))
-    return [*records.values(), *_RECORD.read_all(conn.scalars(purged))]
+    return [*records.values(), *_RECORD.load_readable(conn.scalars(purged))]
 
 
 def archive_incidents(conn: Connection, statements: Statements, ids: Sequence[str]) -> None:
-    """Keep what reports need of incidents that are about to be purged."""
+    """Copy the data that reliability reports need from incidents that are about to be purged."""
     rows = [
         {"id": key, "namespace": record.namespace, "data": _RECORD.dump(record)}
         for key, record in _build_records(conn, statements, load_incidents(conn, ids)).items()
@@ -66,10 +66,11 @@ def _build_records(
     subjects: dict[str, list[Subject]] = defaultdict(list)
     for part in sorted_chunks(state.id for state in states):
         for incident_id, data in conn.execute(_SUBJECTS, {"ids": part}).all():
-            subjects[incident_id] += SUBJECT.read_all([data])
+            subjects[incident_id] += SUBJECT.load_readable([data])
     ids = {one.id for listed in subjects.values() for one in listed}
     # A one-off job leaves no label when it is purged.
-    named = find_labels(conn, ids).keys() - find_one_off_tags(conn, statements, ids).keys()
+    one_offs = find_one_off_tags(conn, statements, ids)
+    named = find_labels(conn, statements, ids).keys() - one_offs.keys()
     records = {}
     for state in states:
         own = [one.id for one in subjects[state.id] if one.id in named]
@@ -84,7 +85,7 @@ def _build_records(
             namespace=state.namespace,
             opened_at=opened,
             acknowledged_after=None if acknowledged is None else max(0, acknowledged - opened),
-            recovered_after=None if recovered is None else max(0, recovered - opened),
+            recovered_after=recovered and measure_downtime(subjects[state.id], opened, recovered),
             subjects=(*own, *sorted(groups)[:MAX_GROUPS]),
         )
     return records

@@ -1,4 +1,4 @@
-"""The journal of results: appended with each batch of finished executions, and rolled up later."""
+"""The journal of execution results that have not yet been added to the daily counts."""
 
 from collections.abc import Sequence
 from operator import attrgetter
@@ -47,7 +47,7 @@ def append_results(
 
 
 def is_journal_due(conn: Connection, before: Millis) -> bool:
-    """Whether the journal is large, or has a result that fired before an instant."""
+    """Whether the journal needs a rollup: it is large, or has a fire time before ``before``."""
     size, oldest = conn.execute(_BACKLOG).one()
     return size is not None and (size >= ROLL_UP_RESULTS or oldest < before)
 
@@ -57,14 +57,14 @@ def read_journal(
 ) -> tuple[list[str], list[ResultGroup]]:
     """Return the ids of the journal's rows, and their results that ended at or after ``since``.
 
-    Stops after the row with which ``limit`` results are reached.
+    Stops reading rows once it has ``limit`` results.
     """
     ids: list[str] = []
     groups: list[ResultGroup] = []
     size, first_second = 0, since // SECOND
     while rows := conn.execute(_PAGE, {"after": ids[-1] if ids else ""}).all():
         for row_id, row_size, data in rows:
-            groups += (one for one in _GROUPS.read(data) or () if one.second >= first_second)
+            groups += (one for one in _GROUPS.try_load(data) or () if one.second >= first_second)
             ids.append(row_id)
             size += row_size
             if limit is not None and size >= limit:
@@ -72,10 +72,10 @@ def read_journal(
     return ids, groups
 
 
-def count_groups(
+def sum_result_groups(
     conn: Connection, statements: Statements, groups: Sequence[ResultGroup]
 ) -> DailyCounts:
-    """Count results by job, and those of one-off jobs by their tags."""
+    """Sum execution results into daily counts per job; one-off jobs are grouped by their tags."""
     unresolved = [group for group in groups if not group.resolved]
     tags = find_one_off_tags(conn, statements, (job for one in unresolved for job in one.jobs))
     for group in unresolved:
@@ -86,6 +86,6 @@ def count_groups(
 
 
 def delete_journal_rows(conn: Connection, ids: Sequence[str]) -> None:
-    """Delete rows that have been rolled up."""
+    """Delete journal rows that have been added to the daily counts."""
     for part in sorted_chunks(ids):
         conn.execute(_DELETE, {"ids": part})

@@ -1,6 +1,7 @@
-"""The names and tags of what is counted: the current ones, or the last ones before deletion."""
+"""The names and tags of jobs and monitors in reliability reports, kept even after deletion."""
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import Any
 
 import msgspec
 from sqlalchemy import BindParameter, Connection, bindparam, select
@@ -10,24 +11,23 @@ from tocsin.domain.job import JobStatus
 from tocsin.domain.reliability.subjects import (
     GROUP_PREFIX,
     ONE_OFF_KIND,
-    Label,
     LabelKind,
+    RowLabel,
     group_label,
 )
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.monitoring_rows import StructCodec
 from tocsin.store.sql.monitoring_tables import monitors
 from tocsin.store.sql.reliability.tables import reliability_labels
-from tocsin.store.sql.rows import load_json
+from tocsin.store.sql.rows import READ_JOB_COLUMNS, load_json
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import jobs
 from tocsin.store.sql.upsert import upsert_rows
 
 _IDS: BindParameter[Sequence[str]] = bindparam("ids", expanding=True)
-_JOBS = select(
-    jobs.c.id, jobs.c.namespace, jobs.c.name, jobs.c.status, jobs.c.spec, jobs.c.updated_at
-).where(jobs.c.id.in_(_IDS))
-_RECURRING_JOBS = _JOBS.where(jobs.c.kind != ONE_OFF_KIND)
+_RECURRING_JOBS = select(*(jobs.c[name] for name in READ_JOB_COLUMNS)).where(
+    jobs.c.id.in_(_IDS), jobs.c.kind != ONE_OFF_KIND
+)
 _MONITORS = select(monitors.c.id, monitors.c.namespace, monitors.c.name, monitors.c.spec).where(
     monitors.c.id.in_(_IDS)
 )
@@ -35,20 +35,20 @@ _DELETED = select(reliability_labels.c.id, reliability_labels.c.data).where(
     reliability_labels.c.id.in_(_IDS)
 )
 
-_LABEL = StructCodec(Label)
+_LABEL = StructCodec(RowLabel)
 
 
-class _Tagged(msgspec.Struct, gc=False):
+class _SpecTags(msgspec.Struct, gc=False):
     tags: tuple[str, ...] = ()
 
 
-_decode_tagged = msgspec.json.Decoder(_Tagged).decode
+_decode_tags = msgspec.json.Decoder(_SpecTags).decode
 
 
 def _parse_tags(spec: str) -> tuple[str, ...]:
     """Read only the tags of a stored definition; a corrupt one has none."""
     try:
-        return _decode_tagged(spec).tags
+        return _decode_tags(spec).tags
     except ValueError:
         try:  # msgspec rejects lone surrogates.
             return tuple(map(str, load_json(spec)["tags"]))
@@ -59,7 +59,7 @@ def _parse_tags(spec: str) -> tuple[str, ...]:
 def find_one_off_tags(
     conn: Connection, statements: Statements, job_ids: Iterable[str]
 ) -> dict[str, tuple[str, ...]]:
-    """Return the tags of those jobs that are one-off jobs."""
+    """Return the tags of each given job that fires only once, by job id."""
     return {
         job_id: _parse_tags(spec)
         for part in sorted_chunks(job_ids, 1_000)
@@ -67,54 +67,56 @@ def find_one_off_tags(
     }
 
 
-def load_labels(conn: Connection, namespace: str, keys: Collection[str]) -> dict[str, Label]:
-    """Return a label for each key. A job of which nothing is known is named by its id."""
+def load_labels(
+    conn: Connection, statements: Statements, namespace: str, keys: Collection[str]
+) -> dict[str, RowLabel]:
+    """Return a label for each job, monitor or tag group; an unknown job is named by its id."""
     found = {key: group_label(key) for key in keys if key.startswith(GROUP_PREFIX)}
-    found.update(find_labels(conn, [key for key in keys if key not in found]))
+    found.update(find_labels(conn, statements, [key for key in keys if key not in found]))
     for key in keys:
         if key not in found:
-            found[key] = Label(
+            found[key] = RowLabel(
                 kind=LabelKind.JOB, name=key, namespace=namespace, id=key, deleted=True
             )
     return found
 
 
-def find_labels(conn: Connection, ids: Collection[str]) -> dict[str, Label]:
+def find_labels(
+    conn: Connection, statements: Statements, ids: Collection[str]
+) -> dict[str, RowLabel]:
     """Return the labels of jobs and monitors, including those saved for deleted ones."""
-    found: dict[str, Label] = {}
+    found: dict[str, RowLabel] = {}
     for part in sorted_chunks(ids):
-        found.update((key, label) for key, label, _ in _job_labels(conn, part, one_offs=True))
+        rows = statements.load_jobs(conn, part)
+        found.update((key, label) for key, label, _ in _job_labels(rows))
         if rest := [one for one in part if one not in found]:
             found.update(_monitor_labels(conn, rest, deleted=False))
         if rest := [one for one in rest if one not in found]:
             for key, data in conn.execute(_DELETED, {"ids": rest}):
-                if (label := _LABEL.read(data)) is not None:
+                if (label := _LABEL.try_load(data)) is not None:
                     found[key] = label
     return found
 
 
-def keep_job_labels(conn: Connection, job_ids: Sequence[str]) -> None:
+def archive_job_labels(conn: Connection, job_ids: Sequence[str]) -> None:
     """Keep the labels of deleted recurring jobs that are about to be purged."""
-    _keep_labels(conn, _job_labels(conn, job_ids, one_offs=False))
+    _archive_labels(conn, _job_labels(conn.execute(_RECURRING_JOBS, {"ids": job_ids})))
 
 
-def keep_monitor_label(conn: Connection, monitor_id: str, now: Millis) -> None:
+def archive_monitor_label(conn: Connection, monitor_id: str, now: Millis) -> None:
     """Keep the label of a monitor that is about to be deleted."""
     found = _monitor_labels(conn, [monitor_id], deleted=True)
-    _keep_labels(conn, ((key, label, now) for key, label in found))
+    _archive_labels(conn, ((key, label, now) for key, label in found))
 
 
-def _keep_labels(conn: Connection, labels: Iterable[tuple[str, Label, Millis]]) -> None:
+def _archive_labels(conn: Connection, labels: Iterable[tuple[str, RowLabel, Millis]]) -> None:
     rows = [{"id": key, "deleted_at": at, "data": _LABEL.dump(label)} for key, label, at in labels]
     upsert_rows(conn, reliability_labels, rows)
 
 
-def _job_labels(
-    conn: Connection, ids: Sequence[str], *, one_offs: bool
-) -> Iterator[tuple[str, Label, Millis]]:
-    rows = conn.execute(_JOBS if one_offs else _RECURRING_JOBS, {"ids": ids}).all()
-    for key, namespace, name, status, spec, updated_at in rows:
-        label = Label(
+def _job_labels(rows: Iterable[Sequence[Any]]) -> Iterator[tuple[str, RowLabel, Millis]]:
+    for key, namespace, name, status, _, _, updated_at, spec in rows:
+        label = RowLabel(
             kind=LabelKind.JOB,
             name=name,
             namespace=namespace,
@@ -127,9 +129,9 @@ def _job_labels(
 
 def _monitor_labels(
     conn: Connection, ids: Sequence[str], *, deleted: bool
-) -> Iterator[tuple[str, Label]]:
+) -> Iterator[tuple[str, RowLabel]]:
     for key, namespace, name, spec in conn.execute(_MONITORS, {"ids": ids}).all():
-        label = Label(
+        label = RowLabel(
             kind=LabelKind.MONITOR,
             name=name,
             namespace=namespace,

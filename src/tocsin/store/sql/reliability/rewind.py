@@ -1,4 +1,4 @@
-"""Correction of the rollups after the clock was set back."""
+"""Correction of the daily reliability counts after the clock was set back."""
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, delete

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, func, select
 from typing_extensions import override
 
-from tocsin.domain.alerts.notification import Summary
+from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.reliability.counts import ResultGroup, group_results
 from tocsin.domain.reliability.period import Day, Period
@@ -19,20 +19,25 @@ from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.port.reliability import ROLL_UP_RESULTS, ReliabilityStore
 from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.claimed_rows import try_decode_execution
-from tocsin.store.sql.facts import get_fact
 from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.metadata_keys import get_metadata
 from tocsin.store.sql.monitoring_tables import monitors
-from tocsin.store.sql.reliability.days import DayRow, merge_days, read_days
-from tocsin.store.sql.reliability.digests import last_queued, queue_summary
+from tocsin.store.sql.reliability.days import (
+    DayRow,
+    merge_daily_counts,
+    read_daily_counts,
+    sum_weeks,
+)
+from tocsin.store.sql.reliability.digests import last_queued_period, queue_digest_message
 from tocsin.store.sql.reliability.incidents import load_incident_records
 from tocsin.store.sql.reliability.journal import (
-    count_groups,
     delete_journal_rows,
     is_journal_due,
     read_journal,
+    sum_result_groups,
 )
 from tocsin.store.sql.reliability.labels import load_labels
-from tocsin.store.sql.reliability.progress import Progress, load_progress, save_progress
+from tocsin.store.sql.reliability.progress import RollupProgress, load_progress, save_progress
 from tocsin.store.sql.reliability.tables import (
     reliability_days,
     reliability_incidents,
@@ -54,15 +59,15 @@ _HISTORY = (
     select(executions)
     .where(executions.c.id > bindparam("after"), executions.c.id < bindparam("before"))
     .order_by(executions.c.id)
-    .limit(bindparam("most"))
+    .limit(bindparam("limit"))
 )
 
 
 class _Rollup(NamedTuple):
-    """A change of the daily counts, computed from a snapshot in which ``before`` was current."""
+    """An update of the daily counts, valid only while the stored progress is ``before``."""
 
-    before: Progress
-    after: Progress
+    before: RollupProgress
+    after: RollupProgress
     days: Sequence[DayRow] = ()
     journal: Sequence[str] = ()
     """The journal rows to delete."""
@@ -78,10 +83,10 @@ class SqlReliability(StoreBase, ReliabilityStore):
     ) -> ReliabilityReport:
         namespace, subject, statements = query.namespace, query.subject, self._statements
         both = Period(query.period.previous.start, query.period.end)
-        builder = ReportBuilder(query, partial(load_labels, conn))
+        builder = ReportBuilder(query, partial(load_labels, conn, statements))
         progress = load_progress(conn)
-        for of, tables in read_days(conn, both, namespace, subject):
-            builder.add_days(of, tables)
+        for of, tables, weeks in read_daily_counts(conn, query):
+            builder.add_days(of, tables, weeks)
         _, journal = read_journal(conn, progress.journal_since or 0)
         journal = [
             one for one in journal if namespace in {None, one.namespace} and one.day in both.days
@@ -92,9 +97,9 @@ class SqlReliability(StoreBase, ReliabilityStore):
         uptime = count_monitor_uptime(
             conn, *conditions, start=start, end=min(now, both.end * DAY), now=now
         )
-        for recent in (count_groups(conn, statements, journal), uptime):
+        for recent in (sum_result_groups(conn, statements, journal), uptime):
             for (of, day), counts in recent.items():
-                builder.add_days(of, {day: CountTable.of(counts)})
+                builder.add_days(of, {day: CountTable.from_counts(counts)})
         builder.add_incidents(load_incident_records(conn, statements, both, namespace, subject))
         begun = progress.journal_since is not None
         return builder.build(complete=begun and progress.backfill_after is None)
@@ -128,7 +133,7 @@ class SqlReliability(StoreBase, ReliabilityStore):
                 return None
             groups: list[ResultGroup] = []
             # A run that is claimed ahead can be skipped before its fire time.
-            page = {"before": min_id_at_time(since + DAY), "most": min(limit, 1_000)}
+            page = {"before": min_id_at_time(since + DAY), "limit": min(limit, 1_000)}
             for _ in range(0, limit, 1_000):
                 rows = conn.execute(_HISTORY, {**page, "after": after}).all()
                 ended = (row for row in rows if (row.finished_at or since) < since)
@@ -136,7 +141,7 @@ class SqlReliability(StoreBase, ReliabilityStore):
                 after = rows[-1].id if rows else None
                 if after is None:
                     break
-            days = merge_days(conn, count_groups(conn, self._statements, groups))
+            days = merge_daily_counts(conn, sum_result_groups(conn, self._statements, groups))
             return _Rollup(before, replace(before, backfill_after=after), days)
 
         return await self._roll_up(plan)
@@ -150,7 +155,7 @@ class SqlReliability(StoreBase, ReliabilityStore):
             ids, groups = read_journal(conn, progress.journal_since or 0, limit=4 * ROLL_UP_RESULTS)
             if progress.journal_since is None:
                 groups = []  # The backfill will count these.
-            days = merge_days(conn, count_groups(conn, self._statements, groups))
+            days = merge_daily_counts(conn, sum_result_groups(conn, self._statements, groups))
             return _Rollup(progress, progress, days, ids)
 
         return await self._roll_up(plan)
@@ -160,7 +165,7 @@ class SqlReliability(StoreBase, ReliabilityStore):
         def plan(conn: Connection) -> _Rollup | None:
             before = load_progress(conn)
             # An outage that has just ended may not be recorded yet.
-            until = min(now, int(get_fact(conn, LAST_AVAILABLE_AT) or now)) - UPTIME_LAG
+            until = min(now, int(get_metadata(conn, LAST_AVAILABLE_AT) or now)) - UPTIME_LAG
             if before.uptime_until and until - before.uptime_until < UPTIME_INTERVAL:
                 return None
             oldest = conn.scalar(select(func.min(monitors.c.created_at)))
@@ -170,7 +175,17 @@ class SqlReliability(StoreBase, ReliabilityStore):
             start = max(before.uptime_until or now - keep, oldest)
             end = max(start, min(until, (start // DAY + 1) * DAY))
             counts = count_monitor_uptime(conn, start=start, end=end, now=now)
-            return _Rollup(before, replace(before, uptime_until=end), merge_days(conn, counts))
+            return _Rollup(
+                before, replace(before, uptime_until=end), merge_daily_counts(conn, counts)
+            )
+
+        return await self._roll_up(plan)
+
+    @override
+    async def roll_up_weeks(self, *, before: Day) -> bool:
+        def plan(conn: Connection) -> _Rollup | None:
+            progress, rows = load_progress(conn), sum_weeks(conn, before)
+            return _Rollup(progress, progress, rows) if rows else None
 
         return await self._roll_up(plan)
 
@@ -188,23 +203,30 @@ class SqlReliability(StoreBase, ReliabilityStore):
     @override
     @read_transaction
     def last_digest_period(self, conn: Connection, digest: Document) -> Day:
-        return last_queued(conn, digest)
+        return last_queued_period(conn, digest)
 
     @override
     @write_transaction
     def queue_digest(
-        self, conn: Connection, digest: Document, summary: Summary, *, period_end: Day, now: Millis
+        self,
+        conn: Connection,
+        digest: Document,
+        summary: ReportSummary,
+        *,
+        period_end: Day,
+        now: Millis,
     ) -> bool:
-        return queue_summary(conn, digest, summary, period_end, now)
+        return queue_digest_message(conn, digest, summary, period_end, now)
 
     async def _roll_up(self, plan: Callable[[Connection], _Rollup | None]) -> bool:
-        """Compute a rollup without blocking writers, and store it; return if there was one."""
+        """Compute an update of the daily counts, then store it; return whether there was one."""
         rollup = await self._db.read(plan)
         if rollup is None:
             return False
 
         def write(conn: Connection) -> None:
             if save_progress(conn, rollup.before, rollup.after):
+                self._statements.use_fast_compression(conn)
                 upsert_rows(conn, reliability_days, rollup.days)
                 delete_journal_rows(conn, rollup.journal)
 

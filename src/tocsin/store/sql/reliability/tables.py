@@ -16,7 +16,7 @@ reliability_journal = Table(
     sqlite_with_rowid=False,
 )
 
-# The counts of many jobs and monitors share a row: a row each would cost a write per daily fire.
+# Many jobs and monitors share a row; one row each would cost a write per daily fire.
 reliability_days = Table(
     "reliability_days",
     metadata,

@@ -13,8 +13,8 @@ from tocsin.domain.reliability.counts import DailyCounts, count_uptime
 from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.monitoring_rows import TRANSITION, parse_monitor_retention
 from tocsin.store.sql.monitoring_tables import monitors, outages, transitions, watches
-from tocsin.store.sql.reliability.days import merge_days
-from tocsin.store.sql.reliability.labels import keep_monitor_label
+from tocsin.store.sql.reliability.days import merge_daily_counts
+from tocsin.store.sql.reliability.labels import archive_monitor_label
 from tocsin.store.sql.reliability.progress import lock_progress, save_progress
 from tocsin.store.sql.reliability.tables import reliability_days
 from tocsin.store.sql.upsert import upsert_rows
@@ -51,19 +51,19 @@ _KEPT = select(func.count(), func.count(case((transitions.c.id < _FIRST_ID, 1)))
 def count_monitor_uptime(
     conn: Connection, *conditions: ColumnElement[bool], start: Millis, end: Millis, now: Millis
 ) -> DailyCounts:
-    """Count the time up and down between two instants, of the monitors that match."""
+    """Count the daily uptime and downtime of the matching monitors between two instants."""
     counts: DailyCounts = defaultdict(dict)
     if start >= end:
         return counts
     overlapping = select(outages).where(outages.c.ended_at > start, outages.c.started_at < end)
-    blind = [Outage(start=first, end=last) for first, last in conn.execute(overlapping)]
+    downtime = [Outage(start=first, end=last) for first, last in conn.execute(overlapping)]
     query = page = _PAGE.where(*conditions)
     while rows := conn.execute(page, {"first": min_id_at_time(start)}).all():
         for row in rows:
             health, changes, known_since = _load_history(conn, row, start, end, now)
-            for day, part in count_uptime(health, changes, blind, start=known_since, end=end):
-                if (known := counts[row.namespace, day].setdefault(row.id, part)) is not part:
-                    known.add(part)
+            for day, part in count_uptime(health, changes, downtime, start=known_since, end=end):
+                if (total := counts[row.namespace, day].setdefault(row.id, part)) is not part:
+                    total.add(part)
         page = query.where(monitors.c.id > rows[-1].id)
     return counts
 
@@ -71,27 +71,27 @@ def count_monitor_uptime(
 def _load_history(
     conn: Connection, row: Any, start: Millis, end: Millis, now: Millis
 ) -> tuple[Health, Sequence[Transition], Millis]:
-    """Return a monitor's health at ``start``, its later changes, and since when they are known."""
+    """Return a monitor's health at ``start``, its later changes, and when its history begins."""
     retention = row.spec and parse_monitor_retention(row.spec)
     known_since = max(start, row.created_at, now - retention if retention else 0)
-    following = row.change and TRANSITION.read(row.change)
+    following = row.change and TRANSITION.try_load(row.change)
     if not following:
         return Health(row.health), (), known_since
     bounds = {"of": row.id, "first": min_id_at_time(start), "last": min_id_at_time(end)}
-    kept, earlier = conn.execute(_KEPT, bounds).one()
-    if kept >= REPORTS_KEPT and not earlier:  # Older changes may have been trimmed.
+    stored, earlier = conn.execute(_KEPT, bounds).one()
+    if stored >= REPORTS_KEPT and not earlier:  # Older changes may have been trimmed.
         known_since = max(known_since, following.at)
-    return following.before, TRANSITION.read_all(conn.scalars(_CHANGES, bounds)), known_since
+    return following.before, TRANSITION.load_readable(conn.scalars(_CHANGES, bounds)), known_since
 
 
 def archive_monitor(conn: Connection, monitor_id: str, now: Millis) -> None:
     """Keep the label and the recent uptime of a monitor that is about to be deleted."""
-    keep_monitor_label(conn, monitor_id, now)
+    archive_monitor_label(conn, monitor_id, now)
     progress = lock_progress(conn)
     if progress.uptime_until:
         counts = count_monitor_uptime(
             conn, monitors.c.id == monitor_id, start=progress.uptime_until, end=now, now=now
         )
-        upsert_rows(conn, reliability_days, merge_days(conn, counts))
+        upsert_rows(conn, reliability_days, merge_daily_counts(conn, counts))
         # Invalidates a rollup that has read this monitor and not yet written.
         save_progress(conn, progress, progress)

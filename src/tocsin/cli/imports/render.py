@@ -1,0 +1,52 @@
+"""Render the result of an import as a commented file for ``tocsin apply``."""
+
+from collections import Counter
+from collections.abc import Iterator
+
+from tocsin.cli.display.terminal import sanitize
+from tocsin.cli.display.yaml_text import yaml_list_lines, yaml_scalar
+from tocsin.importers.errors import SkippedEntry
+from tocsin.importers.results import ImportCollector, ImportedEntry
+
+
+def render_file(
+    result: ImportCollector, source: str, *, zone: str | None = None, owner: str | None = None
+) -> str:
+    """Render imported definitions as YAML; comments common to all entries go once at the top."""
+    imported = [one for one in result.entries if isinstance(one, ImportedEntry)]
+    skipped = [one for one in result.entries if isinstance(one, SkippedEntry)]
+    counts = Counter(comment for one in imported for comment in one.comments)
+    shared = [comment for comment, count in counts.items() if count == len(imported) > 1]
+    header = [f"From {source}, for 'tocsin apply'."]
+    if any(one.kind == "jobs" for one in imported):
+        header.append("Disable these jobs in the old scheduler, or they run twice.")
+    if zone:
+        header.append(f"Schedules without a time zone use {zone}; change that with --timezone.")
+    if any("status" in one.definition for one in imported):
+        header.append("'tocsin apply' creates paused jobs as paused; 'tocsin jobs apply' does not.")
+    header += [f"Warning: {warning}" for warning in result.warnings]
+    header += [f"All entries: {comment}" for comment in shared]
+    if skipped:
+        header += ["Not imported:", *(f"- {one.location}: {one.reason}" for one in skipped)]
+    lines = list(_render_comments(header, ""))
+    if owner:
+        lines.append(f"owner: {yaml_scalar(owner)}")
+    if result.credentials.entries:
+        lines.append("credentials:")
+    for definition, comments in result.credentials.entries:
+        lines += _render_comments(comments, "  ")
+        lines += yaml_list_lines([definition], "  ")
+    for kind in ("jobs", "monitors"):
+        if entries := [one for one in imported if one.kind == kind]:
+            lines.append(f"{kind}:")
+        for one in entries:
+            own = [f"- {comment}" for comment in one.comments if comment not in shared]
+            lines += _render_comments([one.location, *own], "  ")
+            lines += yaml_list_lines([one.definition], "  ")
+    return "\n".join(lines)
+
+
+def _render_comments(texts: list[str], indent: str) -> Iterator[str]:
+    for text in texts:
+        for line in sanitize(text).encode(errors="replace").decode().splitlines():
+            yield f"{indent}# {line}"

@@ -1,0 +1,83 @@
+"""Recover claims that the store committed although the request appeared to fail."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+
+from tocsin.domain.errors import LeaseRevoked
+from tocsin.domain.instant import Millis
+from tocsin.engine.claiming import Claimer
+from tocsin.engine.loop import LoopBackoff
+from tocsin.store.port import Claim, Store
+
+
+class ClaimReconciler:
+    """Reconciles the in-memory claim buffer with the claims that this node owns in the store.
+
+    A claim is committed before it is buffered. Each read therefore waits for concurrent claim
+    requests, whose executions would otherwise appear to be missing from the buffer.
+    """
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        claimer: Claimer,
+        interval: Millis,
+        poll: Millis,
+    ) -> None:
+        self._store = store
+        self._claimer = claimer
+        self._dispatcher = claimer.dispatcher
+        self._lease = claimer.lease
+        self._interval = interval / 1_000
+        self._poll = poll / 1_000
+        self._wake = asyncio.Event()
+        self._backoff = LoopBackoff("adopt", claimer.meter)
+        self.on_revoked: Callable[[str], None] = lambda _incarnation: None
+
+    def wake(self) -> None:
+        """Trigger an immediate check for claims that this node owns but has not buffered."""
+        self._wake.set()
+
+    async def step(self) -> int:
+        """Load owned claims that are missing or stale in memory; return how many were missing."""
+        incarnation = self._lease.incarnation
+        unconfirmed = self._dispatcher.capacity.unconfirmed
+        with self._dispatcher.capacity.track_fetch(all_owned=True) as fetch:
+            versions = await self._store.owned_job_versions(incarnation)
+            await self._claimer.wait_for_pending()
+            missing = self._dispatcher.find_claims_to_reload(fetch, versions)
+            claims: Sequence[Claim] = ()
+            if missing:
+                claims = await self._store.owned_claims(incarnation, ids=missing)
+                await self._claimer.wait_for_pending()
+            if incarnation != self._lease.incarnation:
+                return 0
+            strays = self._dispatcher.reconcile(fetch, versions, claims)
+            can_execute = self._dispatcher.can_execute
+            self._dispatcher.add_claims([claim for claim in strays if can_execute(claim.job)])
+        # After an edit, a claim may need a capability that only other nodes have.
+        if foreign := [claim.execution.id for claim in strays if not can_execute(claim.job)]:
+            await self._claimer.release(foreign)
+        self._dispatcher.capacity.release_unconfirmed(unconfirmed)
+        return len(strays)
+
+    async def run(self) -> None:
+        """Periodically reconcile the claim buffer with the store, until cancelled."""
+        while True:
+            self._wake.clear()
+            pause = self._poll
+            try:
+                if self._lease.held:
+                    await self.step()
+                    pause = self._interval
+            except LeaseRevoked as error:
+                self.on_revoked(error.incarnation)
+            except Exception as error:  # noqa: BLE001  # a loop outlives every error
+                await asyncio.sleep(self._backoff.record_failure(error))
+                continue
+            else:
+                self._backoff.record_success()
+            timer = asyncio.get_running_loop().call_later(pause, self._wake.set)
+            await self._wake.wait()
+            timer.cancel()

@@ -1,0 +1,26 @@
+"""Atomic replacement of small files that may contain secrets."""
+
+import os
+import tempfile
+from pathlib import Path
+
+
+def write_private_file(path: Path, data: bytes, *, keep_permissions: bool = False) -> None:
+    """Write a file atomically, with mode 0600; raise ``OSError`` on failure.
+
+    With ``keep_permissions``, a file that already exists keeps its owner and mode.
+    """
+    descriptor, name = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
+    temporary = Path(name)
+    try:
+        with os.fdopen(descriptor, "wb") as file:
+            file.write(data)
+            file.flush()
+            os.fsync(descriptor)
+        if keep_permissions and path.exists():
+            status = path.stat()
+            os.chown(temporary, status.st_uid, status.st_gid)
+            temporary.chmod(status.st_mode)
+        temporary.replace(path)
+    finally:
+        temporary.unlink(missing_ok=True)

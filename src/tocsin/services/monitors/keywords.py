@@ -1,0 +1,47 @@
+"""Search for a monitor's keywords in a body that is too long to store.
+
+Reports are classified by their stored body, so keywords from the omitted part are stored in its
+place. The history then also shows why a report failed.
+"""
+
+from tocsin.domain.monitors.model import MonitorSpec
+
+GAP = "\n[…]\n".encode()
+"""Marks an omitted part of a body. It has no word or number that a keyword could match."""
+
+
+class KeywordScanner:
+    """Finds one keyword of each kind in a body that arrives in chunks, in constant memory."""
+
+    def __init__(self, spec: MonitorSpec | None) -> None:
+        kinds = (
+            (spec.failure_keywords, spec.success_keywords, spec.start_keywords)
+            if spec is not None and spec.has_keyword_filters
+            else ()
+        )
+        self._wanted = [[keyword.encode() for keyword in kind] for kind in kinds if kind]
+        self._longest = max((len(keyword) for kind in self._wanted for keyword in kind), default=0)
+        self._overlap = b""
+        self._found: list[bytes] = []
+
+    @property
+    def has_keywords(self) -> bool:
+        """Whether the monitor has keywords to search for."""
+        return self._longest > 0
+
+    def feed(self, chunk: bytes) -> None:
+        """Search the next chunk of the body."""
+        if not self._wanted:
+            return
+        text = self._overlap + chunk
+        self._overlap = text[-self._longest :]
+        for kind in self._wanted.copy():
+            if found := next((keyword for keyword in kind if keyword in text), None):
+                self._found.append(found)
+                self._wanted.remove(kind)
+
+    def omitted_keywords(self, *kept: bytes) -> bytes:
+        """Return the keywords found outside the ``kept`` parts, each followed by ``GAP``."""
+        return b"".join(
+            keyword + GAP for keyword in self._found if not any(keyword in part for part in kept)
+        )

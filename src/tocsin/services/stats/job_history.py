@@ -1,0 +1,104 @@
+"""Recent executions and daily execution counts of jobs, for the web UI.
+
+Each query reads a bounded number of rows; daily counts indicate if they are incomplete.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, date, datetime, timedelta
+
+from tocsin.domain.execution import Execution, State
+from tocsin.domain.instant import Millis
+from tocsin.domain.schedule.zones import to_local_datetime, zone_offsets
+from tocsin.services.common.scope import ScopedService
+from tocsin.services.stats.service import Percentiles, execution_duration, percentiles
+from tocsin.store.port import ExecutionQuery, Store
+
+DAY_SAMPLE = 100
+"""How many of a day's newest executions are counted."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RecentExecutions:
+    """A job's latest executions, newest first, with statistics."""
+
+    job_id: str
+    executions: Sequence[Execution]
+    succeeded: int
+    failed: int
+    duration: Percentiles
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CalendarDay:
+    """Execution counts for one local day."""
+
+    day: date
+    counts: dict[State, int]
+    more: bool
+    """Whether there are more than ``DAY_SAMPLE``: the counts are of the newest then."""
+    failed: bool
+    """Whether any failed, counted or not."""
+
+
+class JobHistoryService(ScopedService):
+    """Reads the recent executions and daily execution counts of jobs."""
+
+    def __init__(self, *, store: Store, now: Callable[[], Millis], retention: Millis) -> None:
+        self._store = store
+        self._now = now
+        self._keep = retention
+
+    async def recent_executions(
+        self, job_ids: Sequence[str], count: int
+    ) -> Sequence[RecentExecutions]:
+        """Return the newest ``count`` executions of each job, in the order of ``job_ids``."""
+        return [await self._summarize_recent(job_id, count) for job_id in dict.fromkeys(job_ids)]
+
+    async def _summarize_recent(self, job_id: str, count: int) -> RecentExecutions:
+        query = ExecutionQuery(namespace=self._scope.namespace, job_id=job_id, limit=count)
+        page = (await self._store.list_executions(query)).items
+        ended = [one for one in page if one.state.final and one.attempts]
+        return RecentExecutions(
+            job_id=job_id,
+            executions=page,
+            succeeded=sum(one.state is State.SUCCEEDED for one in page),
+            failed=sum(one.state is State.FAILED for one in page),
+            duration=percentiles([execution_duration(one) for one in ended]),
+        )
+
+    @property
+    def history_since(self) -> Millis:
+        """The retention cutoff; earlier executions may have been deleted."""
+        return self._now() - self._keep
+
+    async def daily_counts(self, job_id: str, days: int, timezone: str) -> Sequence[CalendarDay]:
+        """Return a job's execution counts for ``days`` local days up to today, oldest first."""
+        today = to_local_datetime(self._now(), timezone).date()
+        found = []
+        for back in range(days - 1, -1, -1):
+            day = today - timedelta(days=back)
+            query = ExecutionQuery(
+                namespace=self._scope.namespace,
+                job_id=job_id,
+                since=_start_of_day(day, timezone),
+                until=_start_of_day(day + timedelta(days=1), timezone),
+                limit=DAY_SAMPLE + 1,
+            )
+            rows = (await self._store.list_executions(query)).items
+            counts = dict.fromkeys(State, 0)
+            for one in rows[:DAY_SAMPLE]:
+                counts[one.state] += one.skipped_count or 1
+            more = len(rows) > DAY_SAMPLE
+            failed = counts[State.FAILED] > 0
+            if more and not failed:
+                query = replace(query, limit=1, states=(State.FAILED,))
+                failed = bool((await self._store.list_executions(query)).items)
+            found.append(CalendarDay(day=day, counts=counts, more=more, failed=failed))
+        return found
+
+
+def _start_of_day(day: date, timezone: str) -> Millis:
+    zone = zone_offsets(timezone).zone
+    midnight = datetime(day.year, day.month, day.day, tzinfo=zone)
+    return round(midnight.astimezone(UTC).timestamp()) * 1_000

@@ -1,0 +1,204 @@
+"""The rows of the timeline: one per job, with its past and upcoming runs."""
+
+import asyncio
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import TypeAlias
+
+from tocsin.domain.execution import State, fire_time_from_id
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job
+from tocsin.domain.spans import Span, group_fires_into_spans, merge_spans
+from tocsin.store.port import BucketCount, ScheduledJobList, Store
+
+INITIAL_STEP_LIMIT = 100
+"""Executions that are counted in each step of each lane."""
+
+COUNT_BUDGET = 500_000
+"""The total budget for counting further executions of frequent jobs."""
+
+SLICE = 100
+"""Schedules evaluated before yielding to the event loop: about 1 ms."""
+
+_OTHERS = (State.FAILED, State.SKIPPED, State.CANCELLED, State.CLAIMED, State.PENDING)
+"""All states but success, which is derived by subtraction."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class TimeAxis:
+    """A time range divided into equal steps."""
+
+    since: Millis
+    until: Millis
+    now: Millis
+    step: Millis
+
+    @property
+    def past_step_starts(self) -> Sequence[Millis]:
+        """The start time of each interval on the axis that has already begun."""
+        return range(self.since, min(self.until, self.now + 1), self.step)
+
+    @property
+    def future_start(self) -> Millis:
+        """The earliest time on the axis that is after ``now``."""
+        return max(self.since, self.now + 1)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class TimelineRow:
+    """The timeline of one job."""
+
+    job: Job
+    past: Sequence[Span]
+    ahead: Sequence[Span]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class TimelineRows:
+    """The timeline rows of jobs that fire in a time range: failed jobs first, then by name."""
+
+    axis: TimeAxis
+    items: Sequence[TimelineRow]
+    total: int
+    """The number of lanes before the limit."""
+    left_out: int
+    """The number of jobs not examined."""
+
+
+_Counts: TypeAlias = dict[tuple[str, Millis], tuple[BucketCount, bool]]
+"""By job and step; with each whether there may be more than were counted."""
+
+
+async def read_timeline_rows(
+    store: Store, scheduled: ScheduledJobList, axis: TimeAxis, limit: int
+) -> TimelineRows:
+    """Build the timeline rows of up to ``limit`` jobs that fire in the axis's time range."""
+    jobs = {job.id: job for job, _ in scheduled.jobs}
+    end = min(axis.until, axis.now + 1)
+    ran: set[str] = set()
+    failed: set[str] = set()
+    if axis.since < end:
+        ran = await store.jobs_with_executions(list(jobs), since=axis.since, until=end)
+        failed = await store.jobs_with_executions(
+            list(ran), since=axis.since, until=end, state=State.FAILED
+        )
+    found = ran | await _upcoming_job_ids(scheduled, axis)
+    order = sorted(found, key=lambda one: (one not in failed, jobs[one].name, one))
+    shown = order[:limit]
+    past = await _past_spans(store, [one for one in shown if one in ran], axis, end)
+    lanes = []
+    with_timer = {job.id for job, fire_at in scheduled.jobs if fire_at is not None}
+    for job_id in shown:
+        ahead = _future_spans(jobs[job_id], axis) if job_id in with_timer else ()
+        lanes.append(TimelineRow(job=jobs[job_id], past=past.get(job_id, ()), ahead=ahead))
+        await asyncio.sleep(0)
+    return TimelineRows(
+        axis=axis, items=lanes, total=len(found), left_out=scheduled.total - len(scheduled.jobs)
+    )
+
+
+async def _upcoming_job_ids(scheduled: ScheduledJobList, axis: TimeAxis) -> set[str]:
+    found: set[str] = set()
+    if axis.future_start >= axis.until:
+        return found
+    for number, (job, fire_at) in enumerate(scheduled.jobs):
+        if fire_at is None:
+            break
+        if fire_at < axis.until:
+            following = job.spec.schedule.next_after(axis.future_start - 1)
+            if following is not None and following < axis.until:
+                found.add(job.id)
+        if number % SLICE == 0:
+            await asyncio.sleep(0)
+    return found
+
+
+def _future_spans(job: Job, axis: TimeAxis) -> Sequence[Span]:
+    fires = group_fires_into_spans(
+        job.spec.schedule,
+        since=axis.future_start,
+        until=axis.until,
+        origin=axis.since,
+        step=axis.step,
+    )
+    return merge_spans(fires, origin=axis.since, step=axis.step)
+
+
+async def _past_spans(
+    store: Store, job_ids: Sequence[str], axis: TimeAxis, end: Millis
+) -> dict[str, Sequence[Span]]:
+    """Return each job's past executions, grouped into the bars that the timeline draws."""
+    counter = _ExecutionCounter(store, axis.past_step_starts, end)
+    totals = await counter.count(job_ids)
+    others: dict[State, _Counts] = {}
+    for state in _OTHERS:
+        having = await store.jobs_with_executions(job_ids, since=axis.since, until=end, state=state)
+        others[state] = await counter.count([one for one in job_ids if one in having], state)
+    steps: dict[str, list[Span]] = {}
+    for (job_id, start), (total, more) in sorted(totals.items(), key=lambda one: one[0]):
+        of_step = {
+            state: counts[job_id, start]
+            for state, counts in others.items()
+            if (job_id, start) in counts
+        }
+        span = _build_span(total, more, of_step, min(end, start + axis.step))
+        steps.setdefault(job_id, []).append(span)
+    return {
+        job_id: merge_spans(spans, origin=axis.since, step=axis.step)
+        for job_id, spans in steps.items()
+    }
+
+
+def _build_span(
+    total: BucketCount, more: bool, others: dict[State, tuple[BucketCount, bool]], end: Millis
+) -> Span:
+    """Build one bar of the timeline from a job's execution counts in one time interval."""
+    states = {state: found.count for state, (found, _) in others.items()}
+    more = more or any(cut for _, cut in others.values())
+    # Successes can be derived only if the other counts are complete.
+    good = 0 if any(cut for _, cut in others.values()) else total.count - sum(states.values())
+    if good > 0:
+        states[State.SUCCEEDED] = good
+    first = fire_time_from_id(total.first_id)
+    span = Span(
+        since=first,
+        until=first if total.count == 1 else end,
+        count=total.count,
+        states=states,
+        at_least=more,
+    )
+    worst = span.worst_state
+    shown = others[worst][0] if worst in others else total
+    return replace(span, execution_id=shown.first_id)
+
+
+class _ExecutionCounter:
+    """Counts executions per job and time step, limiting the total number of rows scanned."""
+
+    def __init__(self, store: Store, starts: Sequence[Millis], until: Millis) -> None:
+        self._store = store
+        self._starts = starts
+        self._until = until
+        self._left = COUNT_BUDGET
+
+    async def count(self, job_ids: Sequence[str], state: State | None = None) -> _Counts:
+        """Count each job's executions per time interval, optionally only those in one state."""
+        found = await self._query_counts(job_ids, INITIAL_STEP_LIMIT, state)
+        for job_id in dict.fromkeys(job_id for (job_id, _), (_, more) in found.items() if more):
+            most = self._left // len(self._starts)
+            if most <= INITIAL_STEP_LIMIT:
+                break
+            again = await self._query_counts([job_id], most, state)
+            self._left -= sum(one.count for one, _ in again.values())
+            found |= again
+        return found
+
+    async def _query_counts(
+        self, job_ids: Sequence[str], most: int, state: State | None
+    ) -> _Counts:
+        if not job_ids:
+            return {}
+        counts = await self._store.count_by_bucket(
+            job_ids, self._starts, until=self._until, limit=most, state=state
+        )
+        return {(one.job_id, one.start): (one, one.count >= most) for one in counts}

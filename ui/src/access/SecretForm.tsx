@@ -1,0 +1,100 @@
+import { PasswordInput, Switch, TextInput } from "@mantine/core";
+import { send } from "../api/exact";
+import { ApiError } from "../api/problem";
+import type { SecretOut, SecretPage } from "../api/schema";
+import { EditResource, InlineForm, type Resource } from "../forms";
+import { text } from "../lib/fields";
+
+const NEW_SECRET = { name: "", external: false, value: "", source: "", overlap: "" };
+
+/** The API only lists secrets. */
+async function find(name: string, signal?: AbortSignal): Promise<SecretOut | undefined> {
+  const { items } = JSON.parse(await send("get", "/secrets", { signal })) as SecretPage;
+  return items.find((one) => one.name === name);
+}
+
+async function fetchSecret(name: string, signal?: AbortSignal): Promise<string> {
+  const found = await find(name, signal);
+  if (!found) throw new ApiError(404, { detail: `There is no secret named ${name}.` });
+  return JSON.stringify(found);
+}
+
+const SECRET: Resource<typeof NEW_SECRET, SecretOut> = {
+  noun: "secret",
+  path: "/secrets",
+  queryKey: "secrets",
+  read(response) {
+    const secret = JSON.parse(response) as SecretOut;
+    // The value is write-only. The version stands in for it, so that two new values conflict.
+    const { source, version } = secret;
+    return { ...secret, definition: source ? { source } : { value: version } };
+  },
+  toForm: ({ name, source }) => ({ ...NEW_SECRET, name, external: !!source, source: source ?? "" }),
+  toBody: ({ name, external, value, source, overlap }) =>
+    external
+      ? { name: name.trim(), source: source.trim() }
+      : { name: name.trim(), value, overlap: text(overlap) },
+  replaces: () => ["value", "source"],
+  secrets: ["value"],
+  fetch: fetchSecret,
+  async write({ name: newName, value, source, overlap }, base) {
+    const name = base?.name ?? String(newName);
+    if (!base && (!name || (await find(name)))) {
+      const message = name ? "is already used by another secret" : "is required";
+      throw new ApiError(422, { errors: [{ field: "name", message, code: "name" }] });
+    }
+    // The user chose to keep the value that someone else has stored.
+    if (typeof value === "number") return fetchSecret(name);
+    return send("put", `/secrets/${encodeURIComponent(name)}`, {
+      body: value === undefined ? { source } : { value, overlap },
+      headers: base ? { "If-Match": `"${base.version}"` } : {},
+    });
+  },
+};
+
+/** Creates a secret, or replaces the value or source of the one with this name. */
+export function SecretForm({ name, onDone }: { name: string | undefined; onDone: () => void }) {
+  return (
+    <EditResource resource={SECRET} name={name} blank={NEW_SECRET} onSaved={onDone}>
+      {(editor) => (
+        <InlineForm editor={editor}>
+          {!editor.stored && (
+            <TextInput
+              label="Name"
+              placeholder="API_TOKEN"
+              required
+              data-autofocus
+              spellCheck={false}
+              {...editor.input("name", 12)}
+            />
+          )}
+          <Switch label="Read from Vault or a mounted file" {...editor.toggle("external")} />
+          {editor.form.external ? (
+            <TextInput
+              label="Source"
+              description="vault:MOUNT/data/PATH#FIELD or file:/PATH"
+              required
+              {...editor.input("source", 12)}
+            />
+          ) : (
+            <PasswordInput
+              label="Value"
+              required
+              autoComplete="off"
+              autoFocus={!!editor.stored}
+              {...editor.input("value", 12)}
+            />
+          )}
+          {editor.stored && !editor.form.external && (
+            <TextInput
+              label="Overlap"
+              description="Optional. For a signing key: how long the previous value also signs."
+              placeholder="0s"
+              {...editor.input("overlap", 12)}
+            />
+          )}
+        </InlineForm>
+      )}
+    </EditResource>
+  );
+}
