@@ -168,20 +168,25 @@ def test_from_a_new_job_to_its_retry_by_keys_alone(
     expect(page.get_by_role("heading", name="walked")).to_contain_text("Failed")
 
 
-def assert_reachable_at(look: Visit, width: int, height: int) -> None:
-    """Nothing is wider than the screen, or behind something (WCAG 1.4.10, 2.4.11, 2.5.8)."""
-    resize(look, width, height)
-    page = look.page
-    assert page.evaluate("document.documentElement.scrollWidth") <= width
+def focus_problems(page: Page, *, stops: int = 40) -> list[str]:
+    """Press Tab from the top of the page, and collect what is wrong with each stop."""
     page.get_by_role("link", name="Skip to content").focus()
     problems = page.evaluate(STOP)
-    for _ in range(40):
+    for _ in range(stops):
         page.keyboard.press("Tab")
         found = page.evaluate(f"document.activeElement === document.body ? null : ({STOP})()")
         if found is None:
             break
         problems += found
-    assert problems == [], f"{width} pixels"
+    return problems
+
+
+def assert_reachable_at(look: Visit, width: int, height: int) -> None:
+    """Nothing is wider than the screen, or behind something (WCAG 1.4.10, 2.4.11, 2.5.8)."""
+    resize(look, width, height)
+    page = look.page
+    assert page.evaluate("document.documentElement.scrollWidth") <= width
+    assert focus_problems(page) == [], f"{width} pixels"
 
 
 NAMED = re.compile(
@@ -239,3 +244,30 @@ def test_a_page_works_with_a_screen_reader_and_at_a_high_zoom(
     # A screen of 1280 by 1024 at 200 % and at 400 %.
     assert_reachable_at(look, 640, 512)
     assert_reachable_at(look, 320, 256)
+
+
+def test_a_toast_does_not_cover_the_focus(visit: VisitFactory, failed: str) -> None:
+    look = visit()
+    page = look.open(PAGES["job"])
+    look.settle()
+    page.get_by_role("button", name="Trigger now").press("Enter")
+    toast = page.get_by_role("alert").filter(has_text="triggered")
+    toast.dispatch_event("mouseover")  # stops the timer that would close it
+    for width, height in ((1280, 800), (1280, 600), (800, 600), (390, 700), (320, 256)):
+        resize(look, width, height)
+        assert focus_problems(page) == [], f"{width} by {height} pixels"
+        expect(toast).to_be_in_viewport(ratio=1)
+
+
+def test_the_bulk_actions_do_not_cover_the_focus(
+    visit: VisitFactory, node: Tocsin, receiver: Receiver
+) -> None:
+    job = {"schedule": {"every": "1d"}, "target": {"url": receiver.url("/")}}
+    node.create([job | {"name": f"selectable-{number:02}"} for number in range(30)])
+    look = visit()
+    page = look.open("/jobs?text=selectable")
+    page.get_by_label("Select selectable-").first.press("Space")
+    expect(page.get_by_role("region", name="Bulk actions")).to_be_visible()
+    for height in (600, 400):
+        resize(look, 900, height)
+        assert focus_problems(page, stops=80) == [], f"{height} pixels"

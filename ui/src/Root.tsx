@@ -1,10 +1,10 @@
 import { Button, Center, Loader } from "@mantine/core";
-import { Notifications } from "@mantine/notifications";
 import { lazy, Suspense, useEffect } from "react";
 import { useLocation } from "react-router";
 import { LiveProvider } from "./api/liveContext";
 import { mayOpen, type SessionOut, SessionProvider, signOut, useSessionQuery } from "./api/session";
 import { Shell } from "./components/Shell";
+import { Toasts } from "./components/Toasts";
 import { DEFAULT_NAMESPACE, hrefOf, namespaceIn, resolveNamespace } from "./lib/namespace";
 
 const SignIn = lazy(() => import("./pages/SignIn"));
@@ -27,9 +27,9 @@ export function Root() {
   return (
     <SessionProvider session={session} namespace={namespace}>
       <LiveProvider>
-        {/* Within the router: they hold links. */}
-        <Notifications position="bottom-right" limit={4} />
         <Shell />
+        {/* Within the router: they hold links. */}
+        <Toasts />
       </LiveProvider>
     </SessionProvider>
   );

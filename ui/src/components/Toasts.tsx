@@ -1,0 +1,40 @@
+import { Notifications } from "@mantine/notifications";
+import { useEffect } from "react";
+
+/** Distance between the toasts and the edge of the window. */
+const MARGIN = 16;
+
+/** Shows toasts at the bottom right, or at the top while they would cover the keyboard focus. */
+export function Toasts() {
+  useEffect(() => {
+    const stack = document.querySelector<HTMLElement>(".toasts[data-position=bottom-right]");
+    if (!stack) return;
+    const place = () => {
+      // A toast that has the focus stays where it is.
+      if (stack.contains(document.activeElement)) return;
+      stack.toggleAttribute("data-raised", coversFocus(stack));
+    };
+    const resized = new ResizeObserver(place);
+    resized.observe(stack);
+    resized.observe(document.body);
+    document.addEventListener("focusin", place);
+    document.addEventListener("scroll", place, true);
+    return () => {
+      resized.disconnect();
+      document.removeEventListener("focusin", place);
+      document.removeEventListener("scroll", place, true);
+    };
+  }, []);
+  return (
+    <Notifications className="toasts" position="bottom-right" limit={4} withinPortal={false} />
+  );
+}
+
+/** Whether the toasts cover the keyboard focus at the bottom of the window, but not at the top. */
+function coversFocus(stack: HTMLElement): boolean {
+  const focused = document.querySelector(":focus-visible");
+  if (!focused || stack.offsetHeight === 0) return false;
+  const { top, bottom, right } = focused.getBoundingClientRect();
+  const reach = stack.offsetHeight + MARGIN;
+  return right > stack.offsetLeft && bottom > innerHeight - reach && top > reach;
+}
