@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 from msgspec.structs import replace
+from starlette.responses import JSONResponse
 
 from tests.api.commands import RUNNERS, lab, quick
 from tests.api.harness import JOBS
@@ -313,3 +314,37 @@ async def test_a_stopping_node_sends_waiting_takes_elsewhere(quick):
     take = await waiting_take(quick, runner, *await runner.upcoming(), 503)
     quick.api.context.services.command_runs.early_takes.close()
     await take
+
+
+async def test_a_run_is_not_assigned_to_a_runner_that_disconnected_while_it_waited(quick, place):
+    place(quick)
+    runner, other = await quick.runner("db-1"), await quick.runner("db-2")
+    await quick.job(schedule=EVERY_MINUTE)
+    await second_before_the_minute(quick)
+    (run,) = await runner.upcoming()
+    transport, disconnect = quick.api.client._transport, asyncio.Event()
+    app = transport.app
+
+    async def disconnecting(scope, receive, send):
+        transport.app = app
+        complete = False
+
+        async def receive_body_only():
+            nonlocal complete
+            if complete:
+                await disconnect.wait()
+                return {"type": "http.disconnect"}
+            message = await receive()
+            complete = not message["more_body"]
+            return message
+
+        await app(scope, receive_body_only, send)
+        await JSONResponse({})(scope, receive, send)  # The test's client needs a response.
+
+    transport.app = disconnecting
+    take = await waiting_take(quick, runner, run, None)
+    disconnect.set()
+    await take
+    await quick.advance(SECOND)
+    await quick.fire()
+    assert (await other.send(run, "take"))["id"] == run
