@@ -2,7 +2,7 @@ import { utcTicks } from "d3-time";
 import { type ReactNode, useId, useState } from "react";
 import { useZone } from "../lib/prefs";
 import { clockTime, dayOf, zoneOffset } from "../lib/time";
-import { linear, niceTicks } from "./scale";
+import { countTicks, linear } from "./scale";
 import { useWidth } from "./useSize";
 
 export interface Bar {
@@ -62,8 +62,7 @@ export function TimeBars({
   const zone = useZone();
   const title = useId();
   const highest = Math.max(1, ...bars.map((bar) => bar.values.reduce((sum, one) => sum + one, 0)));
-  // Half an execution is none.
-  const ticks = niceTicks(highest).filter(Number.isInteger);
+  const ticks = countTicks(highest);
   const x = linear([since, until], [PAD.left, Math.max(PAD.left + 10, width - PAD.right)]);
   const y = linear([0, ticks.at(-1) as number], [height - PAD.bottom, PAD.top]);
   const barWidth = Math.max(

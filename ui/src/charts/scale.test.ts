@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { clockTime } from "../lib/time";
-import { alone, countsInWords, linear, logarithmic, valuesInWords } from "./scale";
+import { alone, countsInWords, countTicks, linear, logarithmic, valuesInWords } from "./scale";
 import { timeTicks } from "./TimeBars";
 
 describe("positions of a chart", () => {
@@ -19,6 +19,18 @@ describe("positions of a chart", () => {
     const y = logarithmic([1, 10_000], [0, 4]);
     expect([y(1), y(100), y(10_000)]).toEqual([0, 2, 4]);
     expect(y.invert(3)).toBeCloseTo(1_000);
+  });
+});
+
+describe("the ticks of an axis of counts", () => {
+  it("are whole numbers that reach the highest bar", () => {
+    expect(countTicks(1)).toEqual([0, 1]);
+    expect(countTicks(7)).toEqual([0, 5, 10]);
+    for (let max = 1; max <= 1_000; max += 1) {
+      const ticks = countTicks(max);
+      expect(ticks.every(Number.isInteger)).toBe(true);
+      expect(ticks.at(-1)).toBeGreaterThanOrEqual(max);
+    }
   });
 });
 

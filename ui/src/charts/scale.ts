@@ -37,6 +37,12 @@ export function niceTicks(max: number, wanted = 3): number[] {
   return ticks;
 }
 
+/** The same for counts, which are whole numbers. */
+export function countTicks(max: number): number[] {
+  const ticks = niceTicks(max).filter(Number.isInteger);
+  return (ticks.at(-1) ?? 0) >= max ? ticks : countTicks(Math.floor(max) + 1);
+}
+
 /** The same for milliseconds: round numbers of minutes or hours where they are that long. */
 export function durationTicks(max: number, wanted: number): number[] {
   const unit = [3_600_000, 60_000].find((one) => max > one) ?? 1;

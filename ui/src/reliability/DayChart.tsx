@@ -1,5 +1,5 @@
 import type { ReliabilityDay, ReliabilityFigures } from "../api/schema";
-import { linear, niceTicks } from "../charts/scale";
+import { countTicks, linear } from "../charts/scale";
 import { useWidth } from "../charts/useSize";
 import { Panel } from "../components/Panel";
 import { formatRate, shortDate } from "./format";
@@ -12,7 +12,7 @@ export interface Series {
 }
 
 const HEIGHT = 140;
-const PAD = { left: 44, right: 2, top: 8, bottom: 18 };
+const PAD = { left: 44, right: 2, top: 8, bottom: 22 };
 const FLOORS = [0.999, 0.99, 0.98, 0.95, 0.9, 0.8, 0.5, 0];
 
 /** One value per UTC day: stacked bars from zero, or with `rates`, lines up to 100%. */
@@ -32,7 +32,7 @@ export function DayChart({
   const known = values.flat().filter((value) => value !== null);
   const floor = FLOORS.find((one) => known.every((value) => value >= one)) ?? 0;
   const highest = Math.max(1, ...values.map((day) => sum(day)));
-  const ticks = rates ? [floor, (floor + 1) / 2, 1] : niceTicks(highest).filter(Number.isInteger);
+  const ticks = rates ? [floor, (floor + 1) / 2, 1] : countTicks(highest);
   const y = linear([ticks[0] ?? 0, ticks.at(-1) ?? 1], [HEIGHT - PAD.bottom, PAD.top]);
   const step = Math.max(10, width - PAD.left - PAD.right) / days.length;
   const x = (index: number) => PAD.left + index * step;
