@@ -43,6 +43,19 @@ def test_from_the_report_to_a_team_and_its_csv(visit):
     expect(summary).to_contain_text("No data for this period.")
 
 
+def test_the_first_tap_on_a_chart_shows_the_values_of_the_day(visit):
+    # Scrolling closes the values, so the window is tall enough to need none.
+    look = visit(viewport={"width": 390, "height": 1400}, has_touch=True)
+    page = look.open("/reliability")
+    chart = page.get_by_role("img", name="Job rates per day")
+    expect(chart).to_be_in_viewport(ratio=1)
+    chart.locator(".day-column").nth(10).tap()
+    expect(page.get_by_role("main")).to_be_focused()
+    expect(page.get_by_role("tooltip")).to_contain_text("Success rate")
+    page.get_by_role("heading", level=1).tap()
+    expect(page.get_by_role("tooltip")).to_have_count(0)
+
+
 def test_a_monitor_has_a_history_strip(visit):
     page = visit().open("/monitors/pg-backup")
     uptime = page.get_by_role("region", name="Uptime")

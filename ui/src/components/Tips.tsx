@@ -28,6 +28,7 @@ export function Tips() {
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let current: HTMLElement | null = null;
+    let tapping = false;
     const show = () => {
       const text = current?.isConnected ? textOf(current, zone) : "";
       setShown(current && text ? { on: current, text } : null);
@@ -54,8 +55,15 @@ export function Tips() {
       if (on === current) clearTimeout(timer);
       else later(on, on ? OPEN_AFTER : CLOSE_AFTER);
     };
+    // A tap on something that takes no focus, such as a chart, focuses the page around it.
+    const isTapOnPage = (focused: EventTarget | null) =>
+      tapping && focused instanceof Element && focused.matches("main");
+    const endTap = () => {
+      tapping = false;
+    };
     const onFocus = (event: FocusEvent) => {
       const target = event.target as Element;
+      if (isTapOnPage(target)) return;
       const on = target.matches(":focus-visible, .guarded")
         ? (target.closest<HTMLElement>("[data-tip], [data-at]") ??
           target.querySelector<HTMLElement>("[data-tip], [data-at]"))
@@ -68,19 +76,25 @@ export function Tips() {
         return;
       }
       const on = (event.target as Element).closest<HTMLElement>("[data-tip], [data-at]");
+      tapping = true;
       later(on, 0);
     };
     const close = () => {
       if (current) later(null, 0);
       else clearTimeout(timer);
     };
+    const onBlur = (event: FocusEvent) => {
+      if (!isTapOnPage(event.relatedTarget)) close();
+    };
     const onKey = (event: KeyboardEvent) => {
       if (event.key === "Escape") close();
     };
     document.addEventListener("pointerover", onOver);
     document.addEventListener("pointerdown", onTouch);
+    document.addEventListener("pointercancel", endTap);
+    document.addEventListener("click", endTap, true);
     document.addEventListener("focusin", onFocus);
-    document.addEventListener("focusout", close);
+    document.addEventListener("focusout", onBlur);
     document.addEventListener("keydown", onKey);
     window.addEventListener("scroll", close, { capture: true, passive: true });
     return () => {
@@ -88,8 +102,10 @@ export function Tips() {
       changes.disconnect();
       document.removeEventListener("pointerover", onOver);
       document.removeEventListener("pointerdown", onTouch);
+      document.removeEventListener("pointercancel", endTap);
+      document.removeEventListener("click", endTap, true);
       document.removeEventListener("focusin", onFocus);
-      document.removeEventListener("focusout", close);
+      document.removeEventListener("focusout", onBlur);
       document.removeEventListener("keydown", onKey);
       window.removeEventListener("scroll", close, { capture: true });
     };
