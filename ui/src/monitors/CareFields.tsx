@@ -1,4 +1,4 @@
-import { ActionIcon, Button, Select, TagsInput, TextInput } from "@mantine/core";
+import { ActionIcon, Button, Input, Select, TagsInput, TextInput } from "@mantine/core";
 import { IconPlus, IconX } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { channelsQuery } from "../alerts/queries";
@@ -63,47 +63,52 @@ export function CareFields({
         error={errorsAt(errors, "mention")}
         onChange={(event) => set({ mention: event.currentTarget.value })}
       />
-      {form.links.map((link, index) => (
-        <div key={link.id} className="link-row">
-          <TextInput
-            w={150}
-            aria-label={`Title of link ${index + 1}`}
-            placeholder="Runbook"
-            value={link.title}
-            error={errorsAt(errors, `links.${index}.title`)}
-            onChange={(event) => change(link.id, { title: event.currentTarget.value })}
-          />
-          <TextInput
-            className="grow"
-            type="url"
-            aria-label={`URL of link ${index + 1}`}
-            placeholder="https://example.com/runbook"
-            value={link.url}
-            error={errorsAt(errors, `links.${index}.url`)}
-            onChange={(event) => change(link.id, { url: event.currentTarget.value })}
-          />
-          <ActionIcon
-            variant="subtle"
-            color="gray"
-            size={30}
-            aria-label={`Remove link ${index + 1}`}
-            onClick={() => set({ links: form.links.filter((one) => one.id !== link.id) })}
-          >
-            <IconX size={15} aria-hidden="true" />
-          </ActionIcon>
-        </div>
-      ))}
-      <div style={{ gridColumn: "1 / -1" }}>
+      <Input.Wrapper
+        style={{ gridColumn: "1 / -1" }}
+        label="Links"
+        labelElement="div"
+        description="Included in alerts, such as a runbook."
+      >
+        {form.links.map((link, index) => (
+          <div key={link.id} className="link-row">
+            <TextInput
+              w="28%"
+              aria-label={`Title of link ${index + 1}`}
+              placeholder="Runbook"
+              value={link.title}
+              error={errorsAt(errors, `links.${index}.title`)}
+              onChange={(event) => change(link.id, { title: event.currentTarget.value })}
+            />
+            <TextInput
+              className="grow"
+              type="url"
+              aria-label={`URL of link ${index + 1}`}
+              placeholder="https://example.com/runbook"
+              value={link.url}
+              error={errorsAt(errors, `links.${index}.url`)}
+              onChange={(event) => change(link.id, { url: event.currentTarget.value })}
+            />
+            <ActionIcon
+              variant="subtle"
+              color="gray"
+              size={36}
+              aria-label={`Remove link ${index + 1}`}
+              onClick={() => set({ links: form.links.filter((one) => one.id !== link.id) })}
+            >
+              <IconX size={15} aria-hidden="true" />
+            </ActionIcon>
+          </div>
+        ))}
         <Button
+          mt={6}
           variant="default"
           leftSection={<IconPlus size={14} aria-hidden="true" />}
           disabled={form.links.length >= 10}
           onClick={() => set({ links: [...form.links, linkRow()] })}
         >
           Add link
-        </Button>{" "}
-        <span className="dim">Alerts include links, such as a runbook.</span>
-      </div>
+        </Button>
+      </Input.Wrapper>
     </div>
   );
 }
