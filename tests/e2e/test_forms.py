@@ -441,6 +441,7 @@ def test_a_board_is_created_and_deleted(visit, node, subtests):
     page = visit().open("/channels")
     page.get_by_role("link", name="Slack boards").click()
     page.get_by_role("link", name="New board").click()
+    expect(page.get_by_role("navigation").locator("[aria-current=page]")).to_have_text("Channels")
     page.get_by_role("textbox", name="Name", exact=True).fill("night")
     page.get_by_role("textbox", name="Window").fill("00:00-06:00")
     page.get_by_role("button", name="Sun").click()

@@ -40,12 +40,12 @@ import {
 } from "@tabler/icons-react";
 import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { lazy, type ReactNode, Suspense, useEffect, useRef, useState } from "react";
-import { NavLink, Outlet, ScrollRestoration, useLocation } from "react-router";
+import { Link, Outlet, ScrollRestoration, useLocation } from "react-router";
 import { OpenCount } from "../alerts/OpenCount";
 import { openIncidentsQuery } from "../alerts/queries";
 import { useLiveState } from "../api/liveContext";
 import { features, serverVersion, useSession } from "../api/session";
-import { ALL_NAMESPACES, type NavItem, navFor } from "../lib/nav";
+import { ALL_NAMESPACES, isCurrent, type NavItem, navFor } from "../lib/nav";
 import { allZones, setZone, useZone } from "../lib/prefs";
 import { clockTime, LOCAL_ZONE } from "../lib/time";
 import { Bell } from "./Bell";
@@ -166,6 +166,7 @@ function SideInner({
   openHelp: () => void;
 }) {
   const session = useSession();
+  const { pathname } = useLocation();
   const groups = [...new Set(items.map((item) => item.group))];
   return (
     <>
@@ -179,16 +180,16 @@ function SideInner({
             {items
               .filter((item) => item.group === group)
               .map((item) => (
-                <NavLink
+                <Link
                   key={item.path}
                   to={item.path}
-                  end={item.path === "/"}
+                  aria-current={isCurrent(item, pathname) ? "page" : undefined}
                   className="nav-link"
                 >
                   {ICONS[item.path]}
                   {item.label}
                   {item.path === "/incidents" && <OpenCount />}
-                </NavLink>
+                </Link>
               ))}
           </div>
         ))}

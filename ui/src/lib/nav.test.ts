@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { NAV, navFor } from "./nav";
+import { isCurrent, NAV, navFor } from "./nav";
 
 const all = () => null;
 
@@ -20,4 +20,15 @@ it("keeps places for what is to come, each with a key of its own", () => {
     expect.arrayContaining(["Monitors", "Incidents", "Channels", "Rules", "Silences"]),
   );
   expect(new Set(NAV.map((item) => item.key)).size).toBe(NAV.length);
+});
+
+it.each([
+  ["/", "Overview"],
+  ["/jobs/boards/edit", "Jobs"],
+  ["/boards/new", "Channels"],
+  ["/digests", "Reliability"],
+])("marks one item as current on %s", (pathname, label) => {
+  expect(NAV.filter((item) => isCurrent(item, pathname)).map((item) => item.label)).toEqual([
+    label,
+  ]);
 });

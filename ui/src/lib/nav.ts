@@ -9,6 +9,8 @@ export interface NavItem {
   /** Shown only where the server has it: `/api/v1/<feature>`. */
   feature?: string;
   needs?: Role;
+  /** The path of pages that are reached from this one and have no item of their own. */
+  includes?: string;
 }
 
 /** Every place there is, in its order; what the server does not have is not shown. */
@@ -16,13 +18,20 @@ export const NAV: readonly NavItem[] = [
   { path: "/", label: "Overview", group: "Status", key: "o" },
   { path: "/incidents", label: "Incidents", group: "Status", key: "i", feature: "incidents" },
   { path: "/timeline", label: "Timeline", group: "Status", key: "t" },
-  { path: "/reliability", label: "Reliability", group: "Status", key: "y" },
+  { path: "/reliability", label: "Reliability", group: "Status", key: "y", includes: "/digests" },
   { path: "/jobs", label: "Jobs", group: "Workloads", key: "j" },
   { path: "/executions", label: "Executions", group: "Workloads", key: "e" },
   { path: "/monitors", label: "Monitors", group: "Workloads", key: "m", feature: "monitors" },
   { path: "/pools", label: "Pools", group: "Workloads", key: "p", feature: "pools" },
   { path: "/runners", label: "Runners", group: "Workloads", key: "u", feature: "runners" },
-  { path: "/channels", label: "Channels", group: "Alerts", key: "h", feature: "channels" },
+  {
+    path: "/channels",
+    label: "Channels",
+    group: "Alerts",
+    key: "h",
+    feature: "channels",
+    includes: "/boards",
+  },
   { path: "/rules", label: "Rules", group: "Alerts", key: "r", feature: "rules" },
   { path: "/silences", label: "Silences", group: "Alerts", key: "q", feature: "silences" },
   { path: "/cluster", label: "Cluster", group: "System", key: "c" },
@@ -60,6 +69,12 @@ export const ALL_NAMESPACES: NavItem = {
   group: "Status",
   key: "a",
 };
+
+/** Whether the page at `pathname` belongs to the item. */
+export function isCurrent(item: NavItem, pathname: string): boolean {
+  const section = `/${pathname.split("/")[1] ?? ""}`;
+  return section === item.path || section === item.includes;
+}
 
 /** Pages that this build has; a feature of the server without a page is not shown either. */
 const BUILT = new Set([
