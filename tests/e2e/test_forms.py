@@ -494,10 +494,13 @@ def test_the_signing_key_is_revealed_once_and_rotated(visit, node):
     first = value.inner_text()
     page.get_by_role("button", name="Done").click()
     expect(page.get_by_role("button", name="Reveal key")).to_have_count(0)
+    status = page.get_by_text("Already revealed")
+    expect(status).to_contain_text("Created")
     page.get_by_role("button", name="Rotate key").click()
     page.get_by_label("Overlap").fill("1h")
     page.get_by_role("button", name="Rotate", exact=True).click()
     expect(value).to_contain_text("whsec_")
     assert value.inner_text() != first
     expect(page.get_by_text("The previous key expires")).to_be_visible()
+    expect(status).to_contain_text("Rotated")
     assert node.get("/signing")["previous_until"] is not None

@@ -35,7 +35,8 @@ export function SigningKey() {
           <div>
             Receivers use this key to verify the <code>webhook-signature</code> header of calls.
             <div className="dim">
-              Created <RelTime at={data.created_at} />.{" "}
+              {data.updated_at === data.created_at ? "Created" : "Rotated"}{" "}
+              <RelTime at={data.updated_at} />.{" "}
               {data.shown
                 ? "Already revealed; rotate it to get a new value."
                 : "It can be revealed once."}
