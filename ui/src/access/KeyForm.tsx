@@ -8,7 +8,7 @@ export type CreatedKey = KeyOut & { key: string };
 
 const ROLES: Record<Role, string> = {
   viewer: "Read-only access.",
-  operator: "Can also trigger, pause, retry, ping and acknowledge.",
+  operator: "Can also trigger, pause, retry, ping, acknowledge and silence.",
   editor: "Can also create, edit and delete resources.",
   admin: "Can also manage keys and read the audit log.",
 };

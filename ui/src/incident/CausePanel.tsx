@@ -31,7 +31,7 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
   return (
     <li>
       <div>
-        <div className="cause wrap">{example.error ?? capital(troubleLabel(example.trouble))}</div>
+        <div className="cause wrap">{example.error ?? headline(example.trouble)}</div>
         {named && <div className="dim wrap">{listed(subjects.map(calledOf))}</div>}
       </div>
       {output && output !== example.error && (
@@ -77,6 +77,12 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
       </dl>
     </li>
   );
+}
+
+/** Names a cause that has no error message. */
+function headline(trouble: string): string {
+  const label = capital(troubleLabel(trouble));
+  return ["failed", "missed", "late"].includes(trouble) ? `${label} run` : label;
 }
 
 /** `changed` is a timestamp with its author and fields, or a sentence about an automatic pause. */

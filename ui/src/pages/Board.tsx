@@ -35,7 +35,7 @@ export default function Board() {
             </Section>
           )}
           <Section>
-            <NameInput editor={editor} placeholder="nightly" />
+            <NameInput editor={editor} required placeholder="nightly" />
             <TextInput
               label="Title"
               description="The heading in Slack. Defaults to the name."

@@ -68,8 +68,8 @@ function Row({ board }: { board: BoardOut }) {
           {!board.enabled && " · disabled"}
         </span>
         <div>
-          {scopeTitle({ kinds: ["monitor"], names: [], tags: board.tags })} in {board.channel} ·{" "}
-          {days} {board.window}, {board.timezone}
+          {scopeTitle({ kinds: ["monitor"], names: [], tags: board.tags })} · posted to{" "}
+          {board.channel} · {days} {board.window}, {board.timezone}
         </div>
         {board.error && <div className="tone-bad wrap">Update failed: {board.error}</div>}
       </div>

@@ -37,7 +37,7 @@ export default function Digest() {
             </Section>
           )}
           <Section>
-            <NameInput editor={editor} placeholder="weekly" />
+            <NameInput editor={editor} required placeholder="weekly" />
             <TextInput
               label="Title"
               description="The heading of the message."
