@@ -128,6 +128,28 @@ async def test_a_distant_call_waits_and_a_new_forecast_withdraws_it() -> None:
         assert (client.open_connections, far.connections) == (1, 0)
 
 
+@pytest.mark.parametrize("claimed_first", [False, True])
+@on_both_loops
+async def test_a_call_that_is_both_forecast_and_claimed_counts_once(claimed_first: bool) -> None:
+    async with serving(tls=tls()) as server, calling() as client:
+        ahead = client.preconnector
+        client.handshakes.cost = HOUR / 500  # 100 handshakes can wait, but 200 must begin now.
+        client.handshakes.threads = 2
+        wanted = demands(server.url(), 100, ahead=1.36 * HOUR)
+        if not claimed_first:
+            ahead.forecast(wanted)
+        for demand in wanted:
+            ahead.expect(demand)
+        if claimed_first:
+            ahead.forecast(wanted)
+        await until(lambda: ahead._wake_at > monotonic() + 60 or ahead.opened)
+        assert not client.pool.has_connections(wanted[0].url.origin)
+
+        ahead.forecast([])  # The claims still need their connections.
+        ahead._open_connections(3, monotonic())
+        assert len(ahead._opening) == 3
+
+
 @on_both_loops
 async def test_a_burst_that_begins_early_does_not_age_the_connection_of_an_earlier_call() -> None:
     async with serving(tls=tls()) as lone, serving(tls=tls()) as crowd, calling() as client:

@@ -7,6 +7,7 @@ from heapq import heappop, heappush
 from itertools import chain, product
 from math import inf
 from time import monotonic
+from typing import TypeAlias
 
 from msgspec import Struct
 
@@ -66,6 +67,14 @@ class ConnectionRequest(Struct, frozen=True, gc=False):
     """Whether the call needs a connection that was never used; ``url`` is from `single_use_url`."""
 
 
+_Key: TypeAlias = tuple[int, int, str]
+
+
+def _key(demand: ConnectionRequest) -> _Key:
+    """Return what requests for the same connection share: tenth of a second, rank and origin."""
+    return int(demand.at * 10), demand.rank, demand.url.origin
+
+
 class Preconnector:
     """Opens connections shortly before the calls that need them are due.
 
@@ -80,8 +89,8 @@ class Preconnector:
         self._queues: dict[int, list[tuple[bool, int, int, ConnectionRequest]]] = {}
         """Pending connection requests, in one heap per tenth of a second."""
         self._sequence = 0
-        self._forecast: set[int] = set()
-        """The sequence numbers of the demands that the next forecast replaces."""
+        self._certain: dict[_Key, bool] = {}
+        """Whether each pending request is certain; the next forecast replaces the others."""
         self._opening: set[asyncio.Task[None]] = set()
         self._failed: dict[str, float] = {}
         """Unreachable origins, each with the time until which it is not tried again."""
@@ -94,24 +103,32 @@ class Preconnector:
 
     def expect(self, demand: ConnectionRequest) -> None:
         """Schedule the opening of a connection for a call that this node is certain to make."""
-        if self._enqueue(demand):
+        if self._enqueue(demand, certain=True):
             self._schedule_batch(TICK)
 
     def forecast(self, demands: Iterable[ConnectionRequest]) -> None:
         """Schedule connections for calls that are likely, replacing the previous forecast."""
+        self._certain = {key: True for key, certain in self._certain.items() if certain}
         for tenth, queue in tuple(self._queues.items()):
-            queue[:] = sorted(entry for entry in queue if entry[2] not in self._forecast)
+            queue[:] = sorted(entry for entry in queue if _key(entry[-1]) in self._certain)
             if not queue:
                 del self._queues[tenth]
-        self._forecast = {self._sequence for demand in demands if self._enqueue(demand)}
+        for demand in demands:
+            self._enqueue(demand, certain=False)
         if self._queues:
             self._schedule_batch(TICK)
 
-    def _enqueue(self, demand: ConnectionRequest) -> bool:
+    def _enqueue(self, demand: ConnectionRequest, *, certain: bool) -> bool:
         if self._pool.closed or self._is_satisfied(demand):
             return False
+        key = _key(demand)
+        if key in self._certain:
+            # Counted twice, a burst would connect so early that servers close the connections.
+            self._certain[key] |= certain
+            return False
+        self._certain[key] = certain
         self._sequence += 1
-        queue = self._queues.setdefault(int(demand.at * 10), [])
+        queue = self._queues.setdefault(key[0], [])
         heappush(queue, (demand.fresh, demand.rank, self._sequence, demand))
         return True
 
@@ -136,11 +153,7 @@ class Preconnector:
         handshakes = self._dialer.handshakes
         # A container may have fewer cores than it sees.
         each = _HEADROOM * handshakes.cost / min(2, handshakes.threads)
-        self._queues = {
-            tenth: queue
-            for tenth, queue in sorted(self._queues.items())
-            if queue and (tenth + 1) / 10 > now
-        }
+        self._drop_overdue_requests(now)
         if not self._queues:
             self._failed = {key: until for key, until in self._failed.items() if until > now}
             return
@@ -154,6 +167,16 @@ class Preconnector:
             capacity = max(min(ticks, MAX_BATCH), MAX_BATCH - handshakes.queued)
             self._open_connections(min(capacity, 1 + int(-slack / each)), now)
         self._schedule_batch(max(TICK, slack))
+
+    def _drop_overdue_requests(self, now: float) -> None:
+        """Leave only the queues with requests that are still ahead, in order of time."""
+        queues, self._queues = self._queues, {}
+        for tenth, queue in sorted(queues.items()):
+            if queue and (tenth + 1) / 10 > now:
+                self._queues[tenth] = queue
+            else:
+                for entry in queue:
+                    del self._certain[_key(entry[-1])]
 
     def _open_connections(self, count: int, now: float) -> None:
         """Start opening up to ``count`` connections, the most urgent first."""
@@ -172,6 +195,7 @@ class Preconnector:
                 if first_only and demand.rank > 1:
                     break
                 heappop(queue)
+                del self._certain[_key(demand)]
                 if (
                     demand.at > now
                     and not self._is_satisfied(demand)
@@ -213,5 +237,6 @@ class Preconnector:
         if self._timer is not None:
             self._timer.cancel()
         self._queues.clear()
+        self._certain.clear()
         if self._opening:
             await asyncio.wait(self._opening)
