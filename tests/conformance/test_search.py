@@ -79,6 +79,17 @@ async def test_search_by_words_tags_kinds_and_despite_a_typo(store):
         assert (await tagged.get("/api/v1/tags")).json()["items"] == []
 
 
+async def test_names_rank_above_tags_also_with_a_typo(store):
+    async with guarded(store) as server:
+        await put(server, "jobs/mail", JOB | {"tags": ["billing"]})
+        await put(server, "jobs/billing-sync", JOB)
+        await put(server, "monitors/dump", {"tags": ["billing"]})
+        expected = ["default/job/billing-sync", "default/monitor/dump", "default/job/mail"]
+        for query in ("billing", "biling"):
+            assert await find(server.api.client, query) == expected
+            assert await find(server.api.client, query, limit=1) == expected[:1]
+
+
 @pytest.mark.parametrize("overlap", ["allow", "skip", "replace"])
 async def test_an_incident_retries_each_failed_run_once_at_a_pace(store, overlap):
     async with guarded(store) as server:

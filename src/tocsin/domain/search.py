@@ -61,9 +61,11 @@ class SearchTerm:
     def matches(self, hit: SearchHit) -> bool:
         """Whether the term occurs in a resource."""
         labels = "\n".join((hit.name, *hit.tags)).casefold()
-        if self.word in labels or self.word in hit.detail.casefold():
-            return True
-        return bool(self.typo_patterns and self._typo_regex.search(labels))
+        return self.word in hit.detail.casefold() or self.occurs_in(labels)
+
+    def occurs_in(self, label: str) -> bool:
+        """Whether the term occurs in a case-folded name or tag, with a typo if it is fuzzy."""
+        return self.word in label or bool(self.typo_patterns and self._typo_regex.search(label))
 
 
 def parse_terms(query: str, *, fuzzy: bool) -> Sequence[SearchTerm]:
@@ -80,6 +82,9 @@ def drop_kind_terms(kind: str, terms: Sequence[SearchTerm]) -> Sequence[SearchTe
 def rank(hit: SearchHit, terms: Sequence[SearchTerm], namespace: str) -> tuple[object, ...]:
     """Return a search result's sort key; exact names come first, then the given namespace."""
     name = hit.name.casefold()
-    words = [term.word for term in drop_kind_terms(hit.kind, terms)]
-    in_name = any(term.word in name for term in terms) and all(word in name for word in words)
+    needed = drop_kind_terms(hit.kind, terms)
+    in_name = any(term.occurs_in(name) for term in terms) and all(
+        term.occurs_in(name) for term in needed
+    )
+    words = [term.word for term in needed]
     return (words != [name], hit.namespace != namespace, not in_name, len(name), name, hit.kind)

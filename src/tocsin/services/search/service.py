@@ -47,7 +47,8 @@ class SearchService(ScopedService):
         found = await self._find_matches(terms, others, namespaces, limit)
         fuzzy = parse_terms(query, fuzzy=True)
         if not found and any(term.typo_patterns for term in fuzzy):
-            found = await self._find_matches(fuzzy, others, namespaces, limit)
+            terms = fuzzy
+            found = await self._find_matches(terms, others, namespaces, limit)
         return sorted(found, key=lambda hit: rank(hit, terms, self._scope.namespace))[:limit]
 
     async def count_tags(self, kind: SubjectKind) -> Mapping[str, int]:

@@ -30,15 +30,14 @@ class _SearchedTable(NamedTuple):
             return and_(true(), self.exists)
         return and_(self.exists, self.has_tag(self.tag.in_(map(sanitize_text, any_tags))))
 
+    def has_in_name(self, term: SearchTerm) -> ColumnElement[bool]:
+        return _matches_any_pattern(self.table.c.name, [(term.word,), *term.typo_patterns])
+
     def matches(self, term: SearchTerm) -> ColumnElement[bool]:
         exact = [(term.word,)]
         return or_(
             _matches_any_pattern(self.table.c.search, exact),
-            *(
-                [_matches_any_pattern(self.table.c.name, term.typo_patterns)]
-                if term.typo_patterns
-                else []
-            ),
+            *([self.has_in_name(term)] if term.typo_patterns else []),
             self.has_tag(_matches_any_pattern(func.lower(self.tag), [*exact, *term.typo_patterns])),
         )
 
@@ -69,7 +68,7 @@ class SqlSearch(StoreBase, SearchStore):
         if len(words) == 1:
             order.insert(0, row.name != words[0])
         if words:
-            order.append(~and_(*(_matches_any_pattern(row.name, [(word,)]) for word in words)))
+            order.append(~and_(*map(source.has_in_name, query.terms)))
         order += [func.length(row.name), row.name, row.namespace]
         found = conn.execute(best.order_by(*order).limit(query.limit)).all()
         return [_build_hit(query.kind, one) for one in found]
