@@ -19,13 +19,13 @@ TOKEN: Final = Setting(
 )
 CHANNEL: Final = Setting(
     name="channel",
-    description="Where messages go: a channel's name, or its id, which survives renaming.",
+    description="The name or ID of the Slack channel. An ID stays valid after a rename.",
     required=True,
     example="#ops",
 )
 MENTION: Final = Setting(
     name="mention",
-    description="Whom to mention in critical alerts that have no mention of their own: @channel, "
+    description="The default mention in critical alerts: @channel, "
     "@here, or the id of a member or a group.",
     example="@channel",
 )
