@@ -56,6 +56,26 @@ def test_pages_are_usable_in_light_in_dark_and_on_a_phone(
     assert_all_usable(visit(), [path.format(**alive) for path in PAGES.values()], subtests)
 
 
+@pytest.mark.parametrize(
+    ("path", "chart", "values"),
+    [
+        ("/", "Finished executions", "succeeded"),
+        ("/", "Start delay", "p99"),
+        ("/timeline?range=15m", "Past and upcoming runs", " + "),
+    ],
+)
+def test_a_tap_on_a_chart_shows_its_values_until_the_next_tap(visit, alive, path, chart, values):
+    page = visit(viewport={"width": 390, "height": 3_000}, has_touch=True).open(path)
+    target = page.get_by_role("img", name=chart)
+    if chart == "Finished executions":
+        target = target.locator("rect[fill=transparent]").first
+    target.tap()
+    expect(page.get_by_role("main")).to_be_focused()
+    expect(page.locator(".chart-tip")).to_contain_text(values)
+    page.get_by_role("heading", level=1).tap()
+    expect(page.locator(".chart-tip")).to_have_count(0)
+
+
 def test_names_on_the_timeline_of_a_phone_are_whole(
     visit: VisitFactory, alive: dict[str, Any], node: Tocsin
 ) -> None:

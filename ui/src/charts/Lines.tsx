@@ -1,8 +1,9 @@
-import { type ReactNode, useId, useState } from "react";
+import { type PointerEvent, type ReactNode, useId } from "react";
 import { useZone } from "../lib/prefs";
 import { millis } from "../lib/time";
 import { alone, durationTicks, linear, logarithmic } from "./scale";
 import { tickLabel, timeTicks } from "./TimeBars";
+import { useHover } from "./useHover";
 import { useWidth } from "./useSize";
 
 export interface Point {
@@ -42,7 +43,7 @@ export function Lines({
   onPick?: (point: Point) => void;
 }) {
   const [ref, width] = useWidth<HTMLDivElement>();
-  const [hovered, setHovered] = useState<Point | null>(null);
+  const [hovered, setHovered, leave] = useHover<Point>();
   const zone = useZone();
   const title = useId();
   const highest = Math.max(1, ...points.flatMap((point) => point.values.map((one) => one ?? 0)));
@@ -53,13 +54,13 @@ export function Lines({
   const byMagnitude = logarithmic([1, ticks.at(-1) as number], place);
   const y = (value: number) => (log ? byMagnitude(Math.max(1, value)) : even(value));
 
-  const nearest = (clientX: number, box: DOMRect) => {
-    const at = x.invert(clientX - box.left);
+  const showNearest = (event: PointerEvent) => {
+    const at = x.invert(event.clientX - event.currentTarget.getBoundingClientRect().left);
     let best: Point | null = null;
     for (const point of points) {
       if (best === null || Math.abs(point.at - at) < Math.abs(best.at - at)) best = point;
     }
-    return best;
+    setHovered(best);
   };
 
   return (
@@ -71,10 +72,9 @@ export function Lines({
         role="img"
         aria-labelledby={title}
         style={{ cursor: onPick ? "pointer" : undefined }}
-        onPointerMove={(event) =>
-          setHovered(nearest(event.clientX, event.currentTarget.getBoundingClientRect()))
-        }
-        onPointerLeave={() => setHovered(null)}
+        onPointerDown={showNearest}
+        onPointerMove={showNearest}
+        onPointerLeave={leave}
         onClick={() => hovered && onPick?.(hovered)}
       >
         <title id={title}>{label}</title>

@@ -1,8 +1,9 @@
 import { utcTicks } from "d3-time";
-import { type ReactNode, useId, useState } from "react";
+import { type ReactNode, useId } from "react";
 import { useZone } from "../lib/prefs";
 import { clockTime, dayOf, zoneOffset } from "../lib/time";
 import { countTicks, linear } from "./scale";
+import { useHover } from "./useHover";
 import { useWidth } from "./useSize";
 
 export interface Bar {
@@ -58,7 +59,7 @@ export function TimeBars({
   tip: (bar: Bar) => ReactNode;
 }) {
   const [ref, width] = useWidth<HTMLDivElement>();
-  const [hovered, setHovered] = useState<Bar | null>(null);
+  const [hovered, setHovered, leave] = useHover<Bar>();
   const zone = useZone();
   const title = useId();
   const highest = Math.max(1, ...bars.map((bar) => bar.values.reduce((sum, one) => sum + one, 0)));
@@ -118,7 +119,8 @@ export function TimeBars({
                 height={height - PAD.top - PAD.bottom}
                 fill="transparent"
                 onPointerEnter={() => setHovered(bar)}
-                onPointerLeave={() => setHovered(null)}
+                onPointerDown={() => setHovered(bar)}
+                onPointerLeave={leave}
               />
             </g>
           );

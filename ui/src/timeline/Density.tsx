@@ -2,6 +2,7 @@ import { type PointerEvent, useState } from "react";
 import type { TimelineOut } from "../api/schema";
 import { countsInWords, linear } from "../charts/scale";
 import { tickLabel, timeTicks } from "../charts/TimeBars";
+import { useHover } from "../charts/useHover";
 import { useZone } from "../lib/prefs";
 import { count } from "../lib/text";
 import { exactTime, span } from "../lib/time";
@@ -26,7 +27,7 @@ export function Density({
 }) {
   const zone = useZone();
   const [drag, setDrag] = useState<[number, number] | null>(null);
-  const [hover, setHover] = useState<{ x: number; words: React.ReactNode } | null>(null);
+  const [hover, setHover, leave] = useHover<{ x: number; words: React.ReactNode }>();
   const past = data.past.map((one) => ({
     at: Date.parse(one.start),
     good: one.succeeded,
@@ -54,6 +55,38 @@ export function Density({
   const at = (event: PointerEvent<SVGSVGElement>) =>
     event.clientX - event.currentTarget.getBoundingClientRect().left;
   const timeAt = (place: number) => view.since + (place / width) * (view.until - view.since);
+  const showValues = (event: PointerEvent<SVGSVGElement>) => {
+    const place = at(event);
+    const start = view.since + Math.floor((timeAt(place) - view.since) / view.step) * view.step;
+    const one = past.find((found) => found.at === start);
+    const next = ahead.find((found) => found.at === start);
+    setHover({
+      x: place,
+      words: (
+        <>
+          {exactTime(start, zone)} + {span(view.step)}
+          {one && (
+            <>
+              <br />
+              {one.good} succeeded, {one.bad} failed, {one.warn} skipped
+            </>
+          )}
+          {next && (
+            <>
+              <br />
+              {count(next.fires, "upcoming run")}
+            </>
+          )}
+          {!one && !next && (
+            <>
+              <br />
+              {start < known[0] || start + view.step > known[1] ? "not counted" : "nothing"}
+            </>
+          )}
+        </>
+      ),
+    });
+  };
 
   return (
     <div style={{ position: "relative" }}>
@@ -71,40 +104,11 @@ export function Density({
         onPointerDown={(event) => {
           event.currentTarget.setPointerCapture(event.pointerId);
           setDrag([at(event), at(event)]);
+          showValues(event);
         }}
         onPointerMove={(event) => {
-          const place = at(event);
-          if (drag) setDrag([drag[0], place]);
-          const start =
-            view.since + Math.floor((timeAt(place) - view.since) / view.step) * view.step;
-          const one = past.find((found) => found.at === start);
-          const next = ahead.find((found) => found.at === start);
-          setHover({
-            x: place,
-            words: (
-              <>
-                {exactTime(start, zone)} + {span(view.step)}
-                {one && (
-                  <>
-                    <br />
-                    {one.good} succeeded, {one.bad} failed, {one.warn} skipped
-                  </>
-                )}
-                {next && (
-                  <>
-                    <br />
-                    {count(next.fires, "upcoming run")}
-                  </>
-                )}
-                {!one && !next && (
-                  <>
-                    <br />
-                    {start < known[0] || start + view.step > known[1] ? "not counted" : "nothing"}
-                  </>
-                )}
-              </>
-            ),
-          });
+          if (drag) setDrag([drag[0], at(event)]);
+          showValues(event);
         }}
         onPointerUp={() => {
           if (drag && Math.abs(drag[1] - drag[0]) > 8) {
@@ -113,7 +117,7 @@ export function Density({
           }
           setDrag(null);
         }}
-        onPointerLeave={() => setHover(null)}
+        onPointerLeave={leave}
       >
         {[
           [view.since, Math.min(known[0], view.until)] as const,
