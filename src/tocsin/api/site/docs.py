@@ -2,13 +2,13 @@
 
 from functools import cache
 
-import orjson
 from fastapi import FastAPI, Response
 from swagger_ui_bundle import swagger_ui_path
 
 from tocsin.api.auth.permissions import public_route
 from tocsin.api.http.openapi import openapi_document
 from tocsin.api.http.problems import RequestRejected
+from tocsin.api.http.responses import json_response
 
 DOCUMENT = "/api/openapi.json"
 PAGE = "/api/docs"
@@ -52,7 +52,7 @@ def add_routes(app: FastAPI) -> None:
     @app.get(DOCUMENT, include_in_schema=False)
     @public_route()
     async def openapi() -> Response:
-        return Response(orjson.dumps(openapi_document(app)), media_type="application/json")
+        return json_response(openapi_document(app))
 
     @app.get(PAGE, include_in_schema=False)
     @public_route()
@@ -68,7 +68,7 @@ def add_routes(app: FastAPI) -> None:
             # The bundled Swagger UI 4 renders these schemas correctly, but rejects a document
             # labelled OpenAPI 3.1.
             rendered = openapi_document(app) | {"openapi": "3.0.3"}
-            return Response(orjson.dumps(rendered), media_type="application/json")
+            return json_response(rendered)
         if name not in _ASSETS:
             raise RequestRejected(404, "not_found", f"there is nothing at {PAGE}/{name[:100]}")
         return Response(

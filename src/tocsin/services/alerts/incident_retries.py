@@ -8,10 +8,9 @@ from typing_extensions import TypedDict
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.retries import select_retries
-from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.services.alerts.incidents import IncidentService
-from tocsin.services.common.durations import read_duration
+from tocsin.services.common.durations import require_duration
 from tocsin.services.common.schemas import Duration
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.validation import STRICT, validate_input
@@ -49,15 +48,10 @@ class IncidentRetryService(ScopedService):
         Raises ``InvalidInput`` for an invalid request, and ``NotFound`` for an unknown incident.
         """
         fields = validate_input(IncidentRetriesIn, data)
-        problems: list[FieldProblem] = []
         raw = fields.get("interval")
         interval = (
-            DEFAULT_INTERVAL
-            if raw is None
-            else read_duration(raw, "interval", 0, MAX_INTERVAL, problems)
+            DEFAULT_INTERVAL if raw is None else require_duration(raw, "interval", 0, MAX_INTERVAL)
         )
-        if interval is None:
-            raise InvalidInput(problems)
         state, subjects = await self._incidents.with_scope(self._scope).get_with_all_subjects(ref)
         jobs = await self._store.get_jobs(
             [one.id for one in subjects if one.kind is SubjectKind.JOB]

@@ -12,7 +12,7 @@ from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.execution import ErrorKind, Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
-from tocsin.services.common.durations import read_duration
+from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.schemas import Duration, OptionalInstant, Tag
 from tocsin.services.common.scope import ScopedService
@@ -72,10 +72,7 @@ class RetryService(ScopedService):
         """
         fields = validate_input(RetriesIn, data)
         problems: list[FieldProblem] = []
-        raw = fields.get("interval")
-        interval = (
-            None if raw is None else read_duration(raw, "interval", 0, MAX_INTERVAL, problems)
-        )
+        interval = read_optional_duration(fields, "interval", 0, MAX_INTERVAL, problems)
         query = await self._build_query(fields, problems)
         found, more, jobs = await self._find_retryable(query)
         return await self._scheduler.with_scope(self._scope).schedule(

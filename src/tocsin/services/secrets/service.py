@@ -18,7 +18,7 @@ from tocsin.services.common.durations import require_duration
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrades import require_upgraded_nodes
 from tocsin.services.common.validation import validate_input
-from tocsin.services.common.versions import VersionCondition, require_version
+from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.readers import SourceError, SourceOutage
 from tocsin.services.secrets.schemas import (
@@ -38,9 +38,6 @@ MAX_OVERLAP: Millis = 30 * DAY
 DEFAULT_OVERLAP: Millis = DAY
 
 SIGNING_BYTES = 32
-
-TRIES = 10
-"""Maximum attempts during concurrent edits."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -242,7 +239,7 @@ class SecretService(AuditedService):
     async def reveal_signing_key(self, namespace: str) -> tuple[SigningView, str]:
         """Reveal the signing key once; afterwards raises ``Conflict`` (``already_shown``)."""
         self._require_cipher()
-        for _ in range(TRIES):
+        for _ in range(MAX_ATTEMPTS):
             stored = await self._load_signing_key(namespace)
             if stored.shown:
                 raise Conflict(
@@ -293,7 +290,7 @@ class SecretService(AuditedService):
         change: Callable[[StoredSecret | None], Awaitable[StoredSecret]],
         action: str,
     ) -> tuple[StoredSecret | None, StoredSecret]:
-        for _ in range(TRIES):
+        for _ in range(MAX_ATTEMPTS):
             before = await self._find(namespace, name)
             after = await change(before)
             if after is before or await self._store.put_secret(
