@@ -114,13 +114,17 @@ async def test_nodes_meet_again_on_the_server_that_can_be_written_to(
     async with asyncio.timeout(PATIENCE):
         while min(one.missed, other.missed) < 3:
             await asyncio.sleep(0.01)
+    check_writable, writable = notices_module._check_writable, set()
+
+    async def note_writable(conn) -> None:
+        await check_writable(conn)
+        writable.add(conn)
+
+    # A read-only session listens too, until its first check ends it.
+    monkeypatch.setattr(notices_module, "_check_writable", note_writable)
     shared_server().execute(f"{alter} RESET default_transaction_read_only")
-    read_only = (
-        "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SHOW transaction_read_only' "
-        f"AND datname = '{database}'"
-    )
     async with asyncio.timeout(PATIENCE):
-        while shared_server().execute(read_only) != [(2,)]:
+        while len(writable) < 2:
             await asyncio.sleep(0.01)
     await one.notices.send(b"again")
     await other.hears(b"again")
