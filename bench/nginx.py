@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from pathlib import Path
 
-from tests.support.process import PATIENCE, cpu_seconds, die_together, wait_until
+from tests.support.process import WAIT_TIMEOUT, cpu_seconds, die_together, wait_until
 from tests.support.receiver import Arrival
 
 from bench.jobs import LONG_ANSWER, LONG_PATH
@@ -203,7 +203,7 @@ class Nginx:
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
         )
-        give_up = time.monotonic() + PATIENCE
+        give_up = time.monotonic() + WAIT_TIMEOUT
         while time.monotonic() < give_up:
             if process.poll() is not None:
                 raise OSError(f"nginx ended with {process.returncode}: {errors.read_text()}")
@@ -272,7 +272,7 @@ class Nginx:
             log.seek(max(0, size - 1_000_000))
             return ending in log.read()
 
-    def wait_for(self, count: int, *, timeout: float = PATIENCE) -> int:
+    def wait_for(self, count: int, *, timeout: float = WAIT_TIMEOUT) -> int:
         """Wait until so many requests have arrived."""
         wait_until(
             lambda: self.logged() >= count,

@@ -27,7 +27,7 @@ Values = dict[str, float]
 AHEAD = 2.5
 """Seconds before the instant by which all jobs are there, and CPU time is counted from."""
 
-PATIENCE = 10.0
+WAIT_TIMEOUT = 10.0
 """Seconds without any arrival after which nothing more is expected."""
 
 GRACE = 3.0
@@ -84,7 +84,7 @@ def _burst(peer: Peer, running: Running, receiver: Nginx, jobs: int, instant: in
     cpu = running.cpu_seconds()
     sleep_until(instant)
     seen, changed = 0, time.monotonic()
-    while seen < jobs and time.monotonic() - changed < PATIENCE:
+    while seen < jobs and time.monotonic() - changed < WAIT_TIMEOUT:
         now = receiver.logged()
         if now != seen:
             seen, changed = now, time.monotonic()

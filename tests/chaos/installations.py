@@ -5,7 +5,7 @@ from contextlib import closing, contextmanager
 from aiosmtpd.controller import Controller
 
 from tests.support.mail import MailBox
-from tests.support.process import PATIENCE, Tocsin, free_port, wait_until
+from tests.support.process import WAIT_TIMEOUT, Tocsin, free_port, wait_until
 from tests.support.replicas import STEADY, Replicas
 
 
@@ -32,7 +32,7 @@ def text_of(mail):
 def smtp_server():
     inbox = Inbox(port=free_port())
     controller = Controller(
-        inbox, "127.0.0.1", inbox.port, ready_timeout=PATIENCE, server_hostname="mail.example"
+        inbox, "127.0.0.1", inbox.port, ready_timeout=WAIT_TIMEOUT, server_hostname="mail.example"
     )
     controller.start()
     try:

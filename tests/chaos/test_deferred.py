@@ -11,7 +11,7 @@ import pytest
 from tests.support.listener import listening
 from tests.support.process import (
     KEY,
-    PATIENCE,
+    WAIT_TIMEOUT,
     Tocsin,
     clean_environment,
     free_port,
@@ -63,7 +63,7 @@ def cli(node, *words):
 
 def run_cli(node, *words):
     with cli(node, *words) as process:
-        output, errors = process.communicate(timeout=PATIENCE)
+        output, errors = process.communicate(timeout=WAIT_TIMEOUT)
     return process.returncode, output + errors
 
 
@@ -92,9 +92,9 @@ def test_the_work_survives_the_death_of_all_nodes(installation):
         execution, headers = start(node, target)
         with cli(node, "executions", "logs", "-f", execution) as follower:
             try:
-                run = DeferredRun(headers["tocsin-report-url"], timeout=PATIENCE).__enter__()
+                run = DeferredRun(headers["tocsin-report-url"], timeout=WAIT_TIMEOUT).__enter__()
                 print("before", file=run)
-                assert pool.submit(follower.stdout.readline).result(PATIENCE) == "before\n"
+                assert pool.submit(follower.stdout.readline).result(WAIT_TIMEOUT) == "before\n"
                 for one in nodes:
                     one.kill()
                 print("meanwhile", file=run)
@@ -102,7 +102,7 @@ def test_the_work_survives_the_death_of_all_nodes(installation):
                 assert node.post("/jobs/export/trigger", expect=202)["state"] == "skipped"
                 print("after", file=run)
                 run.__exit__(None, None, None)
-                assert follower.wait(PATIENCE) == 0
+                assert follower.wait(WAIT_TIMEOUT) == 0
                 assert follower.stdout.read() == "meanwhile\nafter\n"
             finally:
                 follower.kill()

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from tests.cli.lab import background_senders, ending_senders
-from tests.support.process import KEY, PATIENCE, clean_environment, free_port, wait_until
+from tests.support.process import KEY, WAIT_TIMEOUT, clean_environment, free_port, wait_until
 from tests.support.single_file import single_file
 
 pytestmark = pytest.mark.chaos
@@ -32,7 +32,7 @@ def test_results_arrive_after_an_outage_that_outlasts_the_wrapper(node, tmp_path
         runs.append(start("unseen", "true"))
         for run in runs:
             run.stdin.close()
-        assert [run.wait(PATIENCE) for run in runs] == [0, 3, 0]
+        assert [run.wait(WAIT_TIMEOUT) for run in runs] == [0, 3, 0]
         for run in runs:
             with run.stderr:
                 assert run.stderr.read().endswith(b"retried in the background\n")

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.chaos.installations import replicated_cluster, single_node, smtp_server, text_of
-from tests.support.process import KEY, PATIENCE, tocsin_command, wait_until
+from tests.support.process import KEY, WAIT_TIMEOUT, tocsin_command, wait_until
 
 pytestmark = pytest.mark.chaos
 
@@ -48,7 +48,7 @@ def shell(server, command):
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
-        timeout=PATIENCE,
+        timeout=WAIT_TIMEOUT,
         check=False,
     )
 

@@ -13,7 +13,7 @@ import orjson
 import pytest
 
 from tests.chaos.conftest import NodeFactory
-from tests.support.process import KEY, PATIENCE, Tocsin
+from tests.support.process import KEY, WAIT_TIMEOUT, Tocsin
 
 LINES = 100_000
 MOST_GROWTH = 120
@@ -40,7 +40,7 @@ class Stream:
     """A request whose body goes on, while its response is read."""
 
     def __init__(self, node: Tocsin) -> None:
-        self._socket = socket.create_connection(("127.0.0.1", node.port), timeout=PATIENCE)
+        self._socket = socket.create_connection(("127.0.0.1", node.port), timeout=WAIT_TIMEOUT)
         self._socket.sendall(
             b"POST /api/v1/jobs:batch HTTP/1.1\r\nHost: 127.0.0.1\r\n"
             b"Authorization: Bearer %b\r\nContent-Type: application/x-ndjson\r\n"

@@ -13,7 +13,7 @@ from tests.chaos.conftest import FULL, ClusterFactory, seeds
 from tests.chaos.shots import create, first, last, shots, sleep_until
 from tests.support.cluster import SHORT_LEASES, Cluster, ClusterNode
 from tests.support.postgres import PostgresServer
-from tests.support.process import PATIENCE, Receiver, wait_until
+from tests.support.process import WAIT_TIMEOUT, Receiver, wait_until
 from tests.support.proxy import Proxy
 
 pytestmark = pytest.mark.chaos
@@ -127,7 +127,7 @@ def _cut_connections(them: Cluster, dice: random.Random, seconds: float) -> int:
     began = time.monotonic()
     with psycopg.connect(them.url, application_name="evidence", autocommit=True) as conn:
         while (elapsed := time.monotonic() - began) < seconds or cut < 6:
-            assert elapsed < PATIENCE, "the nodes do not connect again"
+            assert elapsed < WAIT_TIMEOUT, "the nodes do not connect again"
             ended = conn.execute(
                 "SELECT count(*) FILTER (WHERE pg_terminate_backend(pid)) FROM pg_stat_activity "
                 "WHERE application_name LIKE 'node-%%' AND random() < %s",

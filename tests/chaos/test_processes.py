@@ -31,7 +31,7 @@ from tests.chaos.evidence import (
 )
 from tests.support.process import (
     AUTHORIZED,
-    PATIENCE,
+    WAIT_TIMEOUT,
     Receiver,
     Row,
     Tocsin,
@@ -433,7 +433,7 @@ def test_events_of_all(host: Host) -> None:
 
         reader = threading.Thread(target=listen, daemon=True)
         reader.start()
-        assert ready.wait(PATIENCE)
+        assert ready.wait(WAIT_TIMEOUT)
 
         # The wish to hear all is on its way to the others; what they do before is not told.
         for teller in (two, three):

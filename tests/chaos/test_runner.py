@@ -20,7 +20,7 @@ import pytest
 
 from tests.support.network import NETWORK, hosts
 from tests.support.postgres import PostgresServer
-from tests.support.process import PATIENCE, Tocsin, free_port, now_ms, wait_until
+from tests.support.process import WAIT_TIMEOUT, Tocsin, free_port, now_ms, wait_until
 from tests.support.proxy import Proxy
 from tests.support.replicas import STEADY, Replicas
 from tests.support.runner_host import AWAIT_GATE, STUBBORN, Host, fill, no_space, small_disk
@@ -162,7 +162,7 @@ class Installation:
 
         return wait_until(started, f"{job} has started", poll=0.2).pop()
 
-    def wait_for_end(self, execution, timeout=PATIENCE):
+    def wait_for_end(self, execution, timeout=WAIT_TIMEOUT):
         def ended():
             found = self.request("GET", f"/executions/{execution}")
             return found["finished_at"] and found
@@ -336,7 +336,7 @@ def flood(site):
     site.request("PUT", "/secrets/TOKEN", {"value": SECRET})
     execution = site.start("flood", "flood", "b", env={"TOKEN": "{{ secret.TOKEN }}"})
     # The time for a gigabyte depends on the machine.
-    assert site.wait_for_end(execution, timeout=5 * PATIENCE)["state"] == "succeeded"
+    assert site.wait_for_end(execution, timeout=5 * WAIT_TIMEOUT)["state"] == "succeeded"
     output = site.output(execution)
     assert output.startswith("first ***\n")
     assert "\nlast ***\n" in output

@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from tests.support.process import PATIENCE, clean_environment, tocsin_command
+from tests.support.process import WAIT_TIMEOUT, clean_environment, tocsin_command
 from tests.support.single_file import single_file
 from tests.unit.fake_api import FakeApi
 
@@ -44,7 +44,7 @@ class Lab:
         self, *command: str, options: tuple[str, ...] = (), **more: Any
     ) -> "subprocess.CompletedProcess[bytes]":
         """Run a command to its end."""
-        more = {"capture_output": True, "env": self.environment, "timeout": PATIENCE} | more
+        more = {"capture_output": True, "env": self.environment, "timeout": WAIT_TIMEOUT} | more
         return subprocess.run(self.command(*command, options=options), check=False, **more)
 
     def start(self, *command: str, **more: Any) -> "subprocess.Popen[bytes]":

@@ -15,7 +15,7 @@ import pytest
 import trustme
 
 from tests.cli.lab import PROGRAMS, REPORTS, Lab
-from tests.support.process import PATIENCE, wait_until
+from tests.support.process import WAIT_TIMEOUT, wait_until
 from tests.unit.fake_api import Answer, FakeApi, api_fixture, nowhere_fixture, problem
 from tocsin.standalone.exec.spool import MAX_AGE, MAX_REPORTS, Spool
 from tocsin.standalone.exec.wrapper import parse_args
@@ -120,7 +120,7 @@ def test_a_signal_right_after_the_end_does_not_cost_the_report(lab):
     up = Answer({"health": "up"}, 202)
     lab.api.on("POST", REPORTS, up, signal_and_fail, up)
     with lab.start("false") as running:
-        assert running.wait(PATIENCE) == 1
+        assert running.wait(WAIT_TIMEOUT) == 1
     assert lab.said == ["started", "failed", "failed"]
 
 
@@ -213,7 +213,7 @@ def test_who_ends_the_command_need_not_wait_for_a_silent_server(lab: Lab, silent
         assert running.stdout is not None
         running.stdout.readline()
         running.terminate()
-        assert running.wait(PATIENCE) == 128 + signal.SIGTERM
+        assert running.wait(WAIT_TIMEOUT) == 128 + signal.SIGTERM
     assert len(list(lab.kept.iterdir())) == 2
 
 

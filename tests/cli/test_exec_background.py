@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.lab import PROGRAMS, REPORTS, Lab, background_senders, ending_senders
-from tests.support.process import PATIENCE, now_ms, wait_until
+from tests.support.process import WAIT_TIMEOUT, now_ms, wait_until
 from tests.unit.fake_api import Answer, api_fixture, problem
 from tocsin.standalone.exec import background
 from tocsin.standalone.exec.send import ReportClient
@@ -44,7 +44,7 @@ def test_one_detached_process_delivers_the_reports_of_all_runs(lab, api, tmp_pat
         more = {"stderr": subprocess.PIPE, "pass_fds": [lock.fileno()], "cwd": tmp_path}
         line = lab.command(*STOPPED, options=options)
         for run in [subprocess.Popen(line, env=lab.environment, **more) for _ in range(3)]:
-            _, warning = run.communicate(timeout=PATIENCE)
+            _, warning = run.communicate(timeout=WAIT_TIMEOUT)
             assert run.returncode == 128 + signal.SIGTERM
             assert warning.endswith(b"; the report is kept and retried in the background\n")
     only_sender(tmp_path / "state")

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from tests.support.process import KEY, PATIENCE, Tocsin, clean_environment
+from tests.support.process import KEY, WAIT_TIMEOUT, Tocsin, clean_environment
 from tests.support.single_file import single_file
 
 REASON = "a user has set the monitor differently"
@@ -28,7 +28,7 @@ def run(node, tmp_path):
     def run(name, *options, stderr=subprocess.PIPE):
         line = [program, "exec", "--no-background", "--monitor", name, *options]
         line += ["--", "sh", "-c", "echo data; exit 3"]
-        more = {"stdout": subprocess.PIPE, "stderr": stderr, "text": True, "timeout": PATIENCE}
+        more = {"stdout": subprocess.PIPE, "stderr": stderr, "text": True, "timeout": WAIT_TIMEOUT}
         done = subprocess.run(line, env=env, check=False, **more)
         assert (done.returncode, done.stdout) == (3, "data\n")
         return done.stderr

@@ -12,7 +12,7 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.support.process import KEY, PATIENCE, Tocsin, wait_until
+from tests.support.process import KEY, WAIT_TIMEOUT, Tocsin, wait_until
 from tocsin import Client, monitored
 from tocsin.client import backlog
 
@@ -240,7 +240,7 @@ os.wait()
 up = {recovers}
 """
     line = [sys.executable, "-c", program]
-    done = subprocess.run(line, capture_output=True, text=True, check=True, timeout=PATIENCE)
+    done = subprocess.run(line, capture_output=True, text=True, check=True, timeout=WAIT_TIMEOUT)
     lost = done.stderr.count(f"failed was not reported to the monitor {name}: the program exits")
     assert (len(results(node, name)), lost) == ((1, 0) if recovers else (0, 1))
 

@@ -19,7 +19,7 @@ from playwright.sync_api import (
 )
 
 from tests.e2e.browser import chromium
-from tests.support.process import KEY, PATIENCE, Receiver, Tocsin
+from tests.support.process import KEY, WAIT_TIMEOUT, Receiver, Tocsin
 
 ROOT = Path(__file__).parents[2]
 STATIC = ROOT / "src/tocsin/ui/static"
@@ -33,7 +33,7 @@ DESKTOP = {
     "reduced_motion": "reduce",  # the CPU paints each frame of an animation
 }
 
-PATIENCE_MS = 1_000 * PATIENCE
+WAIT_TIMEOUT_MS = 1_000 * WAIT_TIMEOUT
 """How long a page may take to show what is expected, on a machine that is busy otherwise."""
 
 LAG_MS = int(os.environ.get("TOCSIN_TEST_BROWSER_LAG", "0"))
@@ -64,7 +64,7 @@ def built() -> None:
     """The pages are there: a test of the page that says how to build them would pass unseen."""
     assert (STATIC / "index.html").is_file(), "build the web UI first: make ui"
     assert AXE.is_file(), "install what the web UI is built with first: make ui"
-    expect.set_options(timeout=PATIENCE_MS)
+    expect.set_options(timeout=WAIT_TIMEOUT_MS)
 
 
 @pytest.fixture(scope="session")
@@ -171,7 +171,7 @@ def visit(browser: Browser, node: Tocsin) -> Iterator[VisitFactory]:
     def make(*, at: Tocsin | None = None, key: str | None = KEY, **options: Any) -> Visit:
         base = f"http://127.0.0.1:{(at or node).port}"
         context = browser.new_context(**DESKTOP | options)
-        context.set_default_timeout(PATIENCE_MS)
+        context.set_default_timeout(WAIT_TIMEOUT_MS)
         if LAG_MS:
             context.add_init_script(f"({LAG_SCRIPT})({LAG_MS})")
         if key is not None:

@@ -15,7 +15,7 @@ from functools import cached_property
 
 from tests.manual.pages import Unclassified, programs
 from tests.support.listener import listening
-from tests.support.process import KEY, PATIENCE, Tocsin, _fork_server, free_port, tocsin_command
+from tests.support.process import KEY, WAIT_TIMEOUT, Tocsin, _fork_server, free_port, tocsin_command
 from tests.support.refused import REFUSED
 from tests.support.slack import TOKEN, fake_slack
 
@@ -140,7 +140,7 @@ class Sandbox:
             fork = _fork_server().start(
                 shlex.split(command, comments=True), self.env, self.folder, log
             )
-            assert fork.wait(PATIENCE) == 0, log.read_text()
+            assert fork.wait(WAIT_TIMEOUT) == 0, log.read_text()
         else:
             output = self.run("/bin/bash", "-eo", "pipefail", "-c", command)
             if words[0] == "curl":  # Channel tests and batches report failures with status 200.
@@ -180,7 +180,7 @@ class Sandbox:
         """Run a program and return its output. Prompts are answered with the key."""
         result = subprocess.run(
             argv, cwd=self.folder, env=self.env, input=KEY,
-            capture_output=True, text=True, timeout=PATIENCE, check=False,
+            capture_output=True, text=True, timeout=WAIT_TIMEOUT, check=False,
         )  # fmt: skip
         assert result.returncode == 0, f"exit {result.returncode}: {result.stdout}{result.stderr}"
         return result.stdout

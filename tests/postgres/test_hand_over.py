@@ -8,7 +8,7 @@ from tests.postgres.test_leases import Held
 from tests.postgres.waiting import until_waiting
 from tests.support import drive
 from tests.support.build import NOW, SECOND, every, job
-from tests.support.process import PATIENCE
+from tests.support.process import WAIT_TIMEOUT
 from tocsin.domain.deferred import Phase, new_attempt
 from tocsin.domain.execution import Reason, State
 from tocsin.domain.runners import Runner, RunnerHost
@@ -26,7 +26,7 @@ JOB = job("backup", every(60 * SECOND), target=CommandTarget(command="backup", r
 
 @pytest.fixture
 async def store(url):
-    made = PostgresStore(url, stall=round(PATIENCE) * SECOND)
+    made = PostgresStore(url, stall=round(WAIT_TIMEOUT) * SECOND)
     await made.open()
     yield made
     await made.close()
@@ -52,7 +52,7 @@ def hold(monkeypatch, name):
 
     def wait_and_run(*arguments):
         held.there.set()
-        assert held.go_on.wait(PATIENCE)
+        assert held.go_on.wait(WAIT_TIMEOUT)
         return statement(*arguments)
 
     monkeypatch.setattr(PostgresStatements, name, wait_and_run)

@@ -12,7 +12,7 @@ from tests.postgres.conftest import Sql
 from tests.postgres.waiting import until_waiting
 from tests.support.build import MINUTE, NOW, claim_request, job, node, succeed
 from tests.support.drive import add, claim_all, claim_one, record
-from tests.support.process import PATIENCE
+from tests.support.process import WAIT_TIMEOUT
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import State
 from tocsin.domain.job import Job
@@ -35,11 +35,11 @@ class Held:
 
     def __call__(self, job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
         self.there.set()
-        assert self.go_on.wait(PATIENCE)
+        assert self.go_on.wait(WAIT_TIMEOUT)
         return plan_fires(job, timer, live, window)
 
     async def reached(self) -> None:
-        assert await asyncio.to_thread(self.there.wait, PATIENCE)
+        assert await asyncio.to_thread(self.there.wait, WAIT_TIMEOUT)
 
 
 async def test_the_time_is_that_of_the_server(store: PostgresStore) -> None:

@@ -8,7 +8,7 @@ import psycopg
 import pytest
 
 from tests.support.postgres import new_database, shared_server
-from tests.support.process import PATIENCE
+from tests.support.process import WAIT_TIMEOUT
 from tests.support.refused import REFUSED
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.store.postgres import notifications as notices_module
@@ -30,7 +30,7 @@ class Node:
 
     async def hears(self, message: bytes) -> None:
         """Wait until it has heard this."""
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             while message not in self.heard:
                 await asyncio.sleep(0.01)
 
@@ -42,7 +42,7 @@ async def two() -> AsyncIterator[tuple[Node, Node]]:
     for node in nodes:
         await node.notices.start()
     # Listening begins when a connection is there.
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while not (nodes[0].heard and nodes[1].heard):
             await nodes[0].notices.send(b"hello")
             await asyncio.sleep(0.02)
@@ -89,7 +89,7 @@ async def test_cut_connections_are_made_anew_and_that_is_told(two: tuple[Node, N
     cut_all(str(database))
     with pytest.raises(StoreUnavailable):
         await one.notices.send(b"into the void")
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while not other.missed:
             await asyncio.sleep(0.02)
     await one.notices.send(b"again")
@@ -111,7 +111,7 @@ async def test_nodes_meet_again_on_the_server_that_can_be_written_to(
     alter = f'ALTER DATABASE "{database}"'
     shared_server().execute(f"{alter} SET default_transaction_read_only = on")
     cut_all(str(database))
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while min(one.missed, other.missed) < 3:
             await asyncio.sleep(0.01)
     check_writable, writable = notices_module._check_writable, set()
@@ -123,7 +123,7 @@ async def test_nodes_meet_again_on_the_server_that_can_be_written_to(
     # A read-only session listens too, until its first check ends it.
     monkeypatch.setattr(notices_module, "_check_writable", note_writable)
     shared_server().execute(f"{alter} RESET default_transaction_read_only")
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while len(writable) < 2:
             await asyncio.sleep(0.01)
     await one.notices.send(b"again")
@@ -153,7 +153,7 @@ async def test_a_message_that_cannot_be_taken_does_not_end_the_listening(
 
     other.notices.receive = take
     await one.notices.send(b"poison")
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while other.missed == 0:
             await asyncio.sleep(0.01)
     await one.notices.send(b"after it")
@@ -180,7 +180,7 @@ async def test_the_server_hangs_up_on_a_node_that_stands_still(
         # From here on nothing of the node runs: its loop is this very thread.
         with psycopg.connect(url, autocommit=True) as conn:
             assert conn.execute(listeners).fetchone() == (1,)
-            give_up = time.monotonic() + PATIENCE
+            give_up = time.monotonic() + WAIT_TIMEOUT
             while conn.execute(listeners).fetchone() == (1,):
                 assert time.monotonic() < give_up, "the server still waits for it"
                 for _ in range(50):

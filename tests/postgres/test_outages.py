@@ -14,7 +14,7 @@ from tests.support.build import MINUTE, NO_LIMITS, NOW, at, claim_request, job, 
 from tests.support.build import request as keyed
 from tests.support.drive import add, claim, claim_all, executions, join, record
 from tests.support.postgres import PostgresServer
-from tests.support.process import PATIENCE, wait_until
+from tests.support.process import WAIT_TIMEOUT, wait_until
 from tocsin.domain.errors import InvalidInput, StoreError, StoreFull, StoreUnavailable
 from tocsin.domain.execution import State
 from tocsin.domain.job import Job
@@ -48,7 +48,7 @@ FOR_EVER = "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0"
 
 async def eventually(store: PostgresStore) -> None:
     """Wait until the store answers by itself."""
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while True:
             try:
                 await store.ping()
@@ -93,7 +93,7 @@ async def test_nothing_acknowledged_is_lost_when_the_server_is_killed(
     workers.append(asyncio.create_task(fire()))
     for _ in range(3):
         before = len(recorded)
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             while len(recorded) < before + 50:
                 await asyncio.sleep(0.01)
         own.kill()
@@ -174,7 +174,7 @@ async def test_sessions_that_are_ended_in_the_middle_leave_nothing_half_done(
     while rounds < 15 or not troubles:
         rounds += 1
         before = len(created)
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             while len(created) == before:
                 await asyncio.sleep(0.01)
         await asyncio.to_thread(
@@ -360,7 +360,7 @@ async def test_what_the_caller_gives_up_is_finished_or_undone(
         "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() "
         "AND pid <> pg_backend_pid() AND state <> 'idle'"
     )
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while sql(busy):
             await asyncio.sleep(0.05)
     usage = await store.storage_usage()
@@ -431,10 +431,10 @@ async def test_a_close_does_not_wait_for_an_answer_that_may_never_come(
     threads = sum(database.THREADS[name] for name in ("user", "read", "lease"))
     sleeping = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() "
     sleeping += "AND wait_event = 'PgSleep'"
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while sql(sleeping) != [(threads,)]:
             await asyncio.sleep(0.01)
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         await store.close()
         ended = await asyncio.gather(*slow, return_exceptions=True)
     for one in ended:

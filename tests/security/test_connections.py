@@ -23,7 +23,7 @@ from tocsin.api.server import server as module
 from tocsin.api.server.server import Server
 from tocsin.services.stats.store_probe import CACHE_TTL
 
-PATIENCE = 30.0
+WAIT_TIMEOUT = 30.0
 """Seconds after which a test takes it that what it waits for does not come."""
 
 MOST = 4
@@ -51,7 +51,7 @@ class Door:
         """Whether one more connection from there is answered; it stays open then."""
         reader, writer = await self.come(source)
         writer.write(ASK)
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             try:
                 return (await reader.readuntil(b"ok")).startswith(b"HTTP/1.1 200 ")
             except (asyncio.IncompleteReadError, ConnectionError):
@@ -61,7 +61,7 @@ class Door:
         for client in self._clients:
             client.transport.abort()
         self._clients.clear()
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             while self.running._open:
                 await asyncio.sleep(0.01)
 
@@ -121,7 +121,7 @@ async def test_no_more_are_taken_than_may_be_open(serve: Serve) -> None:
 async def test_who_does_not_go_on_with_a_handshake_is_dropped_and_counts_until_then(
     serve: Serve, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "HANDSHAKE_SECONDS", PATIENCE)
+    monkeypatch.setattr(module, "HANDSHAKE_SECONDS", WAIT_TIMEOUT)
     authority = trustme.CA()
     made = authority.issue_cert("127.0.0.1")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -129,24 +129,24 @@ async def test_who_does_not_go_on_with_a_handshake_is_dropped_and_counts_until_t
     door = await serve(ssl_context_factory=lambda _config, _default: context)
     for _ in range(MOST):
         await door.come("127.0.0.1")
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while door.refused < MOST // 2:
             await asyncio.sleep(0.01)
     await door.leave()
     monkeypatch.setattr(module, "HANDSHAKE_SECONDS", 0.3)
     silent = [await door.come("127.0.0.1") for _ in range(MOST // 2)]
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         for reader, _ in silent:
             with contextlib.suppress(ConnectionError):
                 assert await reader.read() == b""
         while door.running._open:
             await asyncio.sleep(0.01)
-    monkeypatch.setattr(module, "HANDSHAKE_SECONDS", PATIENCE)
+    monkeypatch.setattr(module, "HANDSHAKE_SECONDS", WAIT_TIMEOUT)
     trust = ssl.create_default_context()
     authority.configure_trust(trust)
     reader, writer = await asyncio.open_connection("127.0.0.1", door.port, ssl=trust)
     writer.write(ASK)
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         assert (await reader.readuntil(b"ok")).startswith(b"HTTP/1.1 200 ")
     writer.transport.abort()
 

@@ -17,7 +17,7 @@ from tocsin.api.app import create_api
 from tocsin.api.server import protocol
 from tocsin.api.server.protocol import BoundedHttpProtocol
 
-PATIENCE = 30.0
+WAIT_TIMEOUT = 30.0
 KEY = f"X-API-Key: {ADMIN}\r\n"
 JOB = b'{"schedule": {"every": "1h"}, "target": {"log": "x"}}'
 
@@ -34,7 +34,7 @@ class Door:
         reader, writer = await asyncio.open_connection("127.0.0.1", self.port)
         writer.write(raw)
         answer = b""
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             # Who hangs up on bytes that it has not read resets the connection.
             with contextlib.suppress(ConnectionError):
                 while piece := await reader.read(65_536):

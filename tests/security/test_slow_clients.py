@@ -16,7 +16,7 @@ from tocsin.api.server.protocol import BoundedHttpProtocol
 BIG = 40_000_000
 """Bytes of an answer that no buffer of a socket holds."""
 
-PATIENCE = 30.0
+WAIT_TIMEOUT = 30.0
 """Seconds after which a test takes it that what it waits for does not come."""
 
 
@@ -110,7 +110,7 @@ async def server(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Server]:
 
 async def rest(reader: asyncio.StreamReader) -> bytes:
     """What comes until the server hangs up."""
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         return await reader.read()
 
 
@@ -158,7 +158,7 @@ async def test_what_trickles_in_is_refused_however_steadily(
     dripping.cancel()
     writer.close()
     if b"POST" in head:
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             await server.gone.wait()  # the application is not left waiting
 
 
@@ -166,10 +166,10 @@ async def test_who_is_refused_while_sending_can_read_why(
     server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A connection that is closed while data comes in is reset, and the answer would be lost."""
-    monkeypatch.setattr(protocol, "LINGER_SECONDS", PATIENCE)
+    monkeypatch.setattr(protocol, "LINGER_SECONDS", WAIT_TIMEOUT)
 
     def flood() -> bytes:
-        with socket.create_connection(("127.0.0.1", server.port), timeout=PATIENCE) as client:
+        with socket.create_connection(("127.0.0.1", server.port), timeout=WAIT_TIMEOUT) as client:
             client.sendall(b"GET / HTTP/1.1\r\nHost: x\r\n" + b"A: b\r\n" * 3_000_000)
             return b"".join(iter(lambda: client.recv(65_536), b""))
 
@@ -183,10 +183,10 @@ async def test_who_is_answered_while_sending_can_send_on_and_read_why(
     server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As with a body that is too large, or a stream of jobs whose key was revoked."""
-    monkeypatch.setattr(protocol, "LINGER_SECONDS", PATIENCE)
+    monkeypatch.setattr(protocol, "LINGER_SECONDS", WAIT_TIMEOUT)
 
     def flood() -> bytes:
-        with socket.create_connection(("127.0.0.1", server.port), timeout=PATIENCE) as client:
+        with socket.create_connection(("127.0.0.1", server.port), timeout=WAIT_TIMEOUT) as client:
             client.sendall(
                 b"POST /too-large HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n" % BIG
             )
@@ -204,7 +204,7 @@ async def test_who_goes_on_sending_after_their_answer_is_hung_up_on(server: Serv
     writer.write(b"POST /too-large HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n")
     dripping = asyncio.create_task(drip(writer, b"a"))
     assert (await rest(reader)).startswith(b"HTTP/1.1 413 ")
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while _connections():
             await asyncio.sleep(0.01)
     dripping.cancel()
@@ -224,7 +224,7 @@ async def test_garbage_behind_requests_under_way_ends_the_connection_without_an_
     writer.close()
     reader, writer = await server.connect()
     writer.write(get)
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         await reader.readuntil(b"\r\n\r\nxx")
     writer.close()
     assert raised == []
@@ -238,7 +238,7 @@ async def test_a_body_that_nobody_wants_any_more_does_not_keep_the_connection(
     writer.write(b"POST /unread HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n")
     dripping = asyncio.create_task(drip(writer, b"a"))
     answer = b""
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         # Whoever goes on sending when the server has hung up is reset.
         with contextlib.suppress(ConnectionError):
             while data := await reader.read(1_000):
@@ -259,7 +259,7 @@ async def test_a_large_body_may_take_longer(
         writer.write(b"a")
         await writer.drain()
         await asyncio.sleep(0.02)
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         assert (await reader.readline()) == b"HTTP/1.1 200 OK\r\n"
     assert server.bodies == [b"a" * 50]
     writer.close()
@@ -275,11 +275,11 @@ async def test_the_second_request_of_a_connection_has_its_own_time(
     reader, writer = await server.connect()
     for _ in range(4):
         writer.write(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             assert (await reader.readuntil(b"\r\n\r\nxx")).startswith(b"HTTP/1.1 200 ")
         passed += HOUR / 2
     writer.write(b"GET / HTTP/1.1\r\nHost")
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while not any(one._head for one in _connections()):
             await asyncio.sleep(0.01)
     passed += HOUR
@@ -291,7 +291,7 @@ async def test_who_does_not_read_the_answer_is_dropped(server: Server) -> None:
     reader, writer = await server.connect()
     writer.transport.pause_reading()
     writer.write(b"GET /big HTTP/1.1\r\nHost: x\r\n\r\n")
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while not server.headers:
             await asyncio.sleep(0.01)
         transport = await _only_connection(server)
@@ -311,7 +311,7 @@ async def test_who_reads_slowly_gets_all_of_it(
     writer.write(b"GET /big HTTP/1.1\r\nHost: x\r\n\r\n")
     await reader.readuntil(b"\r\n\r\n")
     size = 0
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while size < BIG:
             size += len(await reader.read(1_000_000))
             await asyncio.sleep(0.01)
@@ -353,8 +353,8 @@ def _connections() -> list[BoundedHttpProtocol]:
 async def test_what_does_not_end_is_not_kept(
     server: Server, monkeypatch: pytest.MonkeyPatch, sent: bytes, piece: bytes, status: bytes
 ) -> None:
-    monkeypatch.setattr(protocol, "HEAD_SECONDS", PATIENCE)
-    monkeypatch.setattr(protocol, "BODY_SECONDS", PATIENCE)
+    monkeypatch.setattr(protocol, "HEAD_SECONDS", WAIT_TIMEOUT)
+    monkeypatch.setattr(protocol, "BODY_SECONDS", WAIT_TIMEOUT)
     reader, writer = await server.connect()
     writer.write(sent)
     answer = asyncio.create_task(rest(reader))
@@ -373,7 +373,7 @@ async def test_a_trailer_is_no_header(server: Server) -> None:
         b"POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nTrailer: X-API-Key\r\n\r\n"
         b"1\r\na\r\n0\r\nX-API-Key: smuggled\r\nX-Forwarded-For: 192.0.2.1\r\n\r\n"
     )
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         await reader.readuntil(b"\r\n\r\nxx")
     (headers,) = server.headers
     assert {name for name, _ in headers} == {b"host", b"transfer-encoding", b"trailer"}
@@ -389,11 +389,11 @@ async def test_a_body_that_is_answered_as_it_comes_may_take_its_time(server: Ser
     began = loop.time()
     while loop.time() - began < 3 * protocol.BODY_SECONDS:
         writer.write(b"2\r\nhi\r\n")
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             assert await reader.readuntil(b"hi\r\n")
         await asyncio.sleep(protocol.BODY_SECONDS / 10)
     writer.write(b"0\r\n\r\n")
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         assert (await reader.readuntil(b"0\r\n\r\n")).endswith(b"0\r\n\r\n")
     writer.close()
 
@@ -409,7 +409,7 @@ async def test_requests_that_are_sent_ahead_wait_as_bytes_and_are_all_answered(
     get = b"GET / HTTP/1.1\r\n\r\n"
     count, most = 4_000, 0
     writer.write(b"GET /held HTTP/1.1\r\n\r\n" + get * count)
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while not (held := _connections()) or not held[0].pipeline:
             await asyncio.sleep(0)
         server.go_on.set()
@@ -426,7 +426,7 @@ async def test_who_leaves_is_missed_though_they_sent_another_request_ahead(serve
     writer.write(
         b"GET /until-they-leave HTTP/1.1\r\nHost: x\r\n\r\nGET / HTTP/1.1\r\nHost: x\r\n\r\n"
     )
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while not (found := _connections()) or not found[0].pipeline:
             await asyncio.sleep(0)
         writer.transport.abort()
@@ -448,7 +448,7 @@ async def test_who_would_like_another_protocol_is_answered_by_http(
         if apart:
             await writer.drain()
             await asyncio.sleep(0.01)
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         for _ in range(2):
             assert (await reader.readuntil(b"\r\n\r\nxx")).startswith(b"HTTP/1.1 200 ")
     assert server.bodies == [b"hello", b"bye"]

@@ -9,7 +9,7 @@ import pytest
 import typer
 
 import tocsin
-from tests.support.process import PATIENCE, clean_environment, tocsin_command
+from tests.support.process import WAIT_TIMEOUT, clean_environment, tocsin_command
 from tests.support.refused import REFUSED
 from tocsin.cli.main import app
 from tocsin.standalone.runner.config import MAX_COMMANDS, ConfigError, parse_config
@@ -22,7 +22,7 @@ def run(program, *args, **env):
     line = [*program, *map(str, args)]
     env = clean_environment({"COLUMNS": "80", **env})
     return subprocess.run(
-        line, env=env, capture_output=True, text=True, timeout=PATIENCE, check=False
+        line, env=env, capture_output=True, text=True, timeout=WAIT_TIMEOUT, check=False
     )
 
 

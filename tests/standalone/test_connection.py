@@ -12,7 +12,7 @@ import pytest
 import trustme
 
 from tests.standalone.fake_node import FakeNode
-from tests.support.process import PATIENCE, clean_environment
+from tests.support.process import WAIT_TIMEOUT, clean_environment
 from tests.support.refused import REFUSED
 from tocsin.standalone.connection import Connection
 from tocsin.standalone.proxy import find_proxy
@@ -107,7 +107,7 @@ def test_exec_sends_plain_requests_to_a_proxy(host):
         env = {"http_proxy": f"127.0.0.1:{port}", "no_proxy": "", "TOCSIN_KEY": "key"}
         env = clean_environment({**env, "XDG_STATE_HOME": str(host.state)})
         line = [*host.program, "exec", "--monitor", "m", "--server", NAME, "true"]
-        done = subprocess.run(line, env=env, capture_output=True, timeout=PATIENCE, check=True)
+        done = subprocess.run(line, env=env, capture_output=True, timeout=WAIT_TIMEOUT, check=True)
     assert (done.stderr, len(heads)) == (b"", 2)
     assert heads[0].startswith(f"POST http://{NAME}/api/v1/monitors/m/reports ".encode())
 

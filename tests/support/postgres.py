@@ -15,7 +15,7 @@ from pathlib import Path
 
 import psycopg
 
-from tests.support.process import PATIENCE, die_together, free_port, wait_until
+from tests.support.process import WAIT_TIMEOUT, die_together, free_port, wait_until
 
 _FETCHED = Path(__file__).parents[2] / ".tools/postgresql"
 """Where `make postgresql` puts the newest supported version, from conda-forge."""
@@ -100,7 +100,7 @@ class PostgresServer:
                 start_new_session=True,
                 **_as_nobody(),  # type: ignore[arg-type]
             )
-        give_up = time.monotonic() + PATIENCE
+        give_up = time.monotonic() + WAIT_TIMEOUT
         while True:
             try:
                 psycopg.connect(self.url(), connect_timeout=2).close()

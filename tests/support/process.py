@@ -32,7 +32,7 @@ from tests.support.receiver import Arrival, read_log
 
 T = TypeVar("T")
 
-PATIENCE = 90.0
+WAIT_TIMEOUT = 90.0
 """Seconds that a condition may take on a machine that is busy with other things."""
 
 POLL = 0.02
@@ -46,12 +46,12 @@ _PORT = re.compile(r"https?://[^\s\"/]*:(\d+)")
 _TICKS = os.sysconf("SC_CLK_TCK")
 
 
-class Impatient(AssertionError):
+class WaitTimeout(AssertionError):
     """What was waited for did not happen."""
 
 
 def wait_until(
-    condition: Callable[[], T], what: str, *, timeout: float = PATIENCE, poll: float = POLL
+    condition: Callable[[], T], what: str, *, timeout: float = WAIT_TIMEOUT, poll: float = POLL
 ) -> T:
     """Wait until a condition is truthy and return its value; ``what`` names it in the error."""
     ends = time.monotonic() + timeout
@@ -60,7 +60,7 @@ def wait_until(
         if value:
             return value
         if time.monotonic() > ends:
-            raise Impatient(f"waited {timeout:g} s in vain: {what} (last: {value!r})")
+            raise WaitTimeout(f"waited {timeout:g} s in vain: {what} (last: {value!r})")
         time.sleep(poll)
 
 
@@ -164,7 +164,7 @@ class Tocsin:
 
     # --- life and death
 
-    def start(self, *, ready: bool = True, timeout: float = PATIENCE) -> "Tocsin":
+    def start(self, *, ready: bool = True, timeout: float = WAIT_TIMEOUT) -> "Tocsin":
         """Start the process; returns when it fires (``ready``) or at least has begun."""
         assert self.process is None or self.process.poll() is not None, "it runs already"
         self._forget_client()
@@ -215,14 +215,14 @@ class Tocsin:
         """Its database, as the command line takes it."""
         return f"sqlite:///{self.database}"
 
-    def run_to_end(self, *, timeout: float = PATIENCE) -> Ended:
+    def run_to_end(self, *, timeout: float = WAIT_TIMEOUT) -> Ended:
         """Start a process that is expected to end by itself."""
         began = time.monotonic()
         self.start(ready=False)
         code = self.wait(timeout)
         return Ended(code=code, output=self.log(), seconds=time.monotonic() - began)
 
-    def wait_listening(self, timeout: float = PATIENCE) -> None:
+    def wait_listening(self, timeout: float = WAIT_TIMEOUT) -> None:
         """Wait until the log tells the address."""
 
         def port() -> int:
@@ -263,17 +263,17 @@ class Tocsin:
         self.running.wait()
         self._forget_client()
 
-    def terminate(self, *, timeout: float = PATIENCE) -> int:
+    def terminate(self, *, timeout: float = WAIT_TIMEOUT) -> int:
         """Ask it to end, wait, and return its exit code."""
         self.send(signal.SIGTERM)
         return self.wait(timeout)
 
-    def wait(self, timeout: float = PATIENCE) -> int:
+    def wait(self, timeout: float = WAIT_TIMEOUT) -> int:
         """Wait for its end; the exit code."""
         try:
             return self.running.wait(timeout)
         except subprocess.TimeoutExpired:
-            raise Impatient(
+            raise WaitTimeout(
                 f"the process did not end within {timeout:g} s:\n{self.log()[-4_000:]}"
             ) from None
 
@@ -522,7 +522,7 @@ class Receiver:
         self.count()
         return list(read_log(self.log_path))
 
-    def wait_for(self, count: int, *, timeout: float = PATIENCE) -> int:
+    def wait_for(self, count: int, *, timeout: float = WAIT_TIMEOUT) -> int:
         """Wait until so many requests have arrived."""
         return wait_until(
             lambda: (seen := self.count()) >= count and seen,

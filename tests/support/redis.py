@@ -10,7 +10,7 @@ from pathlib import Path
 import redis
 import trustme
 
-from tests.support.process import PATIENCE, die_together, free_port
+from tests.support.process import WAIT_TIMEOUT, die_together, free_port
 
 
 class RedisServer:
@@ -53,7 +53,7 @@ class RedisServer:
         """Start and wait until it answers."""
         with (self._home / "log").open("ab") as log:
             self._process = subprocess.Popen(self._command, stdout=log, stderr=log)
-        give_up = time.monotonic() + PATIENCE
+        give_up = time.monotonic() + WAIT_TIMEOUT
         while True:
             try:
                 with redis.Redis.from_url(self.url, retry=None) as client:

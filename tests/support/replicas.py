@@ -10,7 +10,7 @@ from typing import Any
 
 from tests.support.process import (
     KEY,
-    PATIENCE,
+    WAIT_TIMEOUT,
     Tocsin,
     clean_environment,
     tocsin_command,
@@ -148,6 +148,6 @@ def command(node: Tocsin, *words: str) -> "subprocess.CompletedProcess[str]":
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
-        timeout=PATIENCE,
+        timeout=WAIT_TIMEOUT,
         check=False,
     )

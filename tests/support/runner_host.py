@@ -8,7 +8,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from tests.support.process import PATIENCE, clean_environment, die_together, wait_until
+from tests.support.process import WAIT_TIMEOUT, clean_environment, die_together, wait_until
 from tests.support.single_file import single_file
 
 STUBBORN = """
@@ -69,7 +69,7 @@ class Host:
 
     def kill(self, number=signal.SIGKILL):
         self.process.send_signal(number)
-        return self.process.wait(PATIENCE)
+        return self.process.wait(WAIT_TIMEOUT)
 
     def open_gate(self):
         (self.folder / "gate").touch()

@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from tests.support.process import PATIENCE, clean_environment, tocsin_command
+from tests.support.process import WAIT_TIMEOUT, clean_environment, tocsin_command
 
 AS_FIRST = ("unshare", "--user", "--map-root-user", "--pid", "--fork", "--kill-child")
 
@@ -33,6 +33,6 @@ def test_sigterm_ends_it_while_it_is_loaded(command: str, tmp_path: Path) -> Non
             assert unshare.stdout.readline() == b"loading\n"
             (first,) = Path(f"/proc/{unshare.pid}/task/{unshare.pid}/children").read_text().split()
             os.kill(int(first), signal.SIGTERM)
-            assert unshare.wait(PATIENCE) == 128 + signal.SIGTERM
+            assert unshare.wait(WAIT_TIMEOUT) == 128 + signal.SIGTERM
         finally:
             unshare.kill()

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
-from tests.support.process import PATIENCE
+from tests.support.process import WAIT_TIMEOUT
 
 from tocsin.node.processes import supervisor as supervisor_module
 from tocsin.node.processes.launch import child_command
@@ -72,7 +72,7 @@ async def test_news_and_metrics_between_siblings(directory: str) -> None:
     await siblings[2].open(receive=heard[2].append, metrics=lambda: b"of 2" * 50_000)
     try:
         await siblings[1].send(b"x" * 7_900)  # the third does not live
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             while not heard[2]:
                 await asyncio.sleep(0.001)
         assert heard == {1: [], 2: [b"x" * 7_900]}
@@ -90,7 +90,7 @@ async def test_a_sibling_that_does_not_listen_is_not_waited_for(directory: str) 
     await two.open(receive=lambda _: None, metrics=lambda: b"")
     asyncio.get_running_loop().remove_reader(two._events.fileno())
     try:
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             for _ in range(300):
                 await one.send(b"x" * 7_900)
     finally:
@@ -116,7 +116,7 @@ class Host:
     """A supervisor over children that do what a script says."""
 
     def __init__(
-        self, path: Path, script: str, *, patience: float = PATIENCE, deaf: bool = False
+        self, path: Path, script: str, *, patience: float = WAIT_TIMEOUT, deaf: bool = False
     ) -> None:
         self.path = path
         self._script = CHILD.replace("DEAF", str(deaf)) + script
@@ -135,7 +135,7 @@ class Host:
         return [tuple(line.split()) for line in lines if line.count(" ") == 2]  # type: ignore[misc]
 
     async def starts_are(self, count: int) -> None:
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             while len(self.starts()) < count:
                 await asyncio.sleep(0.01)
 
@@ -152,13 +152,13 @@ async def test_one_that_is_killed_is_replaced(tmp_path: Path) -> None:
     await host.starts_are(3)
     assert host.starts()[2][:2] == (number, "False")
     os.kill(os.getpid(), 15)
-    assert await asyncio.wait_for(running, PATIENCE) == 0
+    assert await asyncio.wait_for(running, WAIT_TIMEOUT) == 0
     assert host.listener.fileno() == -1
 
 
 async def test_one_that_cannot_start_ends_all(tmp_path: Path) -> None:
     host = Host(tmp_path / "starts", "if role['number'] == 2: sys.exit(1)\n" + SLEEP)
-    assert await asyncio.wait_for(host.supervisor.run(lambda: None), PATIENCE) == 1
+    assert await asyncio.wait_for(host.supervisor.run(lambda: None), WAIT_TIMEOUT) == 1
     assert {number for number, *_ in host.starts()} <= {"1", "2"}
     assert len(host.starts()) <= 2
 
@@ -171,7 +171,7 @@ async def test_the_same_exit_code_after_a_start_is_no_reason(
     running = asyncio.create_task(host.supervisor.run(lambda: None))
     await host.starts_are(6)
     os.kill(os.getpid(), 2)
-    assert await asyncio.wait_for(running, PATIENCE) == 0
+    assert await asyncio.wait_for(running, WAIT_TIMEOUT) == 0
 
 
 async def test_one_that_does_not_stop_is_killed(tmp_path: Path) -> None:
@@ -179,7 +179,7 @@ async def test_one_that_does_not_stop_is_killed(tmp_path: Path) -> None:
     running = asyncio.create_task(host.supervisor.run(lambda: None))
     await host.starts_are(2)
     os.kill(os.getpid(), 15)
-    assert await asyncio.wait_for(running, PATIENCE) == 0
+    assert await asyncio.wait_for(running, WAIT_TIMEOUT) == 0
 
 
 def test_the_pause_grows_and_is_bounded() -> None:

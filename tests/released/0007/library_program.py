@@ -65,7 +65,7 @@ from tocsin import (
 
 KEY = "library-program-admin-key-0123456789abcdef"
 OTHER_SIGNING_KEY = "whsec_" + base64.b64encode(b"o" * 32).decode()
-PATIENCE = 60
+WAIT_TIMEOUT = 60
 LATER = (datetime.now(UTC) + timedelta(days=30)).replace(microsecond=0)
 FIRST_PORT = int(os.environ.get("LIBRARY_PROGRAM_PORT", 0))
 PORTS = itertools.count(FIRST_PORT, 1 if FIRST_PORT else 0)
@@ -106,7 +106,7 @@ def installed(name):
 
 
 async def until(condition):
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while not condition():
             await asyncio.sleep(0.02)
 
@@ -117,7 +117,7 @@ async def names(items):
 
 async def run(client, name, **more):
     return await client.executions.wait(
-        (await client.jobs.trigger(ref=name, **more)).id, timeout=PATIENCE
+        (await client.jobs.trigger(ref=name, **more)).id, timeout=WAIT_TIMEOUT
     )
 
 
@@ -457,7 +457,7 @@ def connections(server, nobody):
     assert all(
         issubclass(kind, TocsinError) for kind in (Refused, Unreachable, BadSignature, Repeated)
     )
-    with Client(server=server, key=KEY, namespace="many", timeout=PATIENCE) as client:
+    with Client(server=server, key=KEY, namespace="many", timeout=WAIT_TIMEOUT) as client:
         batch = [
             {"name": f"j{n}", "schedule": {"at": LATER}, "target": {"log": "x"}} for n in range(520)
         ]
@@ -673,7 +673,7 @@ async def embedded(settings, address):
         subprocess.run,
         [sys.executable, "-c", NEXT_RELEASE, repr(settings)],
         check=True,
-        timeout=2 * PATIENCE,
+        timeout=2 * WAIT_TIMEOUT,
     )
 
 
@@ -720,9 +720,9 @@ async def main(home):
                 await monitors(client)
             await asyncio.to_thread(connections, node.url, nobody)
             await asyncio.to_thread(reporting)
-            async with httpx.AsyncClient(timeout=PATIENCE) as http:
+            async with httpx.AsyncClient(timeout=WAIT_TIMEOUT) as http:
                 client = AsyncClient(
-                    server=node.url, key=KEY, namespace="many", timeout=PATIENCE, http=http
+                    server=node.url, key=KEY, namespace="many", timeout=WAIT_TIMEOUT, http=http
                 )
                 assert len(await names(client.jobs.list())) == 520
                 await client.aclose()
@@ -742,5 +742,5 @@ if __name__ == "__main__":
     logging.getLogger("tocsin").addHandler(records)
     with tempfile.TemporaryDirectory() as folder:
         os.environ["XDG_CONFIG_HOME"] = folder
-        asyncio.run(asyncio.wait_for(main(folder), 5 * PATIENCE))
+        asyncio.run(asyncio.wait_for(main(folder), 5 * WAIT_TIMEOUT))
     print("the library program passes")
