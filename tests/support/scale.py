@@ -1,7 +1,10 @@
 """How long the randomised tests search: ``TOCSIN_TEST_SCALE`` multiplies their examples."""
 
 import os
+from collections.abc import Iterable
+from typing import Any
 
+import pytest
 from hypothesis import HealthCheck, settings
 
 SCALE = float(os.environ.get("TOCSIN_TEST_SCALE", "1"))
@@ -15,3 +18,10 @@ def examples(count: int, **others: object) -> settings:
         suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
         **others,  # type: ignore[arg-type]
     )
+
+
+def sampled(values: Iterable[Any], *default: Any) -> list[Any]:
+    """Return parameters of which `make test` runs ``default``, and `make test-all` all."""
+    return [
+        pytest.param(one, marks=() if one in default else pytest.mark.exhaustive) for one in values
+    ]
