@@ -77,7 +77,7 @@ RUN --mount=type=cache,target=/var/cache/uv --mount=type=secret,id=netrc,target=
 
 FROM ${PYTHON_IMAGE}
 
-ARG VERSION=0.2.0
+ARG VERSION=0.3.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="Tocsin" \
       org.opencontainers.image.description="A job scheduler that calls HTTP endpoints on time, and keeps what happened." \

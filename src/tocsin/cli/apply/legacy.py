@@ -1,7 +1,7 @@
 """Saving of job definitions to servers that lack the bulk upsert route.
 
 New jobs are created in batches, and existing jobs are replaced one at a time. Only version 0.1.0
-servers need this module, which will be removed in 0.3.0.
+servers need this module.
 """
 
 from collections.abc import Callable, Sequence
