@@ -96,9 +96,9 @@ async def test_it_does_nothing_unless_an_admin_switched_it_on(
 def test_a_server_without_the_extra_says_how_to_install_it(
     service: Service, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(apprise, "find_spec", lambda name: None)
+    monkeypatch.setattr(apprise, "is_installed", lambda name: False)
     (problem,) = Apprise(enabled=True).validate(settings(service))
-    assert "pip install 'tocsin[apprise]'" in problem.message
+    assert " 'apprise>=" in problem.message
 
 
 def test_what_is_no_url_is_refused() -> None:

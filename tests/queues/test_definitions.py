@@ -93,8 +93,8 @@ async def test_missing_extra_names_the_install_command(api, monkeypatch):
     monkeypatch.setitem(sys.modules, "botocore", None)
     assert not capabilities()
     response = await api.ask("POST", JOBS, status=422, json=JOB | {"target": AMQP})
-    assert "pip install 'tocsin[amqp]'" in response.text
-    with pytest.raises(ValueError, match=r"pip install 'tocsin\[aws\]'"):
+    assert " 'aio-pika>=" in response.text
+    with pytest.raises(ValueError, match=r"pip install .*'botocore>="):
         Settings(sqs_inputs=f"aws={SQS['sqs']}")
 
 

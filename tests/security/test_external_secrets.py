@@ -408,5 +408,5 @@ async def test_only_a_general_outage_pauses_the_reads_of_other_paths(monkeypatch
 def test_a_missing_extra_names_the_install_command(monkeypatch):
     monkeypatch.setitem(sys.modules, "hvac", None)
     make_external_secrets(Settings(secret_sources="*=file:/run/secrets"))
-    with pytest.raises(MissingExtra, match=r"pip install 'tocsin\[vault\]'"):
+    with pytest.raises(MissingExtra, match=r"pip install .*'hvac>="):
         make_external_secrets(Settings(**VAULT, vault_credential="token"))

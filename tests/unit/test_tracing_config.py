@@ -46,7 +46,7 @@ def test_a_missing_extra_is_logged_with_its_install_command(monkeypatch):
     monkeypatch.setattr(telemetry, "log", CapturingLogger())
     telemetry.Telemetry(Settings(), Bus(), Metrics(version="1", node="n"), version="1")
     [line] = telemetry.log.calls
-    assert "pip install 'tocsin[otel]'" in line.kwargs["error"]
+    assert " 'opentelemetry-sdk>=" in line.kwargs["error"]
 
 
 def test_a_node_does_not_import_the_sdk_or_redis():

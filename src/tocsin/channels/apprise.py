@@ -8,7 +8,6 @@ https://appriseit.com
 import asyncio
 import re
 from collections.abc import Mapping
-from importlib.util import find_spec
 from typing import Final
 
 from tocsin.channels import texts
@@ -17,6 +16,7 @@ from tocsin.channels.settings import Setting, SettingValues
 from tocsin.channels.style import MessageStyle, choose_style
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.errors import FieldProblem
+from tocsin.domain.extras import describe_missing, is_installed
 from tocsin.domain.job import Json
 from tocsin.domain.secret_mask import Mask
 
@@ -80,8 +80,8 @@ class Apprise(ChannelKind):
         """A message saying that Apprise is disabled or not installed; ``None`` if it is usable."""
         if not self._enabled:
             return "Apprise is disabled: set TOCSIN_APPRISE=true on the server"
-        if find_spec("apprise") is None:
-            return "Apprise is not installed on this server: pip install 'tocsin[apprise]'"
+        if not is_installed("apprise"):
+            return describe_missing("apprise", "apprise")
         return None
 
 

@@ -1,5 +1,8 @@
 """Checks that optional dependencies are installed."""
 
+import shlex
+import sys
+from functools import cache
 from importlib.util import find_spec
 
 from tocsin.domain.errors import TocsinError
@@ -22,7 +25,36 @@ def is_installed(module: str) -> bool:
 def require_extra(extra: str, module: str) -> None:
     """Raise `MissingExtra` unless a module is installed."""
     if not is_installed(module):
-        raise MissingExtra(
-            f"{module} is not installed; in Tocsin's environment, run: "
-            f"pip install 'tocsin[{extra}]'"
-        )
+        raise MissingExtra(describe_missing(extra, module))
+
+
+def describe_missing(extra: str, module: str) -> str:
+    """Return the message for a missing module, with the command that installs its extra."""
+    return (
+        f"{module} is not installed; to add the {extra} extra, run on the server: "
+        f"{shlex.join(install_command(extra))}"
+    )
+
+
+def install_command(extra: str) -> list[str]:
+    """Return the command that installs an extra's libraries into the running environment.
+
+    It never names Tocsin itself: Tocsin is on no package index, so anyone could publish a package
+    under that name.
+    """
+    if is_installed("pip"):
+        return [sys.executable, "-m", "pip", "install", *_requirements(extra)]
+    # The environments that uv creates have no pip.
+    return ["uv", "pip", "install", "--python", sys.executable, *_requirements(extra)]
+
+
+@cache
+def _requirements(extra: str) -> tuple[str, ...]:
+    from importlib.metadata import requires  # slow to import, and needed only for this error
+
+    entries = (entry.partition(";") for entry in requires("tocsin") or ())
+    return tuple(
+        requirement.strip()
+        for requirement, _, marker in entries
+        if f"extra == '{extra}'" in marker.replace('"', "'")
+    )

@@ -1,4 +1,4 @@
-"""Read secrets from HashiCorp Vault's KV v2 engine. Requires the ``tocsin[vault]`` extra."""
+"""Read secrets from HashiCorp Vault's KV v2 engine. Requires the ``vault`` extra."""
 
 import json
 import threading
