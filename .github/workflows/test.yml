@@ -4,6 +4,12 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:  # by nightly.yml
+    inputs:
+      target:
+        description: The make target to run
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -33,4 +39,6 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: make test PYTHON=/usr/local/bin/python3
+      - run: make "$MAKE_TARGET" PYTHON=/usr/local/bin/python3
+        env:
+          MAKE_TARGET: ${{ inputs.target || 'test' }}
