@@ -2,7 +2,6 @@
 
 import gc
 import os
-from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -25,37 +24,7 @@ gc.set_threshold(50_000, 5, 20)
 
 Tocsin.forked = True
 
-HERE = Path(__file__).parent
-PLACES = {
-    "chaos": [HERE / "chaos"],
-    "e2e": [HERE / "e2e"],
-    "compute": [HERE / "property", HERE / "simulation", HERE / "api/test_schemathesis.py"],
-}
-"""Markers whose tests are all in these places."""
-
-
-def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Leave out the places without a test that is asked for: to read them all takes 15 s."""
-    wanted = config.getoption("markexpr").split(" and ")
-    if "not compute" in wanted and collection_path in PLACES["compute"]:
-        return True
-    elsewhere = wanted[0] in PLACES and not any(
-        collection_path.is_relative_to(place) or place.is_relative_to(collection_path)
-        for place in PLACES[wanted[0]]
-    )
-    return elsewhere or None
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark what only computes, and refuse a test that no run of `make test` would find."""
-    for item in items:
-        for marker, places in PLACES.items():
-            there = any(map(item.path.is_relative_to, places))
-            if there and marker == "compute":
-                item.add_marker(marker)
-            elif not there and item.get_closest_marker(marker):
-                raise pytest.UsageError(f"{item.nodeid} is marked {marker}: move it to {places[0]}")
+pytest_plugins = ["tests.suite.plugin"]
 
 
 @pytest.fixture

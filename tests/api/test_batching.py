@@ -63,6 +63,7 @@ async def test_memory_is_given_back_once_after_the_last_of_several_batches(
     assert times == 1
 
 
+@pytest.mark.needs("linux")
 def test_what_was_freed_between_what_is_still_used_is_given_back() -> None:
     pieces = [bytearray(60_000) for _ in range(2_000)]
     kept = pieces[::20]  # the C library gives back by itself what is at the end

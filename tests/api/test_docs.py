@@ -158,6 +158,7 @@ class TestPage:
         await shared.ask("GET", f"/api/docs/{name}", status=404)
 
 
+@pytest.mark.needs("python39")
 async def test_the_single_file_is_small_and_runs_on_python_3_9(shared: Api, tmp_path) -> None:
     content = (await shared.ask("GET", "/tocsin.pyz")).content
     assert content.startswith(b"#!/usr/bin/env python3\n")

@@ -36,6 +36,7 @@ def test_the_engine_can_be_handed_it(metrics: Metrics) -> None:
     assert found['tocsin_store_errors_total{code="store_unavailable"}'] == 1
 
 
+@pytest.mark.needs("linux")
 def test_each_process_reports_its_cpu_and_memory(metrics):
     found = values(metrics)
     assert found["process_cpu_seconds_total"] == pytest.approx(time.process_time(), abs=1)

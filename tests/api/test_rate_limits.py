@@ -244,6 +244,7 @@ def server() -> RedisServer:
     return RedisServer(password="geheim").start()
 
 
+@pytest.mark.needs("redis")
 async def test_nodes_with_a_redis_count_together(server: RedisServer) -> None:
     one, other = (
         RateCounters(redis=server.url, prefix="a"),
@@ -261,6 +262,7 @@ async def test_nodes_with_a_redis_count_together(server: RedisServer) -> None:
 UNKNOWN = {"X-API-Key": "tcs_zzzzzzzz_" + "z" * 43}
 
 
+@pytest.mark.needs("redis")
 async def test_who_guesses_is_slowed_down_on_all_nodes(
     server: RedisServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -297,6 +299,7 @@ async def test_who_guesses_is_slowed_down_on_all_nodes(
         await rates.close()
 
 
+@pytest.mark.needs("redis")
 async def test_guesses_are_counted_here_while_redis_is_away() -> None:
     server = RedisServer()
     rates = RateCounters(redis=server.url)
@@ -310,6 +313,7 @@ async def test_guesses_are_counted_here_while_redis_is_away() -> None:
     server.close()
 
 
+@pytest.mark.needs("redis")
 async def test_without_its_redis_a_node_counts_by_itself(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tocsin.api.auth.rates.REDIS_PAUSE", 0.0)
     server = RedisServer().start()
@@ -325,6 +329,7 @@ async def test_without_its_redis_a_node_counts_by_itself(monkeypatch: pytest.Mon
     server.close()
 
 
+@pytest.mark.needs("redis")
 async def test_a_redis_that_was_never_there_stops_nothing() -> None:
     server = RedisServer()
     rates = RateCounters(redis=server.url)
@@ -333,6 +338,7 @@ async def test_a_redis_that_was_never_there_stops_nothing() -> None:
     server.close()
 
 
+@pytest.mark.needs("redis")
 async def test_redis_by_tls_is_verified(tmp_path: Path) -> None:
     server = redis_with_tls(tmp_path).start()
     trusting, strange = (

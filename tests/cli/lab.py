@@ -9,12 +9,14 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.support.process import WAIT_TIMEOUT, clean_environment, tocsin_command
 from tests.support.single_file import single_file
 from tests.unit.fake_api import FakeApi
 
 REPORTS = "/monitors/nightly/reports"
-PROGRAMS = ("installed", "single-file")
+PROGRAMS = ("installed", pytest.param("single-file", marks=pytest.mark.needs("python39")))
 
 
 class Lab:

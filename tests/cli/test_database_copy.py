@@ -21,6 +21,8 @@ from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.transfer import endpoints
 from tocsin.store.transfer.rows import copy_all_tables
 
+pytestmark = pytest.mark.needs("postgres")
+
 SOURCE, TARGET = "sqlite:///old.db", "sqlite:///new.db"
 TEXTS = ("", "\\N", "a\tb\r\n\\.\n'\"%s", "Grüße 🔔", "007")
 RUNS = f"UPDATE nodes SET lease_until = {1 << 46} WHERE name = '007'"

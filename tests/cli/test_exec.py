@@ -193,6 +193,7 @@ def silent() -> Iterator[str]:
         yield f"127.0.0.1:{server.getsockname()[1]}"
 
 
+@pytest.mark.needs("linux")
 def test_a_signal_ends_the_wait_for_a_silent_server(lab: Lab, silent: str) -> None:
     lab.environment["TOCSIN_SERVER"] = silent
     with lab.start("sh", "-c", "echo $$; exit 7", stderr=subprocess.PIPE) as running:
@@ -264,6 +265,7 @@ def test_a_report_is_taken_by_one_process_only(
     assert spool.send(lambda *_: other.send(lambda *_: True) == 0) == 1
 
 
+@pytest.mark.needs("openssl")
 @pytest.mark.parametrize(("variable", "name"), [("SSL_CERT_FILE", "ca.pem"), ("SSL_CERT_DIR", "")])
 def test_it_trusts_the_authority_that_is_named(lab: Lab, variable, name, tmp_path: Path) -> None:
     authority = trustme.CA()

@@ -15,6 +15,8 @@ from tocsin.standalone.exec import background
 from tocsin.standalone.exec.send import ReportClient
 from tocsin.standalone.exec.spool import Spool
 
+pytestmark = pytest.mark.needs("linux")
+
 api = api_fixture
 UP, AWAY = Answer({"health": "up"}, 202), problem(503, "No node can store it")
 STOPPED = ("sh", "-c", "kill $PPID; exec sleep 1000")

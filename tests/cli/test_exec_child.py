@@ -70,6 +70,7 @@ def redirected(lab, command, redirection, folder):
     return done.returncode, done.stderr
 
 
+@pytest.mark.needs("linux")
 @pytest.mark.parametrize("redirection", ["> /dev/full", ">> /dev/full 2>&1"])
 @pytest.mark.parametrize(
     ("script", "status"),
@@ -131,6 +132,7 @@ print(os.read(7, 100))
 """
 
 
+@pytest.mark.needs("linux")
 def test_signals_and_open_files_are_those_of_the_caller(lab: Lab, tmp_path: Path) -> None:
     (tmp_path / "seven").write_text("seven")
     shown = [

@@ -9,6 +9,8 @@ import pytest
 from tests.support.process import KEY, WAIT_TIMEOUT, Tocsin, clean_environment
 from tests.support.single_file import single_file
 
+pytestmark = pytest.mark.needs("python39")
+
 REASON = "a user has set the monitor differently"
 
 

@@ -308,6 +308,7 @@ node = tocsin.Node(port=int(os.environ["SHOP_PORT"])).start()
 """
 
 
+@pytest.mark.needs("postgres")
 @pytest.mark.parametrize("store", ["sqlite", "postgresql"])
 def test_django_under_gunicorn_runs_each_fire_once(store, database, tmp_path):
     shop, port = new_database(), free_port()

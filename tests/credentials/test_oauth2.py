@@ -39,6 +39,7 @@ def attempts(node, job, state="succeeded"):
     return wait_until(ended, f"the job has {state}")[0]["attempts"]
 
 
+@pytest.mark.needs("oidc-provider")
 def test_a_burst_of_jobs_shares_one_token_for_each_credential(node, provider, target):
     client(node, "read", provider.token_url, target.url, scopes=["read"])
     post = {"client_id": "machine-post", "client_auth": "post", "scopes": ["read", "write"]}
@@ -54,6 +55,7 @@ def test_a_burst_of_jobs_shares_one_token_for_each_credential(node, provider, ta
     assert [provider.introspect(token)["scope"] for _, token in sent] == ["read", "read write"]
 
 
+@pytest.mark.needs("oidc-provider")
 def test_the_token_is_fetched_before_the_fire(node, provider, target):
     client(node, "early", provider.token_url, target.url)
     before = provider.requests("/token")
@@ -65,6 +67,7 @@ def test_the_token_is_fetched_before_the_fire(node, provider, target):
     assert provider.requests("/token") == before + 1
 
 
+@pytest.mark.needs("oidc-provider")
 def test_a_revoked_token_is_replaced_and_the_call_retried(node, provider):
     def verify(request):
         return Answer(200 if provider.introspect(bearer(request))["active"] else 401)
@@ -81,6 +84,7 @@ def test_a_revoked_token_is_replaced_and_the_call_retried(node, provider):
             assert (bearer(api.asked[-2]) != bearer(api.asked[-1])) == replaced
 
 
+@pytest.mark.needs("oidc-provider")
 def test_the_first_401_is_retried_only_if_a_token_was_sent(node, provider, target):
     client(node, "token", provider.token_url, target.url)
     for name, statuses in (("token", [503, 401, 401]), (None, [401])):
@@ -89,6 +93,7 @@ def test_the_first_401_is_retried_only_if_a_token_was_sent(node, provider, targe
         assert [one["http_status"] for one in attempts(node, job, "failed")] == statuses
 
 
+@pytest.mark.needs("oidc-provider")
 def test_a_wrong_secret_is_explained_and_a_new_one_applies_at_once(node, provider, target):
     client(node, "rotated", provider.token_url, target.url, "wrong-secret")
     error = call(node, target.url, "rotated")["error"]
@@ -98,6 +103,7 @@ def test_a_wrong_secret_is_explained_and_a_new_one_applies_at_once(node, provide
     assert call(node, target.url, "rotated")["http_status"] == 200
 
 
+@pytest.mark.needs("oidc-provider")
 def test_the_token_goes_to_no_other_origin(node, provider, target):
     with answering(lambda _: Answer(307, None, {"Location": target.url})) as first:
         client(node, "bound", provider.token_url, first.url)
@@ -106,6 +112,7 @@ def test_the_token_goes_to_no_other_origin(node, provider, target):
     assert ["authorization" in one.headers for one in first.asked + target.asked] == [True, False]
 
 
+@pytest.mark.needs("oidc-provider")
 def test_a_hanging_provider_delays_no_other_job_and_its_jobs_are_retried(node, target):
     recovered = threading.Event()
 
@@ -147,6 +154,8 @@ def test_an_unusable_token_response_fails_the_attempt(node, target, response, er
     assert target.asked == []
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 def test_changes_reach_another_node(tmp_path, provider, target):
     shared = {
         "options": ["--database", new_database()],
@@ -170,6 +179,7 @@ def test_changes_reach_another_node(tmp_path, provider, target):
         assert "does not exist" in error
 
 
+@pytest.mark.needs("oidc-provider")
 def test_the_token_is_masked_in_the_reports_of_deferred_work(node, provider):
     def accept(request):
         # A report may arrive before the response.

@@ -1,6 +1,5 @@
 """Client certificates and a private CA, against nginx."""
 
-import shutil
 import subprocess
 from datetime import UTC, datetime, timedelta
 
@@ -9,6 +8,8 @@ import trustme
 
 from tests.credentials.conftest import call, save, secret
 from tests.support.process import die_together, free_port, wait_until
+
+pytestmark = pytest.mark.needs("nginx")
 
 CONFIG = """
 daemon off; master_process off; pid nginx.pid;
@@ -40,9 +41,8 @@ def nginx(tmp_path_factory):
     CA.issue_cert("127.0.0.1").private_key_and_cert_chain_pem.write_to_path(home / "server.pem")
     config = CONFIG.replace("PORT", str(port)).replace("OTHER", str(free_port()))
     (home / "nginx.conf").write_text(config)
-    program = shutil.which("nginx") or "/usr/sbin/nginx"
     options = ["-p", home, "-c", home / "nginx.conf", "-e", "stderr"]
-    with subprocess.Popen([*die_together(), program, *options]) as process:
+    with subprocess.Popen([*die_together(), "nginx", *options]) as process:
         try:
             wait_until((home / "nginx.pid").exists, "nginx listens")
             yield f"https://127.0.0.1:{port}"

@@ -3,9 +3,13 @@
 import subprocess
 from contextlib import ExitStack
 
+import pytest
+
 from tests.manual.pages import ROOT, blocks, commands
 from tests.manual.sandbox import Sandbox
 from tests.support.process import wait_until
+
+pytestmark = pytest.mark.needs("linux")
 
 CRONTAB = r"""
 SHELL=/bin/bash

@@ -57,6 +57,7 @@ def run_block(sandbox, language, text):
         raise Unclassified("no rule runs or exempts this block")
 
 
+@pytest.mark.needs("curl", "jq", "openssl")
 @pytest.mark.parametrize("page", [page for page, text in TEXTS.items() if "```" in text])
 def test_the_examples_of_a_page_run(sandbox, page):
     found = blocks(TEXTS[page])
@@ -69,6 +70,7 @@ def test_the_examples_of_a_page_run(sandbox, page):
             raise
 
 
+@pytest.mark.needs("curl", "jq", "openssl")
 def test_wrong_and_unclassified_examples_fail(sandbox):
     for language, text, message in (
         ("console", "$ curl -X PATCH localhost:8080/api/v1/channels", "405"),

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from tests.suite.needs import require
 from tests.support.process import KEY, Tocsin, clean_environment
 
 ROOT = Path(__file__).parents[2]
@@ -70,7 +71,7 @@ class Peers:
 
 @pytest.fixture(scope="package")
 def peers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Peers]:
-    assert BIN.exists(), "the clients are missing: `make peers` puts them into .tools/peers"
+    require("peers")
     home = tmp_path_factory.mktemp("peers")
     server = Tocsin(home, env={"TOCSIN_PUBLIC_STATUS": "default"}).start()
     yield Peers(server, home)

@@ -9,6 +9,8 @@ import pytest
 from tests.peers.conftest import Peers
 from tests.support.process import KEY, Tocsin, clean_environment, tocsin_command
 
+pytestmark = pytest.mark.needs("peers")
+
 DECORATOR = """
 import os
 from healthchecks_decorator import healthcheck

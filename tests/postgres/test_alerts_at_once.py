@@ -4,6 +4,8 @@ import asyncio
 from collections import Counter
 from collections.abc import Callable, Sequence
 
+import pytest
+
 from tests.postgres.test_races import deadlocks  # noqa: F401  # a fixture
 from tests.support import drive
 from tests.support.alert_desk import AlertDesk
@@ -15,6 +17,8 @@ from tocsin.domain.monitors.state import ReportStatus
 from tocsin.domain.retry import RetryPolicy
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.postgres import PostgresStore
+
+pytestmark = pytest.mark.needs("postgres")
 
 COUNT = 90
 NODES = 3

@@ -12,6 +12,8 @@ from tests.support.postgres import new_database
 from tocsin.store.postgres.arrays import array_literal, column_arrays
 from tocsin.store.postgres.copy_format import encode_copy_rows
 
+pytestmark = pytest.mark.needs("postgres")
+
 texts = st.text(st.characters(codec="utf-8", exclude_characters="\0"), max_size=20)
 awkward = st.sampled_from(
     [

@@ -5,8 +5,12 @@ import re
 import subprocess
 from pathlib import Path
 
+import pytest
+
 from tests.support.postgres import shared_server
 from tocsin.store.postgres import check_schema, migrate
+
+pytestmark = pytest.mark.needs("postgres")
 
 DOCS = Path(__file__).parents[2] / "docs/clusters/cluster.md"
 

@@ -17,9 +17,12 @@ from tocsin.store.port.deferred import RunRequest
 from tocsin.store.postgres import PostgresStore
 from tocsin.store.postgres.statements import PostgresStatements
 
-pytestmark = pytest.mark.parametrize(
-    ("change", "reason"), [(drive.pause, Reason.PAUSED), (drive.delete, Reason.DELETED)]
-)
+pytestmark = [
+    pytest.mark.parametrize(
+        ("change", "reason"), [(drive.pause, Reason.PAUSED), (drive.delete, Reason.DELETED)]
+    ),
+    pytest.mark.needs("postgres"),
+]
 
 JOB = job("backup", every(60 * SECOND), target=CommandTarget(command="backup", runner=("db",)))
 

@@ -22,9 +22,12 @@ from tocsin.store.postgres import PostgresStore, migrate
 from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.rows import dump_json
 
-pytestmark = pytest.mark.skipif(
-    os.environ.get("TOCSIN_TEST_LARGE") != "1", reason="takes minutes; set TOCSIN_TEST_LARGE=1"
-)
+pytestmark = [
+    pytest.mark.skipif(
+        os.environ.get("TOCSIN_TEST_LARGE") != "1", reason="takes minutes; set TOCSIN_TEST_LARGE=1"
+    ),
+    pytest.mark.needs("postgres"),
+]
 
 ROWS = int(os.environ.get("TOCSIN_TEST_LARGE_ROWS", "10000000"))
 DAYS = 30

@@ -19,6 +19,8 @@ from tocsin.domain.job import Job
 from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer, plan_fires
 from tocsin.store.postgres import PostgresStore
 
+pytestmark = pytest.mark.needs("postgres")
+
 WRONG = (-10 * MINUTE, 0, 10 * MINUTE)
 """How wrong the callers' clocks are."""
 

@@ -14,6 +14,8 @@ from tocsin.domain.errors import StoreUnavailable
 from tocsin.store.postgres import notifications as notices_module
 from tocsin.store.postgres.notifications import PostgresNotifications
 
+pytestmark = pytest.mark.needs("postgres")
+
 
 class Node:
     """One end, and what it heard."""

@@ -23,6 +23,8 @@ from tocsin.store.port import Claim, JobQuery
 from tocsin.store.postgres import PostgresStore, database, migrate
 from tocsin.store.postgres.statements import raw_connection
 
+pytestmark = pytest.mark.needs("postgres")
+
 
 @pytest.fixture(scope="module")
 def own() -> Iterator[PostgresServer]:
@@ -58,6 +60,7 @@ async def eventually(store: PostgresStore) -> None:
                 return
 
 
+@pytest.mark.needs("linux")
 async def test_nothing_acknowledged_is_lost_when_the_server_is_killed(
     own: PostgresServer, on_own: PostgresStore
 ) -> None:

@@ -28,6 +28,8 @@ from tocsin.domain.job import Job, JobStatus
 from tocsin.store.postgres import PostgresStore, partitions
 from tocsin.store.postgres.partitions import DAYS_AHEAD, DEFAULT
 
+pytestmark = pytest.mark.needs("postgres")
+
 OLD = NOW - 40 * DAY
 """A day that no migration makes."""
 

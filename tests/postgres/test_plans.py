@@ -41,6 +41,8 @@ from tocsin.store.sql import counters, history, live
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.statements import ClaimExclusions, ExecutionUpdate
 
+pytestmark = pytest.mark.needs("postgres")
+
 STATEMENTS = PostgresStatements()
 SMALL = {
     "job_deadlines",

@@ -10,6 +10,8 @@ from tests.support.drive import add, change, claim, claim_one, join
 from tests.support.pools import put_pool
 from tocsin.store.sql.pool_admission import LOCKED_RETRY, PoolAdmission
 
+pytestmark = pytest.mark.needs("postgres")
+
 
 @pytest.mark.parametrize(
     "rows", ["documents", "executions WHERE job_name = 'first'", "jobs WHERE name = 'first'"]

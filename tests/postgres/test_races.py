@@ -50,6 +50,8 @@ from tocsin.store.postgres.statements import (
 )
 from tocsin.store.sql.tables import EFFECTIVE_STATUS
 
+pytestmark = pytest.mark.needs("postgres")
+
 _RECOUNT = f"""
     SELECT 'jobs.' || {EFFECTIVE_STATUS}, count(*)::bigint FROM jobs WHERE status <> 'deleted'
     GROUP BY 1

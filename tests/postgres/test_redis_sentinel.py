@@ -19,6 +19,8 @@ from tocsin.cluster.redis_pool import make_pool
 from tocsin.cluster.sentinel_url import parse_sentinel_url
 from tocsin.node.settings import Settings
 
+pytestmark = pytest.mark.needs("redis")
+
 
 @contextmanager
 def sentinel(home, primary, options, *, ready):

@@ -9,6 +9,8 @@ import pytest
 from tests.support.redis import RedisServer, redis_with_tls
 from tocsin.cluster.redis_transport import RedisTransport
 
+pytestmark = pytest.mark.needs("redis")
+
 OLD = "tocsin:news:/tocsin"
 """What older nodes call their channel, in all clusters whose databases have the same name."""
 

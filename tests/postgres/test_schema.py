@@ -31,6 +31,8 @@ from tocsin.store.postgres.database import make_engine, transaction
 from tocsin.store.postgres.statements import PostgresStatements
 from tocsin.store.sql.all_tables import metadata
 
+pytestmark = pytest.mark.needs("postgres")
+
 EVERYTHING = """
     SELECT 'column', c.relname, rank() OVER (PARTITION BY attrelid ORDER BY attnum),
          a.attname, format_type(a.atttypid, a.atttypmod),
@@ -48,7 +50,7 @@ EVERYTHING = """
 WITHOUT_PARTITIONS = f"SELECT * FROM ({EVERYTHING}) AS x WHERE relname !~ '^executions_|^alembic'"
 
 
-@pytest.fixture(scope="module", params=sorted(installed()))
+@pytest.fixture(scope="module", params=sorted(installed()) or [None])
 def server(request: pytest.FixtureRequest) -> Iterator[PostgresServer]:
     made = shared_server() if request.param == default_version() else PostgresServer(
         version=request.param

@@ -12,6 +12,8 @@ from tests.support.drive import join
 from tocsin.store.postgres import PostgresStore, statements
 from tocsin.store.postgres.queries import NODE_EXISTS
 
+pytestmark = pytest.mark.needs("postgres")
+
 
 async def test_it_is_revoked_although_its_session_locks_its_row(
     store: PostgresStore, url: str, sql: Sql, monkeypatch: pytest.MonkeyPatch

@@ -14,6 +14,8 @@ from tocsin.domain.errors import StoreUnavailable
 from tocsin.node import databases
 from tocsin.store.postgres import PostgresNotifications, PostgresStore, check_schema
 
+pytestmark = pytest.mark.needs("postgres")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsPostgres]:

@@ -2,11 +2,11 @@
 
 from typing import Any
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.build import NOW
-from tests.support.scale import SCALE
+from tests.support.scale import examples
 from tests.support.strategies import json_values, texts
 from tocsin.domain import lifecycle
 from tocsin.domain.egress import EgressRules
@@ -160,7 +160,7 @@ def in_bulk(reader: BulkJobParser, data: object) -> NewJob | tuple[FieldProblem,
 
 
 @given(some=st.lists(jobs | st.sampled_from([None, [], "x", {}]), min_size=1, max_size=8))
-@settings(max_examples=round(300 * SCALE), deadline=None)
+@examples(300)
 def test_a_batch_says_what_each_job_alone_says(some: list[Any]) -> None:
     reader = BulkJobParser(defaults=DEFAULTS, now=NOW, namespace="default", new_id=lambda: "id")
     # Twice, so that everything that can be known is known by then.

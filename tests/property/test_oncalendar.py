@@ -53,6 +53,7 @@ def systemd(expression, zone, start, count):
     return [parse_instant(f"{day}T{time}Z") for day, time in times]
 
 
+@pytest.mark.needs("linux", "systemd-analyze")
 @pytest.mark.parametrize(
     ("zone", "start"),
     [
@@ -71,6 +72,7 @@ def test_fire_times_agree_with_systemd(zone, start):
         assert schedule(expression, zone).preview(since, 12) == expected, expression
 
 
+@pytest.mark.needs("linux", "systemd-analyze")
 @pytest.mark.parametrize(
     "expression",
     [

@@ -16,6 +16,8 @@ from tocsin.delivery.executors.amqp import AmqpExecutor
 from tocsin.delivery.http import AllowAll, SystemResolver
 from tocsin.engine.caller import NotStarted
 
+pytestmark = pytest.mark.needs("rabbitmq")
+
 AUTH = {"type": "basic", "username": USER, "password": "{{ secret.RABBIT }}"}
 
 

@@ -47,6 +47,8 @@ def roles(replicas):
     return sorted(one["role"] for one in replicas.nodes[1].replication()["copies"])
 
 
+@pytest.mark.alone
+@pytest.mark.needs("linux", "etcd", "serf")
 def test_nodes_are_found_by_gossip(tmp_path, spawn, monkeypatch):
     port, first = free_port(), f"127.0.0.1:{free_port()}"
     (tmp_path / "serf.json").write_text('{"rpc_auth": "sesame", "retry_interval": "1s"}')
@@ -124,6 +126,8 @@ def kubernetes(tmp_path, spawn):
         yield client
 
 
+@pytest.mark.alone
+@pytest.mark.needs("linux", "etcd", "kubernetes")
 def test_nodes_are_found_through_the_kubernetes_api(tmp_path, kubernetes, monkeypatch):
     port, setting, pods = free_port(), "kubernetes:app=tocsin", "/api/v1/namespaces/default/pods"
 

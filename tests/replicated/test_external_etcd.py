@@ -12,6 +12,8 @@ from tests.support.process import die_together, free_port, wait_until
 from tests.support.replicas import STEADY, Replicas, command
 from tocsin.cluster.certificates import create_certificate_authority, issue_certificate
 
+pytestmark = [pytest.mark.needs("linux", "etcd"), pytest.mark.alone]
+
 
 @pytest.fixture
 def settings(tmp_path: Path) -> Iterator[dict[str, str]]:

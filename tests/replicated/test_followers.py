@@ -13,6 +13,8 @@ from tests.support.process import AUTHORIZED, KEY, Receiver, wait_until
 from tests.support.replicas import STEADY, Member, Replicas, command
 from tocsin.cluster.certificates import certificate_paths
 
+pytestmark = [pytest.mark.needs("linux", "etcd"), pytest.mark.alone]
+
 JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
 
 

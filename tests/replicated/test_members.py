@@ -3,8 +3,12 @@
 import shutil
 from pathlib import Path
 
+import pytest
+
 from tests.support.process import wait_until
 from tests.support.replicas import STEADY, Member, Replicas, command
+
+pytestmark = [pytest.mark.needs("linux", "etcd"), pytest.mark.alone]
 
 JOB = {"name": "kept", "schedule": {"every": "1s"}, "target": {"log": "x"}}
 

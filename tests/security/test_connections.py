@@ -99,6 +99,7 @@ async def serve() -> AsyncIterator[Serve]:
         await serving
 
 
+@pytest.mark.needs("linux")
 async def test_one_address_gets_half_of_the_connections(serve: Serve) -> None:
     door = await serve()
     assert await door.is_answered("127.0.0.1")
@@ -110,6 +111,7 @@ async def test_one_address_gets_half_of_the_connections(serve: Serve) -> None:
     assert await door.is_answered("127.0.0.1"), "whose connections ended have room again"
 
 
+@pytest.mark.needs("linux")
 async def test_no_more_are_taken_than_may_be_open(serve: Serve) -> None:
     door = await serve(trusted=("127.0.0.3", "10.0.0.0/8"))
     for _ in range(MOST):
@@ -151,6 +153,7 @@ async def test_who_does_not_go_on_with_a_handshake_is_dropped_and_counts_until_t
     writer.transport.abort()
 
 
+@pytest.mark.needs("linux")
 def test_calls_leave_while_a_stranger_takes_all_connections_that_there_are(
     node: NodeFactory, receiver: Receiver
 ) -> None:

@@ -131,6 +131,7 @@ def wait_for_error(node, name):
     return wait_until(error, "a read fails", poll=0.3)
 
 
+@pytest.mark.needs("vault")
 def test_a_vault_secret_is_sent_rotated_and_never_stored(node, vault, target):
     vault.put("default/pay", key="marker-one")
     define(node, target, "pay", "vault:secret/data/default/pay#key")
@@ -155,6 +156,7 @@ def test_a_vault_secret_is_sent_rotated_and_never_stored(node, vault, target):
     assert entry["after"] == {"source": "vault:secret/data/default/pay#key"}
 
 
+@pytest.mark.needs("vault")
 def test_a_file_is_reread_after_kubernetes_swaps_its_link(node, home, target):
     mount = home / "default"
 
@@ -177,6 +179,7 @@ def test_a_file_is_reread_after_kubernetes_swaps_its_link(node, home, target):
     assert sent(node, target, "mounted") == "file of default"
 
 
+@pytest.mark.needs("vault")
 def test_a_credential_is_retried_until_its_secret_is_back(node, home, target, tmp_path):
     secret, file = home / "default/client", tmp_path / "tocsin.json"
     secret.write_text("first")
@@ -200,6 +203,7 @@ def test_a_credential_is_retried_until_its_secret_is_back(node, home, target, tm
     assert idp.asked[0].headers["authorization"] == "Basic aWQ6c2Vjb25k"  # id:second
 
 
+@pytest.mark.needs("vault")
 def test_an_external_secret_signs_calls(node, target):
     put(node, "signer", "vault:secret/data/default/app#signing")
     call = {"url": target.url, "body": {"a": 1}, "signing": {"secret": "signer"}}
@@ -208,6 +212,7 @@ def test_an_external_secret_signs_calls(node, target):
     assert Webhook(SIGNING_KEY).verify(request.raw, request.headers) == {"a": 1}
 
 
+@pytest.mark.needs("vault")
 @pytest.mark.parametrize(
     ("source", "reason"),
     [
@@ -238,12 +243,14 @@ def test_an_unusable_source_is_rejected(node, home, source, reason):
     assert "bad" not in [one["name"] for one in node.get("/secrets")["items"]]
 
 
+@pytest.mark.needs("vault")
 def test_each_namespace_has_its_own_paths(node, home):
     for source in ("vault:secret/data/{}/app#token", f"file:{home}/{{}}/token"):
         assert put(node, "own", source.format("default-2"), namespace="default-2").is_success
         assert put(node, "own", source.format("default"), namespace="default-2").status_code == 422
 
 
+@pytest.mark.needs("vault")
 def test_apply_export_and_prune(node, target, tmp_path):
     source = "vault:secret/data/default/app#token"
     file = tmp_path / "tocsin.json"
@@ -269,6 +276,8 @@ def test_apply_export_and_prune(node, target, tmp_path):
     assert not listed.keys() & {"applied", "inline"}
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("vault")
 def test_a_hanging_vault_affects_only_jobs_without_a_value(home, vault, target, tmp_path):
     """On PostgreSQL, without a master key."""
     with serving(tmp_path, home, vault, database=new_database()) as node:
@@ -296,6 +305,7 @@ def test_a_hanging_vault_affects_only_jobs_without_a_value(home, vault, target, 
         assert "no file path" in run(node.start(), "local")["attempts"][0]["error"]
 
 
+@pytest.mark.needs("vault")
 def test_a_token_is_renewed_and_its_file_reread(home, vault, target, tmp_path):
     file = tmp_path / "token"
     file.write_text(first := new_token(vault))
@@ -316,6 +326,7 @@ def test_a_token_is_renewed_and_its_file_reread(home, vault, target, tmp_path):
         )
 
 
+@pytest.mark.needs("vault")
 def test_approle_logs_in_again_after_revocation(home, vault, target, tmp_path):
     vault.request("POST", "sys/auth/apps", type="approle")
     vault.request("POST", "auth/apps/role/tocsin", role_id="role", token_policies="tocsin")
@@ -331,6 +342,7 @@ def test_approle_logs_in_again_after_revocation(home, vault, target, tmp_path):
         assert not list(node.events("secret.unavailable"))
 
 
+@pytest.mark.needs("vault")
 def test_kubernetes_auth_uses_the_rotated_token_at_the_maximum_ttl(home, vault, target, tmp_path):
     """Vault is real; the TokenReview endpoint that it calls is a mock."""
     user = {"username": "system:serviceaccount:ops:tocsin", "uid": "1"}

@@ -13,6 +13,8 @@ from tests.support.redis import RedisServer
 from tocsin.api.auth.rates import REDIS_PAUSE
 from tocsin.cluster.messages import SubscribeItem, encode_item
 
+pytestmark = [pytest.mark.needs("redis"), pytest.mark.alone]
+
 WANTED = encode_item(SubscribeItem())
 """What a node says that has readers of events, as it stands in a message."""
 

@@ -191,6 +191,7 @@ def test_secrets_are_in_the_calls_and_in_no_output(
         hunt(name, data, *hidden, MASTER)
 
 
+@pytest.mark.needs("redis")
 def test_on_postgresql_with_redis_they_are_nowhere_either(
     cluster: ClusterFactory, target: Listener
 ) -> None:
@@ -247,6 +248,7 @@ def test_on_postgresql_with_redis_they_are_nowhere_either(
     redis.close()
 
 
+@pytest.mark.needs("linux")
 @pytest.mark.usefixtures("cold_start")
 def test_the_process_list_shows_no_key(node: NodeFactory) -> None:
     tocsin = node(env={**ENV, "TOCSIN_PROCESSES": "2"}).start()

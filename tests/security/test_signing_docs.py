@@ -1,7 +1,6 @@
 """The receivers of docs/calls/signing.md, built and sent real signatures."""
 
 import contextlib
-import importlib.util
 import os
 import re
 import shutil
@@ -14,10 +13,12 @@ from typing import Any
 import httpx
 import pytest
 from standardwebhooks import Webhook
+from tools import ui
 
 from tests.chaos.conftest import NodeFactory
 from tests.security.test_egress import ended, job
 from tests.security.test_secrets import ENV, cli
+from tests.suite.needs import require
 from tests.support.process import die_together
 from tocsin.delivery.signing import Signer
 from tocsin.services.secrets.service import new_signing_key
@@ -66,15 +67,9 @@ def running(command: list[str], **options: Any) -> Iterator[Receive]:
 
 @contextlib.contextmanager
 def in_typescript(secret: str, folder: Path) -> Iterator[Receive]:
-    spec = importlib.util.spec_from_file_location("ui_tool", ROOT / "tools" / "ui.py")
-    assert spec is not None
-    assert spec.loader is not None
-    ui = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(ui)
-    ui.npm("--version")  # installs what the lock file names, where it is not there
+    require("ui")
     _, environment = ui.find_npm()
     node = shutil.which("node", path=environment["PATH"])
-    assert node is not None
     modules = ROOT / "ui/node_modules"
     (folder / "package.json").write_text('{"type": "module"}')
     snippet = (ROOT / "docs/examples/receiver.ts").read_text()
@@ -105,7 +100,7 @@ def in_typescript(secret: str, folder: Path) -> Iterator[Receive]:
 
 @contextlib.contextmanager
 def in_go(secret: str, folder: Path) -> Iterator[Receive]:
-    assert shutil.which("go"), "Go is missing: `make go` installs it"
+    require("go")
     snippet = (ROOT / "docs/examples/receiver.go").read_text()
     (folder / "go.mod").write_text("module receiver\n\ngo 1.19\n")
     (folder / "receiver.go").write_text(snippet)
@@ -163,7 +158,12 @@ def in_plain_python(secret: str, folder: Path) -> Iterator[Receive]:
     yield lambda headers, body: 204 if space["verify"](secret, headers, body) else 401
 
 
-ALL = [in_typescript, in_go, in_python, in_plain_python]
+ALL = [
+    pytest.param(in_typescript, marks=pytest.mark.needs("ui")),
+    pytest.param(in_go, marks=pytest.mark.needs("go")),
+    in_python,
+    in_plain_python,
+]
 
 
 # --- what each is sent

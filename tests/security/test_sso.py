@@ -124,6 +124,8 @@ def send(node, token, path=SESSION, body=None):
     return node.client.request("POST" if body else "GET", path, json=body, headers=headers)
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 def test_a_sign_in_spans_nodes_and_the_audit_log_names_the_person(nodes, browser):
     a, b = nodes
     redirect = browser.authorize(a, "editor")
@@ -150,6 +152,8 @@ def test_a_sign_in_spans_nodes_and_the_audit_log_names_the_person(nodes, browser
     assert entries[0]["actor"] == {"type": "user", "id": "editor", "name": "editor@example.com"}
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 def test_a_code_works_once_and_only_for_the_sign_in_that_requested_it(nodes, browser):
     node = nodes[0]
     first, second = browser.authorize(node, "editor"), browser.authorize(node, "editor")
@@ -164,18 +168,24 @@ def test_a_code_works_once_and_only_for_the_sign_in_that_requested_it(nodes, bro
     assert "was used" in browser.complete(node, first).text
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 def test_a_person_without_a_rule_gets_no_session(nodes, browser):
     response = browser.complete(nodes[0], browser.authorize(nodes[0], "guest"))
     assert (response.status_code, response.json()["code"]) == (403, "no_role")
     assert browser.at(nodes[0], "GET").status_code == 401
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 def test_a_program_uses_a_token_from_the_provider(nodes, provider):
     output = command(nodes[0], "--key", provider.token(resource=AUDIENCE), "whoami").stdout
     assert "machine (single sign-on, operator)" in output
     assert send(nodes[0], provider.token(resource="urn:other")).status_code == 401
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 @pytest.mark.parametrize(
     ("changes", "reason"),
     [
@@ -203,12 +213,16 @@ def test_token_validation(nodes, provider, changes, reason):
     assert reason is None or reason in response.json()["detail"]
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 def test_forged_and_malformed_tokens_are_rejected(nodes, provider):
     forged = sign(provider, key=new_key(), header={"kid": provider.keys[0].kid})
     for token in (forged, "ey..", "eyJ9.e30.x", forged.partition(".")[0] + ".W10.AA"):
         assert send(nodes[0], token).status_code == 401
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 @pytest.mark.parametrize(
     ("claims", "roles"),
     [
@@ -231,6 +245,8 @@ def test_claims_map_to_roles(nodes, provider, claims, roles):
     assert response.json().get("user", {}).get("roles") == roles
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 def test_roles_of_different_namespaces_do_not_combine(nodes, provider):
     token = sign(provider, sub="lead", groups=["staff"], realm={"roles": ["lead"]})
     key = {"name": "ci", "role": "admin"}
@@ -246,6 +262,8 @@ def test_roles_of_different_namespaces_do_not_combine(nodes, provider):
         assert send(nodes[0], token, f"/api/v1/{path}", body).status_code == status, (path, body)
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 def test_a_token_with_several_namespaces_must_name_one_to_write(nodes, provider):
     def create(query="", **claims):
         return send(nodes[0], sign(provider, sub="bot", **claims), f"/api/v1/jobs{query}", JOB)
@@ -259,6 +277,8 @@ def test_a_token_with_several_namespaces_must_name_one_to_write(nodes, provider)
         assert create("?namespace=shop", **claims).status_code == 201
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 def test_a_higher_role_in_one_namespace_keeps_the_cluster_wide_figures(nodes, provider):
     def fields(path, **claims):
         body = send(nodes[0], sign(provider, **claims), path).json()
@@ -269,6 +289,8 @@ def test_a_higher_role_in_one_namespace_keeps_the_cluster_wide_figures(nodes, pr
         assert fields(path, sub="machine") < viewer == fields(path, sub="machine", groups=["staff"])
 
 
+@pytest.mark.needs("postgres")
+@pytest.mark.needs("oidc-provider")
 async def test_an_outage_followed_by_a_key_rotation(
     nodes, provider, browser, tmp_path, monkeypatch
 ):

@@ -1,7 +1,6 @@
 """The single file, the runner's options and local file, and the systemd unit."""
 
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -13,6 +12,8 @@ from tests.support.process import WAIT_TIMEOUT, clean_environment, tocsin_comman
 from tests.support.refused import REFUSED
 from tocsin.cli.main import app
 from tocsin.standalone.runner.config import MAX_COMMANDS, ConfigError, parse_config
+
+pytestmark = pytest.mark.needs("linux")
 
 ROOT = Path(__file__).parents[2]
 NOWHERE = f"http://127.0.0.1:{REFUSED}"
@@ -26,6 +27,7 @@ def run(program, *args, **env):
     )
 
 
+@pytest.mark.needs("python39")
 @pytest.mark.parametrize("name", ["exec", "runner"])
 def test_the_single_file_has_the_options_of_the_installed_command(host, name):
     options = {one for p in typer.main.get_command(app).commands[name].params for one in p.opts}
@@ -35,6 +37,7 @@ def test_the_single_file_has_the_options_of_the_installed_command(host, name):
     assert max(map(len, shown.stdout.splitlines())) <= 80
 
 
+@pytest.mark.needs("python39")
 def test_version_and_wrong_usage(host):
     assert run(host.program, "--version").stdout == f"tocsin {tocsin.__version__}\n"
     for args in [], ["jobs", "list"], ["exec", "--monitor", "x"]:
@@ -42,6 +45,7 @@ def test_version_and_wrong_usage(host):
         assert (done.returncode, done.stdout, done.stderr[:6]) == (2, "", "Usage:")
 
 
+@pytest.mark.needs("python39")
 @pytest.mark.parametrize("before", [[], ["--key", "key"]])
 def test_the_installed_command_is_the_same_runner(host, node, before):
     host.define(ok="true")
@@ -50,6 +54,7 @@ def test_the_installed_command_is_the_same_runner(host, node, before):
     assert node.offer("ok").wait()["exit_code"] == 0
 
 
+@pytest.mark.needs("python39")
 def test_wrong_options_are_named(host):
     base = ["runner", "--config", host.config, "--state-dir", host.state]
     for args, key, message in (
@@ -67,6 +72,7 @@ def test_wrong_options_are_named(host):
     assert not host.state.exists()
 
 
+@pytest.mark.needs("python39")
 def test_a_state_directory_has_one_runner(host, node):
     host.start([node.url], node.key).wait_for_log("runner.connected")
     options = ["--config", host.config, "--state-dir", host.state, "--server", node.url]
@@ -75,6 +81,7 @@ def test_a_state_directory_has_one_runner(host, node):
     assert "another runner uses" in done.stderr
 
 
+@pytest.mark.needs("python39")
 def test_check_lists_commands_and_finds_missing_users_and_open_permissions(host):
     host.define(one="true", other={"argv": ["true"], "user": "missing"})
     done = run(host.program, "runner", "--config", host.config, "--check")
@@ -84,6 +91,7 @@ def test_check_lists_commands_and_finds_missing_users_and_open_permissions(host)
     assert "chmod go-w" in run(host.program, "runner", "--config", host.config, "--check").stderr
 
 
+@pytest.mark.needs("python39")
 def test_check_finds_missing_programs_and_directories(host):
     host.define(
         relative={"argv": ["bin/env"], "directory": "/usr"},
@@ -100,6 +108,7 @@ def test_check_finds_missing_programs_and_directories(host):
     ]
 
 
+@pytest.mark.needs("python39")
 def test_files_from_a_windows_editor_are_read(host, node):
     key = host.folder / "key"
     key.write_text(f"{node.key}\n", "utf-8-sig", newline="\r\n")
@@ -149,7 +158,8 @@ def test_durations(text, seconds):
     assert config.commands["a"].timeout == seconds
 
 
-@pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="the machine has no systemd")
+@pytest.mark.needs("python39")
+@pytest.mark.needs("systemd-analyze")
 def test_the_unit_is_valid_and_stops_only_the_runner(host):
     text = (ROOT / "deploy/systemd/tocsin-runner.service").read_text()
     assert "\nKillMode=process\n" in text

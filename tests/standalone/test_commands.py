@@ -11,7 +11,9 @@ from tests.support.process import resident_bytes, wait_until
 from tests.support.refused import REFUSED
 from tests.support.runner_host import AWAIT_GATE, STUBBORN
 
-as_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can change the user")
+pytestmark = pytest.mark.needs("linux", "python39")
+
+as_root = pytest.mark.needs("root")
 
 
 def start(host, node, *options, **commands):

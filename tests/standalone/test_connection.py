@@ -17,6 +17,8 @@ from tests.support.refused import REFUSED
 from tocsin.standalone.connection import Connection
 from tocsin.standalone.proxy import find_proxy
 
+pytestmark = pytest.mark.needs("linux", "python39")
+
 NAME = "tocsin.invalid"
 """Never resolved: the test's proxy connects to the fake node instead."""
 

@@ -1,10 +1,13 @@
 """Masking and bounding of a command's output, against naive models."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.scale import examples
 from tocsin.standalone.runner.output import HEAD, TAIL, Masker, OutputBuffer
+
+pytestmark = pytest.mark.needs("linux", "python39")
 
 
 @examples(300)

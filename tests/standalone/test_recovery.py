@@ -12,6 +12,8 @@ from tests.support.process import wait_until
 from tests.support.refused import REFUSED
 from tests.support.runner_host import AWAIT_GATE, STUBBORN, Host, fill, small_disk
 
+pytestmark = pytest.mark.needs("linux", "python39")
+
 ONCE = [("run-0", 1)]
 
 
@@ -207,23 +209,24 @@ def test_a_running_command_follows_a_new_runner_to_another_address_and_key(host,
         assert (run.wait()["stopped"], host.ledger()) == ("cancel", ONCE)
 
 
+@pytest.mark.needs("root")
 def test_commands_run_and_results_are_saved_on_a_full_disk(node, tmp_path):
-    with small_disk(tmp_path / "disk") as disk:
-        if disk is None:
-            pytest.skip("mounting needs root")
-        with closing(Host(tmp_path / "full", state=disk / "state")) as host:
-            host.define(quick="echo done; exit 7")
-            host.start([node.url], node.key).wait_for_log("runner.connected")
-            fill(disk)
-            run = node.offer("quick")
-            assert (run.wait()["exit_code"], run.output) == (7, "done\n")
-            node.before["result"] = UNAVAILABLE
-            run = node.offer("quick")
-            host.wait_for_log("run.ended", 2)
-            power_cut(host)
-            node.before.clear()
-            host.restart()
-            assert (run.wait()["exit_code"], len(host.ledger())) == (7, 2)
+    with (
+        small_disk(tmp_path / "disk") as disk,
+        closing(Host(tmp_path / "full", state=disk / "state")) as host,
+    ):
+        host.define(quick="echo done; exit 7")
+        host.start([node.url], node.key).wait_for_log("runner.connected")
+        fill(disk)
+        run = node.offer("quick")
+        assert (run.wait()["exit_code"], run.output) == (7, "done\n")
+        node.before["result"] = UNAVAILABLE
+        run = node.offer("quick")
+        host.wait_for_log("run.ended", 2)
+        power_cut(host)
+        node.before.clear()
+        host.restart()
+        assert (run.wait()["exit_code"], len(host.ledger())) == (7, 2)
 
 
 def test_a_run_that_cannot_be_recorded_fails_and_says_why(host, node):

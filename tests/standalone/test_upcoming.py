@@ -7,6 +7,8 @@ import pytest
 from tests.standalone.fake_node import GONE, UNAVAILABLE
 from tests.support.process import wait_until
 
+pytestmark = pytest.mark.needs("linux", "python39")
+
 ONCE = [("run-0", 1)]
 
 

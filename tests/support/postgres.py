@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 from functools import cache
@@ -15,10 +16,8 @@ from pathlib import Path
 
 import psycopg
 
-from tests.support.process import WAIT_TIMEOUT, die_together, free_port, wait_until
-
-_FETCHED = Path(__file__).parents[2] / ".tools/postgresql"
-"""Where `make postgresql` puts the newest supported version, from conda-forge."""
+from tests.suite.needs import POSTGRES, require
+from tests.support.process import WAIT_TIMEOUT, WaitTimeout, die_together, free_port, wait_until
 
 _NOBODY = 65_534
 """PostgreSQL refuses to run as root; who is root runs it as this user."""
@@ -106,7 +105,7 @@ class PostgresServer:
                 psycopg.connect(self.url(), connect_timeout=2).close()
             except psycopg.OperationalError as error:
                 if time.monotonic() > give_up:
-                    raise RuntimeError((self._base / "log").read_text()[-2_000:]) from error
+                    raise WaitTimeout((self._base / "log").read_text()[-2_000:]) from error
                 time.sleep(0.05)
             else:
                 return self
@@ -134,8 +133,9 @@ class PostgresServer:
 
     def remove(self) -> None:
         """Kill what runs, and delete everything."""
-        if self._process is not None:
+        if self._process is not None and sys.platform == "linux":
             self.kill()
+        self.stop(signal.SIGQUIT)
         shutil.rmtree(self._base, ignore_errors=True)
 
     def create(self, *, template: str = "template1", disk: Path | None = None) -> str:
@@ -185,6 +185,7 @@ def _template() -> str:
 
 def new_database() -> str:
     """The URL of a database with empty tables; it ends with the process."""
+    require("postgres")
     return shared_server().create(template=_template())
 
 
@@ -197,18 +198,15 @@ def _as_nobody() -> dict[str, object]:
 @cache
 def installed() -> dict[int, Path]:
     """The folder of the programs of each major version on this machine."""
-    programs = [*Path("/usr/lib/postgresql").glob("*/bin/postgres"), *_FETCHED.glob("bin/postgres")]
-    if on_path := shutil.which("postgres"):
-        programs.append(Path(on_path).resolve())
     return {
         int(re.findall(rb"\d+", subprocess.check_output([one, "--version"]))[0]): one.parent
-        for one in programs
+        for one in POSTGRES.servers()
     }
 
 
 def default_version() -> int:
     """The newest one installed, unless ``TOCSIN_TEST_POSTGRES`` names another."""
-    assert installed(), "PostgreSQL is missing: `make postgresql` installs it"
+    require("postgres")
     return int(os.environ.get("TOCSIN_TEST_POSTGRES", max(installed())))
 
 

@@ -1,4 +1,4 @@
-"""A real RabbitMQ on loopback, with a plain and a TLS listener. `make rabbitmq` installs it."""
+"""A real RabbitMQ on loopback, with a plain and a TLS listener."""
 
 import os
 import signal
@@ -9,6 +9,7 @@ from pathlib import Path
 
 import trustme
 
+from tests.suite.needs import require
 from tests.support.process import die_together, free_port, wait_until
 
 TOOLS = Path(__file__).parents[2] / ".tools/rabbitmq"
@@ -43,6 +44,7 @@ def _running(command, env, log):
 
 @contextmanager
 def rabbitmq_server(home):
+    require("rabbitmq")
     broker, ca = RabbitMq(free_port(), free_port(), home / "ca.pem"), trustme.CA()
     ca.cert_pem.write_to_path(broker.ca)
     ca.issue_cert("localhost").private_key_and_cert_chain_pem.write_to_path(home / "server.pem")

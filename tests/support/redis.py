@@ -10,6 +10,7 @@ from pathlib import Path
 import redis
 import trustme
 
+from tests.suite.needs import require
 from tests.support.process import WAIT_TIMEOUT, die_together, free_port
 
 
@@ -17,14 +18,13 @@ class RedisServer:
     """A server process; with ``tls`` (certificate, key, authority) it speaks TLS only."""
 
     def __init__(self, *, tls: tuple[Path, Path, Path] | None = None, password: str = "") -> None:
-        program = shutil.which("redis-server")
-        assert program, "redis-server is missing: `make test` installs it (Debian: redis-server)"
+        require("redis")
         self.port = free_port()
         self._home = Path(tempfile.mkdtemp(prefix="tocsin-redis-"))
         plain, secure = (0, self.port) if tls else (self.port, 0)
         self._command = [
             *die_together(),
-            *(program, "--bind", "127.0.0.1", "--port", str(plain), "--save", ""),
+            *("redis-server", "--bind", "127.0.0.1", "--port", str(plain), "--save", ""),
             *("--appendonly", "no", "--dir", str(self._home)),
         ]
         if password:

@@ -1,16 +1,13 @@
 """A real HashiCorp Vault in development mode."""
 
 import os
-import shutil
 import subprocess
 from contextlib import contextmanager
-from pathlib import Path
 
 import httpx
 
+from tests.suite.needs import require
 from tests.support.process import die_together, free_port, wait_until
-
-TOOLS = Path(__file__).parents[2] / ".tools/vault/bin"
 
 
 class VaultServer:
@@ -29,11 +26,10 @@ class VaultServer:
 
 @contextmanager
 def running_vault(home):
-    program = shutil.which("vault", path=f"{TOOLS}:{os.environ['PATH']}")
-    assert program, "vault is missing: `make vault` installs it"
+    require("vault")
     address, log = f"127.0.0.1:{free_port()}", home / "vault.log"
     options = ["-dev-no-store-token", "-dev-root-token-id=root", f"-dev-listen-address={address}"]
-    command = [*die_together(), program, "server", "-dev", *options]
+    command = [*die_together(), "vault", "server", "-dev", *options]
     env = {"PATH": os.environ["PATH"], "HOME": str(home), "DBUS_SESSION_BUS_ADDRESS": "disabled:"}
     with (
         log.open("wb") as output,

@@ -105,16 +105,19 @@ def test_every_alert_has_a_case():
     assert {f"Tocsin{name}" for names in FAULTS for name in names.split()} == set(alerts)
 
 
+@pytest.mark.needs("promtool")
 def test_a_healthy_installation_neither_hides_nor_shares_an_alert(promtool):
     cases = [case({PROD: FAULTS[names], STAGING: {}, OTHER_TEAM: {}}, names) for names in FAULTS]
     promtool(RULES, cases)
 
 
+@pytest.mark.needs("promtool")
 def test_a_single_installation_needs_no_labels(promtool):
     cases = [case({"": FAULTS[names]}, names, where="") for names in FAULTS]
     promtool(RULES, [*cases, case({}, "NoNode", where="")])
 
 
+@pytest.mark.needs("promtool", "helm")
 def test_the_chart_alerts_for_its_own_release_even_if_the_targets_disappear(promtool):
     rules = render(ALL, release="prod")["PrometheusRule"]["spec"]
     cases = [

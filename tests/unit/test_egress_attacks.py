@@ -7,6 +7,8 @@ from tests.support.lying_dns import LyingServer, victim
 from tocsin.delivery.http import EgressGuard, SystemResolver
 from tocsin.domain.egress import EgressRules
 
+pytestmark = pytest.mark.needs("linux")
+
 DEFAULT = EgressRules()
 NEIGHBOUR = EgressRules.parse(allow="127.0.0.2")
 """Stands for a public address: what is there may be called, its neighbour 127.0.0.1 may not."""

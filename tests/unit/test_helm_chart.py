@@ -7,7 +7,6 @@ import base64
 import json
 import re
 import shlex
-import shutil
 import subprocess
 import tomllib
 from pathlib import Path
@@ -20,10 +19,11 @@ import yaml  # type: ignore[import-untyped]
 from tocsin.cli.host.catalogue import settings_catalogue
 from tocsin.node.settings import Settings
 
+pytestmark = pytest.mark.needs("helm")
+
 ROOT = Path(__file__).parents[2]
 CHART = ROOT / "deploy/helm/tocsin"
 KUBERNETES = ROOT / "deploy/kubernetes"
-HELM = shutil.which("helm") or str(ROOT / ".tools/helm/bin/helm")
 
 Values = dict[str, Any]
 
@@ -61,7 +61,7 @@ ALL: Values = {
 
 def helm(*arguments: str, values: Values) -> subprocess.CompletedProcess[str]:
     """Run Helm with values that it reads as it reads a file's."""
-    command = [HELM, *arguments, "--values", "-"]
+    command = ["helm", *arguments, "--values", "-"]
     return subprocess.run(
         command, input=json.dumps(values), capture_output=True, text=True, check=False
     )
@@ -317,7 +317,7 @@ def test_the_command_of_the_manual_installs_it() -> None:
     [command] = re.findall(r"^helm install (.*?)^```", manual, re.MULTILINE | re.DOTALL)
     arguments = shlex.split(command.replace("\\\n", " "))
     ended = subprocess.run(
-        [HELM, "template", *arguments], cwd=ROOT, capture_output=True, text=True, check=False
+        ["helm", "template", *arguments], cwd=ROOT, capture_output=True, text=True, check=False
     )
     assert ended.returncode == 0, ended.stderr
     assert "registry.example.com/tocsin:" in ended.stdout

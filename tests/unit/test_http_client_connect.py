@@ -163,6 +163,7 @@ async def test_the_addresses_are_tried_in_order() -> None:
         failed(outcome, "connection", "127.0.0.9", "127.0.0.8", written=False)
 
 
+@pytest.mark.needs("linux")
 @on_both_loops
 async def test_an_address_that_does_not_answer_is_overtaken_by_the_next() -> None:
     with full() as port:
@@ -313,6 +314,7 @@ async def test_a_name_that_changes_its_address_between_check_and_connect() -> No
         failed(outcome, "blocked", "127.0.0.2", written=False)
 
 
+@pytest.mark.needs("linux")
 @on_both_loops
 async def test_the_guard_is_asked_on_each_redirect() -> None:
     async with serving(host="127.0.0.2") as inner:

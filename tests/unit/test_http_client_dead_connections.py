@@ -1,7 +1,6 @@
 """What becomes of a connection on which nothing passes, or that ends without a word."""
 
 import asyncio
-import sys
 from pathlib import Path
 
 import pytest
@@ -64,7 +63,7 @@ async def seconds_until_probed(near: int, far: int) -> float | None:
         await asyncio.sleep(0.01)
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows the timers of its sockets")
+@pytest.mark.needs("linux")
 @pytest.mark.parametrize("proxied", [False, True])
 @on_both_loops
 async def test_a_connection_is_kept_alive_while_an_answer_is_long_in_coming(proxied: bool) -> None:

@@ -158,6 +158,7 @@ async def test_an_ipv6_target_and_a_proxy_behind_a_name_with_several_addresses()
             assert resolver.asked == 1
 
 
+@pytest.mark.needs("linux")
 @on_both_loops
 async def test_what_is_excepted_is_called_directly() -> None:
     proxy = ConnectProxy()
@@ -177,6 +178,7 @@ async def test_what_is_excepted_is_called_directly() -> None:
         assert proxy.targets == [f"127.0.0.2:{beyond.port}"]
 
 
+@pytest.mark.needs("linux")
 @on_both_loops
 async def test_each_step_of_a_redirect_takes_its_own_way() -> None:
     proxy = ConnectProxy()

@@ -292,7 +292,7 @@ def test_of_lines_that_come_together_as_many_are_taken_as_there_is_room_for(
     assert lost == b"lost 30: the log cannot be written as fast as it grows\n"
 
 
-@pytest.mark.skipif(not Path("/dev/full").exists(), reason="there is no /dev/full here")
+@pytest.mark.needs("linux")
 def test_a_full_disk_harms_nobody() -> None:
     sink = FileSink(Path("/dev/full"), max_bytes=1_000_000, count=1)
     writer = LogWriter(sink, name="test", notice=notice)
@@ -377,6 +377,7 @@ print("done")
 """
 
 
+@pytest.mark.needs("linux")
 @pytest.mark.parametrize("redirection", ["2>&-", "2>/dev/null", "2>&1 >/dev/null | head -n 1"])
 def test_a_process_survives_whatever_its_standard_error_is(redirection: str) -> None:
     shell = f'"{sys.executable}" -c "$PROGRAM" {redirection}'

@@ -10,6 +10,7 @@ from tocsin.node.settings import Settings
 V1 = "memory.limit_in_bytes"
 
 
+@pytest.mark.needs("linux")
 @pytest.mark.parametrize(
     ("cgroup", "files", "expected"),
     [

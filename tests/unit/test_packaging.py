@@ -44,6 +44,7 @@ class Installed(Tocsin):
         return [str(program), *super().command()[1:]]
 
 
+@pytest.mark.needs("ui")
 def test_the_archives_hold_the_program_with_its_pages(
     tmp_path: Path, old_node: dict[str, str]
 ) -> None:
@@ -118,6 +119,7 @@ print(Client("tocsin.test", http=http).jobs.find("nightly"))
     assert run("installed/bin/python", "-Ic", program, cwd=tmp_path) == "None\n"
 
 
+@pytest.mark.needs("git")
 def test_the_repository_is_installed_with_the_node_js_that_it_asks_for(
     tmp_path: Path, old_node: dict[str, str]
 ) -> None:

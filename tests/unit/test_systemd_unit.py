@@ -1,7 +1,6 @@
 """The systemd unit is one, fits the program, and gives it time to stop."""
 
 import configparser
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -25,7 +24,7 @@ def service() -> configparser.SectionProxy:
     return parser["Service"]
 
 
-@pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="the machine has no systemd")
+@pytest.mark.needs("linux", "systemd-analyze")
 def test_systemd_finds_no_mistake_in_the_unit(tmp_path: Path) -> None:
     # It looks for the program too, which is not installed here.
     text = UNIT.read_text(encoding="utf-8").replace("/opt/tocsin/bin/tocsin", sys.executable)

@@ -1,0 +1,1 @@
+"""How the tests are selected, supplied with programs, and run."""

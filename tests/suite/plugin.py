@@ -1,0 +1,131 @@
+"""The pytest side of the suite: markers, missing programs, and the files of `make test`."""
+
+import json
+import os
+import subprocess
+import traceback
+from pathlib import Path
+
+import httpx
+import pytest
+
+from tests.suite import needs
+from tests.support.process import WaitTimeout
+
+TIMEOUTS = (WaitTimeout, TimeoutError, subprocess.TimeoutExpired, httpx.TimeoutException)
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    group = parser.getgroup("tocsin")
+    group.addoption("--exhaustive", action="store_true", help="include the exhaustive matrices")
+    group.addoption("--plan", type=Path, help="write the selected tests and their needs here")
+    group.addoption("--only", type=Path, help="run only the tests in this JSON list")
+    group.addoption("--results", type=Path, help="append the outcome of each test phase here")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    needs.extend_path()
+    if only := config.getoption("only"):
+        config.pluginmanager.register(Only(config.rootpath, json.loads(only.read_text())))
+    if (results := config.getoption("results")) and not hasattr(config, "workerinput"):
+        config.pluginmanager.register(Results(results))
+
+
+def needs_of(item: pytest.Item) -> set[str]:
+    """The names in its ``needs`` markers, and PostgreSQL if a fixture or parameter names that."""
+    names = {name for marker in item.iter_markers("needs") for name in marker.args}
+    if unknown := names - set(needs.NEEDS):
+        raise pytest.UsageError(f"{item.nodeid} needs {unknown}: add it to tests/suite/needs.py")
+    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    if "postgres" in [*item.fixturenames, *(one for one in parameters if isinstance(one, str))]:
+        names.add("postgres")
+    return names | {"linux"} if "root" in names else names
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    exhaustive = {item for item in items if item.get_closest_marker("exhaustive")}
+    left_out = set() if config.getoption("exhaustive") else exhaustive
+    config.hook.pytest_deselected(items=list(left_out))
+    items[:] = [item for item in items if item not in left_out]
+    if plan := config.getoption("plan"):
+        tests = [
+            {
+                "id": item.nodeid,
+                "needs": sorted(needs_of(item)),
+                "alone": item.get_closest_marker("alone") is not None,
+            }
+            for item in items
+        ]
+        plan.write_text(json.dumps({"tests": tests, "exhaustive": len(left_out)}))
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    needs.declared = needs_of(item)
+    if absent := needs.missing(needs.declared):
+        reason = "; ".join(f"needs {one.name}: {one.remedy()}" for one in absent)
+        if os.environ.get("CI") == "true" and not isinstance(absent[0], needs.Feature):
+            pytest.fail(reason, pytrace=False)
+        pytest.skip(reason)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(call: pytest.CallInfo):
+    report = yield
+    report.timed_out = report.failed and bool(call.excinfo) and is_timeout(call.excinfo.value)
+    return report
+
+
+def is_timeout(error: BaseException) -> bool:
+    """Whether a wait ran out, and no assertion failed before it."""
+    if isinstance(error, BaseExceptionGroup):
+        return all(map(is_timeout, error.exceptions))
+    earlier = error
+    while earlier := earlier.__context__:
+        if isinstance(earlier, AssertionError) and not _is_wait(earlier):
+            return False
+    return _is_wait(error)
+
+
+def _is_wait(error: BaseException) -> bool:
+    if isinstance(error, TIMEOUTS):
+        return True
+    # Playwright has a TimeoutError of its own, and `expect` waits and raises AssertionError.
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    in_playwright = bool(frames) and frames[-1].f_globals["__name__"].startswith("playwright.")
+    return in_playwright and type(error).__name__ in {"TimeoutError", "AssertionError"}
+
+
+class Only:
+    """Restricts a run to some tests, without importing the files of the others."""
+
+    def __init__(self, root: Path, ids: list[str]) -> None:
+        self._ids = set(ids)
+        self._files = {root / one.partition("::")[0] for one in ids}
+
+    def pytest_ignore_collect(self, collection_path: Path) -> bool | None:
+        return (collection_path.suffix == ".py" and collection_path not in self._files) or None
+
+    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
+        items[:] = [item for item in items if item.nodeid in self._ids]
+
+
+class Results:
+    """Writes one JSON line for the setup, call and teardown of each test."""
+
+    def __init__(self, path: Path) -> None:
+        self._file = path.open("a", buffering=1)
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        phase = {
+            "id": report.nodeid,
+            "when": report.when,
+            "outcome": "timed out" if getattr(report, "timed_out", False) else report.outcome,
+            "seconds": report.duration,
+            "reason": report.longrepr[2] if isinstance(report.longrepr, tuple) else "",
+        }
+        print(json.dumps(phase), file=self._file)
+
+    def pytest_unconfigure(self) -> None:
+        self._file.close()

@@ -1,0 +1,137 @@
+"""`make test` on small projects: what it skips, installs, reruns and reports."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.suite import needs
+from tests.suite.__main__ import _installable
+
+HEAD = """
+import pathlib, pytest
+from tests.support.process import WaitTimeout
+
+def first_run():
+    with pathlib.Path("runs").open("a") as runs:
+        runs.write("x")
+        return runs.tell() == 1
+"""
+
+
+@pytest.fixture
+def suite(tmp_path):
+    def run(source, *arguments, **env):
+        (tmp_path / "test_it.py").write_text(HEAD + source)
+        (tmp_path / "pytest.ini").write_text(
+            "[pytest]\naddopts = -p tests.suite.plugin -p xdist.plugin -p no:cacheprovider\n"
+            "markers =\n needs\n alone\n exhaustive\n"
+        )
+        clean = {
+            "CI": "",
+            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+            "PYTEST_PLUGINS": "",
+            "PYTHONPATH": str(needs.ROOT),
+        }
+        clean["PATH"] = str(tmp_path)  # No program is found, and none can be installed.
+        done = subprocess.run(
+            [sys.executable, "-m", "tests.suite", *arguments],
+            cwd=tmp_path,
+            env=os.environ | clean | env,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        return done.returncode, done.stdout.rpartition("first.\n\n")[2] + done.stderr
+
+    return run
+
+
+def runs(folder: Path) -> int:
+    return len((folder / "runs").read_text())
+
+
+def test_a_test_that_timed_out_is_rerun_once_and_named_as_flaky(suite, tmp_path):
+    code, summary = suite("def test_a():\n if first_run(): raise WaitTimeout('x')")
+    assert (code, runs(tmp_path)) == (0, 2)
+    assert summary.splitlines() == [
+        "Flaky: timed out, then passed alone. Find the cause.",
+        "  test_it.py::test_a",
+        "",
+        "1 passed, 0 failed, 0 skipped",
+    ]
+
+
+def test_a_second_timeout_is_a_failure(suite, tmp_path):
+    code, summary = suite("def test_a():\n first_run()\n raise WaitTimeout('x')")
+    assert (code, runs(tmp_path)) == (1, 2)
+    assert summary.endswith("0 passed, 1 failed, 0 skipped\n")
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "def test_a():\n assert not first_run()",
+        "def test_a():\n try: assert not first_run()\n finally: raise WaitTimeout('x')",
+        "@pytest.fixture\ndef check():\n yield\n assert not first_run()\n"
+        "def test_a(check):\n raise WaitTimeout('x')",
+    ],
+    ids=["alone", "before a timeout", "after a timeout"],
+)
+def test_a_failed_assertion_is_never_rerun(suite, tmp_path, source):
+    code, summary = suite(source)
+    assert (code, runs(tmp_path)) == (1, 1)
+    assert "Failed:\n  test_it.py::test_a" in summary
+
+
+NEEDY = """
+def test_plain(): pass
+@pytest.mark.alone
+def test_alone(): pass
+@pytest.mark.needs("strace")
+def test_program(): pass
+@pytest.mark.needs("root", "strace")
+def test_feature(): pass
+@pytest.mark.exhaustive
+def test_exhaustive(): pass
+"""
+
+
+def test_the_summary_lists_what_did_not_run_with_its_command(suite):
+    code, summary = suite(NEEDY)
+    header, program, feature, exhaustive, _, counts = summary.splitlines()
+    assert (code, counts) == (0, "2 passed, 0 failed, 2 skipped")
+    assert header == "Not run     Tests  To enable"
+    assert program == "strace          1  sudo apt install strace"
+    assert feature.split()[:2] == ["root" if sys.platform == "linux" else "linux", "1"]
+    assert exhaustive == "exhaustive      1  make test-all"
+
+
+def test_a_missing_program_is_a_failure_in_ci(suite):
+    code, summary = suite(NEEDY, "--exhaustive", CI="true")
+    assert code == 1
+    assert summary.endswith(
+        "Failed:\n  test_it.py::test_program\n\n3 passed, 1 failed, 1 skipped\n"
+    )
+
+
+@pytest.mark.parametrize(
+    ("source", "expected"),
+    [("import no_such_module", 1), ("def test_a():\n import os; os._exit(0)", 1), ("", 5)],
+    ids=["broken file", "pytest vanishes", "no tests"],
+)
+def test_a_run_that_proves_nothing_does_not_pass(suite, source, expected):
+    assert suite(source)[0] == expected
+
+
+def test_nothing_is_installed_for_a_test_that_this_machine_cannot_run(monkeypatch):
+    monkeypatch.setattr(needs, "_is_present", lambda name: name == "linux")
+    assert _installable(["linux", "vault"]) == ["linux", "vault"]
+    assert _installable(["linux", "root", "nftables"]) == []
+
+
+def test_a_program_is_refused_to_a_test_without_its_marker():
+    with pytest.raises(AssertionError, match=r'mark this test with needs\("redis"\)'):
+        needs.require("redis")
