@@ -5,9 +5,10 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.scale import examples
 from tocsin.domain.alerts.board import (
     MAX_ROWS,
     Board,
@@ -235,7 +236,7 @@ def test_a_state_is_kept_as_text() -> None:
     start=st.integers(parse_instant("2011-12-20T00:00:00Z"), parse_instant("2030-01-01T00:00:00Z")),
     steps=st.lists(st.integers(1, 30 * HOUR), min_size=1, max_size=30),
 )
-@settings(max_examples=60)
+@examples(60)
 def test_whatever_the_clocks_do_each_window_that_began_ends_once(
     zone: str, opens: int, length: int, start: Millis, steps: list[Millis]
 ) -> None:

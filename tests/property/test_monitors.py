@@ -2,11 +2,12 @@
 
 from dataclasses import replace
 
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
 from tests.support.monitors import Watching, outage
+from tests.support.scale import examples
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import MonitorState, Outage, ReportStatus
@@ -44,7 +45,7 @@ events = st.tuples(
 )
 
 
-@settings(max_examples=250, derandomize=True)
+@examples(250)
 @given(specs, st.lists(events, max_size=25))
 def test_whoever_falls_silent_is_told_of_and_whoever_succeeds_is_well(spec, history) -> None:  # type: ignore[no-untyped-def]
     one, now = Watching(**spec), NOW
@@ -84,7 +85,7 @@ def test_whoever_falls_silent_is_told_of_and_whoever_succeeds_is_well(spec, hist
     assert (one.health, one.state.alerting, one.state.failures) == (Health.UP, False, 0)
 
 
-@settings(max_examples=150, derandomize=True)
+@examples(150)
 @given(specs, st.lists(st.tuples(pauses, reports), max_size=12))
 def test_a_report_that_is_sent_twice_changes_nothing_the_second_time(spec, history) -> None:  # type: ignore[no-untyped-def]
     one, now = Watching(**spec), NOW
@@ -111,7 +112,7 @@ runs = st.tuples(
 )
 
 
-@settings(max_examples=200, derandomize=True)
+@examples(200)
 @given(
     st.sampled_from([one for one in SCHEDULES[1:-1] if one is not None]),
     st.lists(runs, min_size=1, max_size=12),

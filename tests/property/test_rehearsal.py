@@ -5,9 +5,10 @@ from collections.abc import Iterable
 from datetime import UTC, date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from hypothesis import given, seed, settings
+from hypothesis import given, seed
 from hypothesis import strategies as st
 
+from tests.support.scale import examples
 from tocsin.domain.instant import DAY, HOUR, MINUTE, Millis, parse_instant
 from tocsin.domain.rehearsal.bursts import PeakMinute, find_peak_minute
 from tocsin.domain.rehearsal.date_format import LocalDays
@@ -99,7 +100,7 @@ def instants_of(difference: Difference, zone: str) -> tuple[list[Millis], list[M
 
 @seed(16)
 @given(schedules, schedules, starts, st.integers(1, 40 * DAY // HOUR))
-@settings(max_examples=250, deadline=None)
+@examples(250)
 def test_the_groups_stand_for_every_fire_that_differs(
     before: Schedule, after: Schedule, since: Millis, hours: int
 ) -> None:
@@ -125,7 +126,7 @@ def test_the_groups_stand_for_every_fire_that_differs(
 
 @seed(16)
 @given(schedules, schedules, starts, st.integers(1, 20 * DAY // HOUR))
-@settings(max_examples=250, deadline=None)
+@examples(250)
 def test_empty_days_are_reported_and_counts_fit_the_window(before, after, since, hours):
     zone, until = after.timezone, since + hours * HOUR
     old, new = fires_of(before, since, until), fires_of(after, since, until)
@@ -142,7 +143,7 @@ def test_empty_days_are_reported_and_counts_fit_the_window(before, after, since,
 
 @seed(16)
 @given(st.lists(schedules, min_size=1, max_size=12), starts, st.integers(1, 72))
-@settings(max_examples=150, deadline=None)
+@examples(150)
 def test_the_busiest_minute_is_that_of_a_list_of_every_fire(
     together: list[Schedule], since: Millis, hours: int
 ) -> None:

@@ -12,7 +12,7 @@ from itertools import pairwise
 from zoneinfo import ZoneInfo
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.property.test_schedule_oracle import (
@@ -24,6 +24,7 @@ from tests.property.test_schedule_oracle import (
     readable,
     weekdays,
 )
+from tests.support.scale import examples
 from tocsin.domain.schedule import Cron, Schedule
 from tocsin.domain.schedule.zones import zone_offsets
 
@@ -140,7 +141,7 @@ def check(expression: str, zone: str, change: int) -> None:
 
 
 @given(minutes, hours, st.booleans(), st.sampled_from(ODD_ZONES), st.data())
-@settings(max_examples=200, deadline=None)
+@examples(200)
 def test_the_words_name_the_fires_around_a_change_of_the_clocks(
     minute: str, hour: str, with_seconds: bool, zone: str, data: st.DataObject
 ) -> None:
@@ -254,7 +255,7 @@ special_weekdays = st.sampled_from(["5L", "1#2,3L", "0L,4", "7#5", "1/2", "*/7",
 
 
 @given(days | special_days, months, weekdays | special_weekdays)
-@settings(max_examples=150, deadline=None)
+@examples(150)
 def test_the_words_name_the_dates(day: str, month: str, weekday: str) -> None:
     expression = f"0 0 {day} {month} {weekday}"
     readable(expression)

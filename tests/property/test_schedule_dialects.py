@@ -2,9 +2,10 @@
 
 from datetime import UTC, datetime, timedelta
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.scale import examples
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.schedule import parse_schedule
 from tocsin.domain.schedule.dialects import translate_dialects
@@ -43,7 +44,7 @@ weekdays = field(1, 7) | names
 
 
 @given(field(0, 59), field(0, 23), weekdays, st.booleans(), st.integers(0, 14 * 1_440))
-@settings(max_examples=200, deadline=None)
+@examples(200)
 def test_a_translation_fires_when_the_fields_match(
     minute: Field, hour: Field, weekday: Field, of_aws: bool, offset: int
 ) -> None:
@@ -66,7 +67,7 @@ def test_a_translation_fires_when_the_fields_match(
 
 
 @given(st.text("0123456789*?/-,#LWHMONSU() ", max_size=40) | st.text(max_size=20))
-@settings(max_examples=500, deadline=None)
+@examples(500)
 def test_garbage_has_readings_that_are_accepted_or_none(text: str) -> None:
     for reading in translate_dialects(text, timezone="Europe/Berlin"):
         if reading.schedule is not None:

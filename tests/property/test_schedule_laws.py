@@ -3,9 +3,10 @@
 import json
 from typing import Any
 
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from tests.support.scale import examples
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.schedule import (
@@ -92,7 +93,7 @@ def schedules(draw: st.DrawFn) -> Schedule:
 
 
 @given(schedules(), instants)
-@settings(max_examples=350, deadline=None)
+@examples(350)
 def test_fire_times_come_later_and_within_bounds(schedule: Schedule, instant: Millis) -> None:
     for fire_time in schedule.preview(instant, 5):
         assert fire_time > instant
@@ -102,7 +103,7 @@ def test_fire_times_come_later_and_within_bounds(schedule: Schedule, instant: Mi
 
 
 @given(schedules(), instants, st.data())
-@settings(max_examples=350, deadline=None)
+@examples(350)
 def test_every_instant_before_a_fire_time_names_the_same(
     schedule: Schedule, instant: Millis, data: st.DataObject
 ) -> None:
@@ -115,7 +116,7 @@ def test_every_instant_before_a_fire_time_names_the_same(
 
 
 @given(schedules(), instants, st.data())
-@settings(max_examples=300, deadline=None)
+@examples(300)
 def test_fire_times_are_counted_and_listed_as_they_come(
     schedule: Schedule, instant: Millis, data: st.DataObject
 ) -> None:
@@ -130,7 +131,7 @@ def test_fire_times_are_counted_and_listed_as_they_come(
 
 
 @given(st.sampled_from(EXPRESSIONS), zones, st.lists(instants, min_size=2, max_size=8))
-@settings(max_examples=200, deadline=None)
+@examples(200)
 def test_the_order_of_questions_plays_no_part(
     expression: str, zone: str, asked: list[Millis]
 ) -> None:
@@ -147,7 +148,7 @@ def test_the_order_of_questions_plays_no_part(
 
 
 @given(schedules(), instants, st.text(max_size=40))
-@settings(max_examples=300, deadline=None)
+@examples(300)
 def test_jitter_is_bounded_repeatable_and_never_reaches_the_next_fire(
     schedule: Schedule, instant: Millis, job_id: str
 ) -> None:
@@ -164,7 +165,7 @@ def test_jitter_is_bounded_repeatable_and_never_reaches_the_next_fire(
 
 
 @given(schedules(), instants)
-@settings(max_examples=200, deadline=None)
+@examples(200)
 def test_the_grace_lies_between_five_seconds_and_a_minute(
     schedule: Schedule, instant: Millis
 ) -> None:
@@ -173,7 +174,7 @@ def test_the_grace_lies_between_five_seconds_and_a_minute(
 
 
 @given(schedules())
-@settings(max_examples=300, deadline=None)
+@examples(300)
 def test_what_is_stored_is_read_back(schedule: Schedule) -> None:
     stored = json.loads(json.dumps(schedule.to_json()))
     read = schedule_from_json(stored)
@@ -182,7 +183,7 @@ def test_what_is_stored_is_read_back(schedule: Schedule) -> None:
 
 
 @given(schedules())
-@settings(max_examples=300, deadline=None)
+@examples(300)
 def test_what_is_written_by_one_who_knows_passes_the_checks(schedule: Schedule) -> None:
     try:
         assert parse_schedule(schedule.to_json(), now=0) == schedule
@@ -194,7 +195,7 @@ def test_what_is_written_by_one_who_knows_passes_the_checks(schedule: Schedule) 
 
 
 @given(schedules())
-@settings(max_examples=300, deadline=None)
+@examples(300)
 def test_everything_can_be_described(schedule: Schedule) -> None:
     words = schedule.describe()
     assert words[0].isupper()
@@ -208,7 +209,7 @@ cron_like = st.lists(pieces, max_size=25).map("".join) | st.lists(
 
 
 @given(cron_like | st.text(max_size=40), st.sampled_from(ZONES), instants)
-@settings(max_examples=350, deadline=None)
+@examples(350)
 def test_an_expression_is_refused_or_works(expression: str, zone: str, instant: Millis) -> None:
     try:
         parse_cron(expression)
@@ -239,7 +240,7 @@ field_names = st.sampled_from(
 
 
 @given(st.dictionaries(field_names | st.text(max_size=10), json_values, max_size=6) | json_values)
-@settings(max_examples=350, deadline=None)
+@examples(350)
 def test_garbage_is_refused_as_invalid_input(data: Any) -> None:
     problems: tuple[FieldProblem, ...] | None = None
     try:

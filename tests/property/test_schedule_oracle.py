@@ -25,9 +25,10 @@ from zoneinfo import ZoneInfo
 import pytest
 from croniter import CroniterBadDateError, croniter
 from cronsim import CronSim
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from tests.support.scale import examples
 from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
 from tocsin.domain.schedule.cron_times import CronTimes
 from tocsin.domain.schedule.zones import zone_names, zone_offsets
@@ -231,7 +232,7 @@ def oracle(expression: str, zone: str, second: int) -> int | None:
 
 
 @given(cases_near_changes())
-@settings(max_examples=300, deadline=None)
+@examples(300)
 def test_agrees_with_croniter_around_clock_changes(case: tuple[str, str, int]) -> None:
     expression, zone, second = case
     readable(expression)
@@ -241,7 +242,7 @@ def test_agrees_with_croniter_around_clock_changes(case: tuple[str, str, int]) -
 
 
 @given(expressions(), anywhere)
-@settings(max_examples=350, deadline=None)
+@examples(350)
 def test_agrees_with_croniter_in_utc(expression: str, where: tuple[str, int]) -> None:
     readable(expression)
     second = where[1]
@@ -256,7 +257,7 @@ more_weekdays = st.sampled_from(["5L", "1#2,3L", "0L,4", "7#5", "1/2", "*/7"]) |
 
 
 @given(minutes, hours, more_days, months, more_weekdays, st.booleans(), anywhere | near_changes())
-@settings(max_examples=350, deadline=None)
+@examples(350)
 def test_agrees_with_cronsim_away_from_clock_changes(
     minute: str,
     hour: str,

@@ -3,8 +3,9 @@ import math
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
+from tests.support.scale import examples
 
 from tocsin.domain.duration import (
     MAX_DURATION,
@@ -129,13 +130,13 @@ def test_a_negative_duration_is_not_written() -> None:
 
 
 @given(st.integers(0, MAX_DURATION))
-@settings(max_examples=300, deadline=None)
+@examples(300)
 def test_what_is_written_is_read_back(duration: int) -> None:
     assert parse_duration(format_duration(duration)) == duration
 
 
 @given(st.integers(0, MAX_DURATION // 1_000))
-@settings(max_examples=200, deadline=None)
+@examples(200)
 def test_a_number_is_seconds(seconds: int) -> None:
     assert parse_duration(seconds) == parse_duration(str(seconds)) == seconds * 1_000
     assert parse_duration(float(seconds)) == seconds * 1_000
@@ -143,7 +144,7 @@ def test_a_number_is_seconds(seconds: int) -> None:
 
 
 @given(st.text(max_size=80) | st.text("0123456789wdhmsPT.,- ", max_size=12) | st.floats())
-@settings(max_examples=500, deadline=None)
+@examples(500)
 def test_garbage_raises_nothing_but_value_error(value: str | float) -> None:
     with contextlib.suppress(ValueError):
         assert 0 <= parse_duration(value) <= MAX_DURATION

@@ -2,8 +2,9 @@ import contextlib
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
+from tests.support.scale import examples
 
 from tocsin.domain.instant import MAX_INSTANT, MIN_INSTANT, format_instant, parse_instant
 
@@ -79,7 +80,7 @@ def test_refuses_to_write_what_is_out_of_range(instant: int) -> None:
 
 
 @given(st.integers(0, MAX_INSTANT))
-@settings(max_examples=300, deadline=None)
+@examples(300)
 def test_what_is_written_is_read_back_and_agrees_with_datetime(instant: int) -> None:
     text = format_instant(instant)
     assert parse_instant(text) == instant
@@ -88,7 +89,7 @@ def test_what_is_written_is_read_back_and_agrees_with_datetime(instant: int) -> 
 
 
 @given(st.text(max_size=80))
-@settings(max_examples=300, deadline=None)
+@examples(300)
 def test_garbage_raises_nothing_but_value_error(text: str) -> None:
     with contextlib.suppress(ValueError):
         assert 0 <= parse_instant(text) <= MAX_INSTANT

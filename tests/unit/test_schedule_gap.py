@@ -4,8 +4,9 @@ from itertools import pairwise
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
+from tests.support.scale import examples
 
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.schedule import At, Every, Schedule, parse_schedule
@@ -59,7 +60,7 @@ def values(low: int, high: int) -> st.SearchStrategy[str]:
 
 
 @given(values(0, 59), values(0, 59), values(0, 23), st.sampled_from(["*", "1", "1,2", "MON-FRI"]))
-@settings(max_examples=60, deadline=None)
+@examples(60)
 def test_the_gap_is_that_of_fires(second: str, minute: str, hour: str, weekday: str) -> None:
     """By what the schedule itself does from a Sunday to the Saturday after the next."""
     schedule = cron(f"{second} {minute} {hour} * * {weekday}")
