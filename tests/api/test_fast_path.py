@@ -11,6 +11,7 @@ from dataclasses import replace
 import pytest
 
 from tests.api.harness import Api
+from tests.support.manual_clock import ManualClock, manual_clock, real_timeout
 from tocsin.api.app import create_api
 from tocsin.api.monitors.pings import PREFIX, PingHandler, PingMiddleware
 from tocsin.api.server.fast_path import FastPath
@@ -40,8 +41,16 @@ REQUESTS = [
 ]
 
 
+@pytest.fixture
+async def clock() -> AsyncIterator[ManualClock]:
+    with manual_clock() as made:
+        yield made
+
+
 @asynccontextmanager
-async def serving(config: Config, shortcut: FastPath | None) -> AsyncIterator[int]:
+async def serving(
+    clock: ManualClock, config: Config, shortcut: FastPath | None
+) -> AsyncIterator[int]:
     server = Server(config, max_connections=100, fast_path=shortcut)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         running = asyncio.create_task(server.serve([listener]))
@@ -49,7 +58,7 @@ async def serving(config: Config, shortcut: FastPath | None) -> AsyncIterator[in
             yield listener.getsockname()[1]
         finally:
             server.begin_shutdown()
-            await running
+            await clock.run(running)
 
 
 async def ask(port: int, text: str) -> bytes:
@@ -62,7 +71,9 @@ async def ask(port: int, text: str) -> bytes:
 
 
 @pytest.mark.parametrize("trusted", [[], ["127.0.0.1"]])
-async def test_both_ways_agree_byte_for_byte(api: Api, trusted: list[str]) -> None:
+async def test_both_ways_agree_byte_for_byte(
+    api: Api, clock: ManualClock, trusted: list[str]
+) -> None:
     by_long: list[Ping] = []
     by_short: list[Ping] = []
 
@@ -82,7 +93,7 @@ async def test_both_ways_agree_byte_for_byte(api: Api, trusted: list[str]) -> No
     shortcut = FastPath(
         PREFIX, PingMiddleware(app, ingest=noting(by_short)).respond, trusted=trusted
     )
-    async with serving(config, None) as long, serving(config, shortcut) as short:
+    async with serving(clock, config, None) as long, serving(clock, config, shortcut) as short:
         for request in REQUESTS:
             answer = await ask(short, request + LAST)
             assert answer == await ask(long, request + LAST)
@@ -91,38 +102,46 @@ async def test_both_ways_agree_byte_for_byte(api: Api, trusted: list[str]) -> No
     assert ("192.0.2.7" in {one.address for one in by_short}) == bool(trusted)
 
 
-async def test_a_server_that_ends_answers_the_ping_under_way() -> None:
+async def test_a_server_that_shuts_down_responds_to_the_ping_in_progress(
+    clock: ManualClock,
+) -> None:
     came = asyncio.Event()
 
     async def hear(_: Ping) -> PingResult:
         came.set()
-        await asyncio.sleep(0.3)
+        await asyncio.sleep(3)
         return PingResult.OK
 
     shortcut = FastPath(PREFIX, PingMiddleware(not_ready_app, ingest=hear).respond, trusted=[])
-    async with serving(Config(not_ready_app, ws="none", lifespan="off"), shortcut) as port:
+    async with serving(clock, Config(not_ready_app, ws="none", lifespan="off"), shortcut) as port:
         asking = asyncio.create_task(ask(port, f"GET {PATH} HTTP/1.1\r\n\r\n"))
         await came.wait()
     assert (await asking).endswith(b"\r\n\r\nOK")
 
 
-async def test_a_kept_connection_is_closed_when_idle_and_not_during_a_request() -> None:
+async def test_a_kept_connection_is_closed_when_idle_and_not_during_a_request(
+    clock: ManualClock,
+) -> None:
     async def hear(ping: Ping) -> PingResult:
-        await asyncio.sleep(2.1 if ping.method == "POST" else 0)
+        await clock.advance(3 if ping.method == "POST" else 0)
         return PingResult.OK
 
     config = Config(not_ready_app, ws="none", lifespan="off", timeout_keep_alive=2)
     shortcut = FastPath(PREFIX, PingMiddleware(not_ready_app, ingest=hear).respond, trusted=[])
-    async with serving(config, shortcut) as port:
+    async with serving(clock, config, shortcut) as port:
         reader, writer = await asyncio.open_connection("127.0.0.1", port)
         for method in ("GET", "POST", "GET"):
             writer.write(f"{method} {PATH} HTTP/1.1\r\n\r\n".encode())
             await reader.readuntil(b"\r\n\r\nOK")
-        assert await reader.read() == b""
+        await clock.advance(2)
+        async with real_timeout():
+            assert await reader.read() == b""
         writer.close()
 
 
-async def test_a_closed_connection_is_freed_without_the_garbage_collector() -> None:
+async def test_a_closed_connection_is_freed_without_the_garbage_collector(
+    clock: ManualClock,
+) -> None:
     async def hear(_: Ping) -> PingResult:
         return PingResult.OK
 
@@ -130,7 +149,7 @@ async def test_a_closed_connection_is_freed_without_the_garbage_collector() -> N
     shortcut = FastPath(PREFIX, PingMiddleware(not_ready_app, ingest=hear).respond, trusted=[])
     gc.disable()
     try:
-        async with serving(config, shortcut) as port:
+        async with serving(clock, config, shortcut) as port:
             assert (await ask(port, LAST)).endswith(b"OK")
         left = [one for one in gc.get_objects() if type(one) is BoundedHttpProtocol]
     finally:

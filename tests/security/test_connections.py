@@ -18,13 +18,10 @@ import trustme
 import uvicorn
 
 from tests.chaos.conftest import NodeFactory
+from tests.support.manual_clock import ManualClock, manual_clock, real_timeout, until
 from tests.support.process import AUTHORIZED, Receiver, wait_until
-from tocsin.api.server import server as module
-from tocsin.api.server.server import Server
+from tocsin.api.server.server import HANDSHAKE_SECONDS, Server
 from tocsin.services.stats.store_probe import CACHE_TTL
-
-WAIT_TIMEOUT = 30.0
-"""Seconds after which a test takes it that what it waits for does not come."""
 
 MOST = 4
 ASK = b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -51,7 +48,7 @@ class Door:
         """Whether one more connection from there is answered; it stays open then."""
         reader, writer = await self.come(source)
         writer.write(ASK)
-        async with asyncio.timeout(WAIT_TIMEOUT):
+        async with real_timeout():
             try:
                 return (await reader.readuntil(b"ok")).startswith(b"HTTP/1.1 200 ")
             except (asyncio.IncompleteReadError, ConnectionError):
@@ -61,9 +58,7 @@ class Door:
         for client in self._clients:
             client.transport.abort()
         self._clients.clear()
-        async with asyncio.timeout(WAIT_TIMEOUT):
-            while self.running._open:
-                await asyncio.sleep(0.01)
+        await until(lambda: not self.running._open)
 
 
 async def app(scope: Any, receive: Any, send: Any) -> None:
@@ -74,7 +69,13 @@ async def app(scope: Any, receive: Any, send: Any) -> None:
 
 
 @pytest.fixture
-async def serve() -> AsyncIterator[Serve]:
+async def clock() -> AsyncIterator[ManualClock]:
+    with manual_clock() as made:
+        yield made
+
+
+@pytest.fixture
+async def serve(clock: ManualClock) -> AsyncIterator[Serve]:
     doors: list[tuple[Door, asyncio.Task[None]]] = []
 
     async def make(*, trusted: tuple[str, ...] = (), **settings: Any) -> Door:
@@ -95,8 +96,8 @@ async def serve() -> AsyncIterator[Serve]:
     yield make
     for door, serving in doors:
         await door.leave()
-        door.running.should_exit = True
-        await serving
+        door.running.begin_shutdown()
+        await clock.run(serving)
 
 
 @pytest.mark.needs("linux")
@@ -120,35 +121,29 @@ async def test_no_more_are_taken_than_may_be_open(serve: Serve) -> None:
     assert not await door.is_answered("127.0.0.2")
 
 
-async def test_who_does_not_go_on_with_a_handshake_is_dropped_and_counts_until_then(
-    serve: Serve, monkeypatch: pytest.MonkeyPatch
+async def test_a_stalled_handshake_counts_as_a_connection_until_it_times_out(
+    serve: Serve, clock: ManualClock
 ) -> None:
-    monkeypatch.setattr(module, "HANDSHAKE_SECONDS", WAIT_TIMEOUT)
     authority = trustme.CA()
     made = authority.issue_cert("127.0.0.1")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     made.configure_cert(context)
     door = await serve(ssl_context_factory=lambda _config, _default: context)
-    for _ in range(MOST):
-        await door.come("127.0.0.1")
-    async with asyncio.timeout(WAIT_TIMEOUT):
-        while door.refused < MOST // 2:
-            await asyncio.sleep(0.01)
-    await door.leave()
-    monkeypatch.setattr(module, "HANDSHAKE_SECONDS", 0.3)
-    silent = [await door.come("127.0.0.1") for _ in range(MOST // 2)]
-    async with asyncio.timeout(WAIT_TIMEOUT):
+    silent = [await door.come("127.0.0.1") for _ in range(MOST)]
+    await until(lambda: door.refused == MOST // 2)
+    await clock.advance(HANDSHAKE_SECONDS - 1)
+    assert len(door.running._open) == MOST // 2
+    await clock.advance(1)
+    async with real_timeout():
         for reader, _ in silent:
             with contextlib.suppress(ConnectionError):
                 assert await reader.read() == b""
-        while door.running._open:
-            await asyncio.sleep(0.01)
-    monkeypatch.setattr(module, "HANDSHAKE_SECONDS", WAIT_TIMEOUT)
+    await until(lambda: not door.running._open)
     trust = ssl.create_default_context()
     authority.configure_trust(trust)
     reader, writer = await asyncio.open_connection("127.0.0.1", door.port, ssl=trust)
     writer.write(ASK)
-    async with asyncio.timeout(WAIT_TIMEOUT):
+    async with real_timeout():
         assert (await reader.readuntil(b"ok")).startswith(b"HTTP/1.1 200 ")
     writer.transport.abort()
 

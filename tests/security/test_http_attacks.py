@@ -12,12 +12,13 @@ import pytest
 import uvicorn
 
 from tests.api.access import ADMIN, Guarded, make_guarded
+from tests.support.manual_clock import manual_clock
+from tests.support.process import WAIT_TIMEOUT
 from tests.support.stores import InMemory
 from tocsin.api.app import create_api
 from tocsin.api.server import protocol
-from tocsin.api.server.protocol import BoundedHttpProtocol
+from tocsin.api.server.server import Server
 
-WAIT_TIMEOUT = 30.0
 KEY = f"X-API-Key: {ADMIN}\r\n"
 JOB = b'{"schedule": {"every": "1h"}, "target": {"log": "x"}}'
 
@@ -56,29 +57,30 @@ class Door:
 
 @pytest.fixture
 async def door(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Door]:
-    monkeypatch.setattr(protocol, "HEAD_SECONDS", 0.5)
-    monkeypatch.setattr(protocol, "BODY_SECONDS", 0.5)
+    monkeypatch.setattr(protocol, "HEAD_SECONDS", 2 * WAIT_TIMEOUT)
+    monkeypatch.setattr(protocol, "BODY_SECONDS", 2 * WAIT_TIMEOUT)
     gate = make_guarded(InMemory())
     await gate.begin()
     listener = socket.create_server(("127.0.0.1", 0))
-    server = uvicorn.Server(
+    server = Server(
         uvicorn.Config(
             create_api(gate.api.context),
-            http=BoundedHttpProtocol,
             ws="none",
             lifespan="off",
             log_config=None,
             proxy_headers=False,
-            timeout_keep_alive=1,
-        )
+            timeout_keep_alive=0,  # The server closes a connection as soon as it is idle.
+        ),
+        max_connections=100,
     )
     with contextlib.closing(listener):
         serving = asyncio.create_task(server.serve(sockets=[listener]))
         while not server.started:
             await asyncio.sleep(0)
         yield Door(gate, listener.getsockname()[1])
-        server.should_exit = server.force_exit = True
-        await serving
+        with manual_clock() as clock:
+            server.begin_shutdown()
+            await clock.run(serving)
     await gate.sign_in.flush_usage()
 
 

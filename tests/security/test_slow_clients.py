@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import gc
 import socket
 from collections.abc import AsyncIterator
 from typing import Any
@@ -10,15 +9,21 @@ from typing import Any
 import pytest
 import uvicorn
 
+from tests.support.manual_clock import ManualClock, manual_clock, real_timeout, until
+from tests.support.process import WAIT_TIMEOUT
 from tocsin.api.server import protocol
-from tocsin.api.server.protocol import BoundedHttpProtocol
+from tocsin.api.server.protocol import (
+    BODY_RATE,
+    BODY_SECONDS,
+    HEAD_SECONDS,
+    LINGER_SECONDS,
+    READ_BYTES,
+    READ_SECONDS,
+    BoundedHttpProtocol,
+)
 
 BIG = 40_000_000
 """Bytes of an answer that no buffer of a socket holds."""
-
-WAIT_TIMEOUT = 30.0
-"""Seconds after which a test takes it that what it waits for does not come."""
-
 
 HOUR = 3_600.0
 
@@ -26,8 +31,11 @@ HOUR = 3_600.0
 class Server:
     """The API's HTTP in front of a little application, which says what it was asked."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, clock: ManualClock) -> None:
         self.port = port
+        self.clock = clock
+        self.protocols: list[BoundedHttpProtocol] = []
+        self.received = 0
         self.headers: list[list[tuple[bytes, bytes]]] = []
         self.bodies: list[bytes] = []
         self.gone = asyncio.Event()
@@ -77,45 +85,72 @@ class Server:
         )
         await send({"type": "http.response.body", "body": answer})
 
+    @property
+    def connections(self) -> list[BoundedHttpProtocol]:
+        """The server's side of the open connections."""
+        return [one for one in self.protocols if not one.transport.is_closing()]
+
     async def connect(self) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        return await asyncio.open_connection("127.0.0.1", self.port)
+        accepted = len(self.protocols)
+        streams = await asyncio.open_connection("127.0.0.1", self.port)
+        await until(lambda: len(self.protocols) > accepted)
+        return streams
+
+    async def deliver(self, writer: asyncio.StreamWriter, data: bytes) -> None:
+        """Send bytes and wait until the server has received them or has closed the connection."""
+        expected = self.received + len(data)
+        writer.write(data)
+        await until(lambda: self.received >= expected or not self.connections)
+
+    async def drip(self, writer: asyncio.StreamWriter, piece: bytes, seconds: float) -> None:
+        """Send a piece once a second."""
+        for _ in range(int(seconds)):
+            await self.deliver(writer, piece)
+            await self.clock.advance(1)
 
 
 @pytest.fixture
-async def server(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Server]:
-    monkeypatch.setattr(protocol, "HEAD_SECONDS", 0.3)
-    monkeypatch.setattr(protocol, "BODY_SECONDS", 0.3)
-    monkeypatch.setattr(protocol, "READ_SECONDS", 0.3)
-    monkeypatch.setattr(protocol, "LINGER_SECONDS", 0.3)
-    listener = socket.create_server(("127.0.0.1", 0))
-    app = Server(listener.getsockname()[1])
-    running = uvicorn.Server(
-        uvicorn.Config(
-            app,
-            http=BoundedHttpProtocol,
-            ws="none",
-            lifespan="off",
-            log_config=None,
-            timeout_keep_alive=10 * int(HOUR),
+async def server() -> AsyncIterator[Server]:
+    class Observed(BoundedHttpProtocol):
+        def connection_made(self, transport: Any) -> None:
+            super().connection_made(transport)
+            app.protocols.append(self)
+
+        def data_received(self, data: bytes) -> None:
+            app.received += len(data)
+            super().data_received(data)
+
+    with socket.create_server(("127.0.0.1", 0)) as listener, manual_clock() as clock:
+        app = Server(listener.getsockname()[1], clock)
+        running = uvicorn.Server(
+            uvicorn.Config(
+                app,
+                http=Observed,
+                ws="none",
+                lifespan="off",
+                log_config=None,
+                timeout_keep_alive=10 * int(HOUR),
+            )
         )
-    )
-    with contextlib.closing(listener):
         serving = asyncio.create_task(running.serve(sockets=[listener]))
-        while not running.started:
-            await asyncio.sleep(0)
+        await until(lambda: running.started)
         yield app
         running.should_exit = running.force_exit = True
-        await serving
+        await clock.run(serving)
 
 
 async def rest(reader: asyncio.StreamReader) -> bytes:
     """What comes until the server hangs up."""
-    async with asyncio.timeout(WAIT_TIMEOUT):
+    async with real_timeout():
         return await reader.read()
 
 
-async def test_a_connection_on_which_nothing_is_asked_is_closed(server: Server) -> None:
+async def test_a_connection_without_a_request_is_closed(server: Server) -> None:
     reader, writer = await server.connect()
+    await server.clock.advance(HEAD_SECONDS - 1)
+    assert server.connections
+    await server.clock.advance(1)
+    assert not server.connections
     assert await rest(reader) == b""
     writer.close()
 
@@ -123,20 +158,13 @@ async def test_a_connection_on_which_nothing_is_asked_is_closed(server: Server) 
 @pytest.mark.parametrize("sent", [b"G", b"GET / HTTP/1.1\r\nHost: x\r\nX-A: b"])
 async def test_a_head_that_does_not_end_is_refused(server: Server, sent: bytes) -> None:
     reader, writer = await server.connect()
-    writer.write(sent)
+    await server.deliver(writer, sent)
+    await server.clock.advance(HEAD_SECONDS)
     answer = await rest(reader)
     assert answer.startswith(b"HTTP/1.1 408 Request Timeout\r\n")
     assert b"application/problem+json" in answer
     assert server.headers == []
     writer.close()
-
-
-async def drip(writer: asyncio.StreamWriter, piece: bytes) -> None:
-    with contextlib.suppress(ConnectionError):
-        while not writer.is_closing():
-            writer.write(piece)
-            await writer.drain()
-            await asyncio.sleep(0.01)
 
 
 @pytest.mark.parametrize(
@@ -152,21 +180,17 @@ async def test_what_trickles_in_is_refused_however_steadily(
     server: Server, head: bytes, piece: bytes
 ) -> None:
     reader, writer = await server.connect()
-    writer.write(head)
-    dripping = asyncio.create_task(drip(writer, piece))
+    await server.deliver(writer, head)
+    await server.drip(writer, piece, BODY_SECONDS + 1 if b"POST" in head else HEAD_SECONDS)
     assert (await rest(reader)).startswith(b"HTTP/1.1 408 ")
-    dripping.cancel()
     writer.close()
     if b"POST" in head:
-        async with asyncio.timeout(WAIT_TIMEOUT):
+        async with real_timeout():
             await server.gone.wait()  # the application is not left waiting
 
 
-async def test_who_is_refused_while_sending_can_read_why(
-    server: Server, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_who_is_refused_while_sending_can_read_why(server: Server) -> None:
     """A connection that is closed while data comes in is reset, and the answer would be lost."""
-    monkeypatch.setattr(protocol, "LINGER_SECONDS", WAIT_TIMEOUT)
 
     def flood() -> bytes:
         with socket.create_connection(("127.0.0.1", server.port), timeout=WAIT_TIMEOUT) as client:
@@ -179,11 +203,8 @@ async def test_who_is_refused_while_sending_can_read_why(
     assert server.headers == []
 
 
-async def test_who_is_answered_while_sending_can_send_on_and_read_why(
-    server: Server, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_who_is_answered_while_sending_can_send_on_and_read_why(server: Server) -> None:
     """As with a body that is too large, or a stream of jobs whose key was revoked."""
-    monkeypatch.setattr(protocol, "LINGER_SECONDS", WAIT_TIMEOUT)
 
     def flood() -> bytes:
         with socket.create_connection(("127.0.0.1", server.port), timeout=WAIT_TIMEOUT) as client:
@@ -199,15 +220,14 @@ async def test_who_is_answered_while_sending_can_send_on_and_read_why(
     assert answer.count(b"HTTP/1.1") == 1
 
 
-async def test_who_goes_on_sending_after_their_answer_is_hung_up_on(server: Server) -> None:
+async def test_a_client_that_keeps_sending_after_the_response_is_disconnected(
+    server: Server,
+) -> None:
     reader, writer = await server.connect()
     writer.write(b"POST /too-large HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n")
-    dripping = asyncio.create_task(drip(writer, b"a"))
     assert (await rest(reader)).startswith(b"HTTP/1.1 413 ")
-    async with asyncio.timeout(WAIT_TIMEOUT):
-        while _connections():
-            await asyncio.sleep(0.01)
-    dripping.cancel()
+    await server.drip(writer, b"a", LINGER_SECONDS)
+    assert not server.connections
     writer.close()
 
 
@@ -224,7 +244,7 @@ async def test_garbage_behind_requests_under_way_ends_the_connection_without_an_
     writer.close()
     reader, writer = await server.connect()
     writer.write(get)
-    async with asyncio.timeout(WAIT_TIMEOUT):
+    async with real_timeout():
         await reader.readuntil(b"\r\n\r\nxx")
     writer.close()
     assert raised == []
@@ -236,101 +256,70 @@ async def test_a_body_that_nobody_wants_any_more_does_not_keep_the_connection(
     """As that of a request without a key, which was refused for its head."""
     reader, writer = await server.connect()
     writer.write(b"POST /unread HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n")
-    dripping = asyncio.create_task(drip(writer, b"a"))
-    answer = b""
-    async with asyncio.timeout(WAIT_TIMEOUT):
-        # Whoever goes on sending when the server has hung up is reset.
-        with contextlib.suppress(ConnectionError):
-            while data := await reader.read(1_000):
-                answer += data
+    async with real_timeout():
+        answer = await reader.readuntil(b"\r\n\r\nxx")
+    await server.drip(writer, b"a", BODY_SECONDS + 1)
+    assert not server.connections
+    answer += await rest(reader)
     assert answer.startswith(b"HTTP/1.1 200 ")
     assert b" 408 " not in answer, "an answer was sent already, and is not followed by another one"
-    dripping.cancel()
     writer.close()
 
 
-async def test_a_large_body_may_take_longer(
-    server: Server, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(protocol, "BODY_RATE", 1)
+async def test_a_large_body_may_take_longer(server: Server) -> None:
+    seconds, piece = 2 * int(BODY_SECONDS), b"a" * BODY_RATE
     reader, writer = await server.connect()
-    writer.write(b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 50\r\n\r\n")
-    for _ in range(50):
-        writer.write(b"a")
-        await writer.drain()
-        await asyncio.sleep(0.02)
-    async with asyncio.timeout(WAIT_TIMEOUT):
+    head = b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n" % (seconds * BODY_RATE)
+    await server.deliver(writer, head)
+    await server.drip(writer, piece, seconds)
+    async with real_timeout():
         assert (await reader.readline()) == b"HTTP/1.1 200 OK\r\n"
-    assert server.bodies == [b"a" * 50]
+    assert server.bodies == [piece * seconds]
     writer.close()
 
 
-async def test_the_second_request_of_a_connection_has_its_own_time(
-    server: Server, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(protocol, "HEAD_SECONDS", HOUR)
-    loop = asyncio.get_running_loop()
-    real, passed = loop.time, 0.0
-    monkeypatch.setattr(loop, "time", lambda: real() + passed)
+async def test_each_request_of_a_connection_has_its_own_timeout(server: Server) -> None:
     reader, writer = await server.connect()
     for _ in range(4):
-        writer.write(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")
-        async with asyncio.timeout(WAIT_TIMEOUT):
+        await server.deliver(writer, b"GET / HTTP/1.1\r\nHost")
+        await server.clock.advance(HEAD_SECONDS - 1)
+        writer.write(b": x\r\n\r\n")
+        async with real_timeout():
             assert (await reader.readuntil(b"\r\n\r\nxx")).startswith(b"HTTP/1.1 200 ")
-        passed += HOUR / 2
-    writer.write(b"GET / HTTP/1.1\r\nHost")
-    async with asyncio.timeout(WAIT_TIMEOUT):
-        while not any(one._head for one in _connections()):
-            await asyncio.sleep(0.01)
-    passed += HOUR
+    await server.deliver(writer, b"GET / HTTP/1.1\r\nHost")
+    await server.clock.advance(HEAD_SECONDS)
     assert (await rest(reader)).startswith(b"HTTP/1.1 408 ")
     writer.close()
 
 
-async def test_who_does_not_read_the_answer_is_dropped(server: Server) -> None:
+async def test_a_client_that_does_not_read_the_response_is_disconnected(server: Server) -> None:
     reader, writer = await server.connect()
     writer.transport.pause_reading()
     writer.write(b"GET /big HTTP/1.1\r\nHost: x\r\n\r\n")
-    async with asyncio.timeout(WAIT_TIMEOUT):
-        while not server.headers:
-            await asyncio.sleep(0.01)
-        transport = await _only_connection(server)
-        while not transport.is_closing():
-            await asyncio.sleep(0.01)
+    await until(lambda: server.headers)
+    async with real_timeout():
+        while server.connections:  # The kernel may accept more bytes during the first period.
+            await server.clock.advance(READ_SECONDS)
     writer.transport.resume_reading()
     with contextlib.suppress(ConnectionError):
         assert len(await rest(reader)) < BIG
     writer.close()
 
 
-async def test_who_reads_slowly_gets_all_of_it(
-    server: Server, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(protocol, "READ_BYTES", 1)
+async def test_a_slow_reader_receives_the_whole_response(server: Server) -> None:
     reader, writer = await server.connect()
     writer.write(b"GET /big HTTP/1.1\r\nHost: x\r\n\r\n")
-    await reader.readuntil(b"\r\n\r\n")
-    size = 0
-    async with asyncio.timeout(WAIT_TIMEOUT):
-        while size < BIG:
-            size += len(await reader.read(1_000_000))
-            await asyncio.sleep(0.01)
+    unsent, left = server.connections[0].transport.get_write_buffer_size, BIG
+    async with real_timeout():
+        await reader.readuntil(b"\r\n\r\n")
+        for _ in range(3):
+            before = await until(unsent)
+            while before - unsent() < READ_BYTES:
+                left -= len(await reader.readexactly(READ_BYTES))
+            await server.clock.advance(READ_SECONDS)
+            assert server.connections
+        await reader.readexactly(left)
     writer.close()
-
-
-async def _only_connection(server: Server) -> asyncio.Transport:
-    """The server's side of it."""
-    (found,) = _connections()
-    return found.transport
-
-
-def _connections() -> list[BoundedHttpProtocol]:
-    """Those that are open, at the server's side."""
-    return [
-        one
-        for one in gc.get_objects()
-        if isinstance(one, BoundedHttpProtocol) and one.transport and not one.transport.is_closing()
-    ]
 
 
 @pytest.mark.parametrize(
@@ -351,10 +340,8 @@ def _connections() -> list[BoundedHttpProtocol]:
     ids=["headers", "trailers", "the extension of a chunk"],
 )
 async def test_what_does_not_end_is_not_kept(
-    server: Server, monkeypatch: pytest.MonkeyPatch, sent: bytes, piece: bytes, status: bytes
+    server: Server, sent: bytes, piece: bytes, status: bytes
 ) -> None:
-    monkeypatch.setattr(protocol, "HEAD_SECONDS", WAIT_TIMEOUT)
-    monkeypatch.setattr(protocol, "BODY_SECONDS", WAIT_TIMEOUT)
     reader, writer = await server.connect()
     writer.write(sent)
     answer = asyncio.create_task(rest(reader))
@@ -373,7 +360,7 @@ async def test_a_trailer_is_no_header(server: Server) -> None:
         b"POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nTrailer: X-API-Key\r\n\r\n"
         b"1\r\na\r\n0\r\nX-API-Key: smuggled\r\nX-Forwarded-For: 192.0.2.1\r\n\r\n"
     )
-    async with asyncio.timeout(WAIT_TIMEOUT):
+    async with real_timeout():
         await reader.readuntil(b"\r\n\r\nxx")
     (headers,) = server.headers
     assert {name for name, _ in headers} == {b"host", b"transfer-encoding", b"trailer"}
@@ -385,32 +372,28 @@ async def test_a_body_that_is_answered_as_it_comes_may_take_its_time(server: Ser
     reader, writer = await server.connect()
     writer.write(b"POST /echo HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n")
     await reader.readuntil(b"\r\n\r\n")
-    loop = asyncio.get_running_loop()
-    began = loop.time()
-    while loop.time() - began < 3 * protocol.BODY_SECONDS:
+    for _ in range(6):
         writer.write(b"2\r\nhi\r\n")
-        async with asyncio.timeout(WAIT_TIMEOUT):
+        async with real_timeout():
             assert await reader.readuntil(b"hi\r\n")
-        await asyncio.sleep(protocol.BODY_SECONDS / 10)
+        await server.clock.advance(BODY_SECONDS / 2)
     writer.write(b"0\r\n\r\n")
-    async with asyncio.timeout(WAIT_TIMEOUT):
+    async with real_timeout():
         assert (await reader.readuntil(b"0\r\n\r\n")).endswith(b"0\r\n\r\n")
     writer.close()
 
 
 async def test_requests_that_are_sent_ahead_wait_as_bytes_and_are_all_answered(
-    server: Server, monkeypatch: pytest.MonkeyPatch
+    server: Server,
 ) -> None:
     """One that is begun takes a hundred times the memory of its bytes, and nobody needs a key to
     send it: 16 MB of them filled more than a gigabyte."""
-    for timeout in ("HEAD_SECONDS", "READ_SECONDS"):  # A busy machine can stall for longer.
-        monkeypatch.setattr(protocol, timeout, HOUR)
     reader, writer = await server.connect()
     get = b"GET / HTTP/1.1\r\n\r\n"
     count, most = 4_000, 0
     writer.write(b"GET /held HTTP/1.1\r\n\r\n" + get * count)
-    async with asyncio.timeout(WAIT_TIMEOUT):
-        while not (held := _connections()) or not held[0].pipeline:
+    async with real_timeout():
+        while not (held := server.connections) or not held[0].pipeline:
             await asyncio.sleep(0)
         server.go_on.set()
         for _ in range(count + 1):
@@ -426,8 +409,8 @@ async def test_who_leaves_is_missed_though_they_sent_another_request_ahead(serve
     writer.write(
         b"GET /until-they-leave HTTP/1.1\r\nHost: x\r\n\r\nGET / HTTP/1.1\r\nHost: x\r\n\r\n"
     )
-    async with asyncio.timeout(WAIT_TIMEOUT):
-        while not (found := _connections()) or not found[0].pipeline:
+    async with real_timeout():
+        while not (found := server.connections) or not found[0].pipeline:
             await asyncio.sleep(0)
         writer.transport.abort()
         await server.gone.wait()
@@ -444,11 +427,11 @@ async def test_who_would_like_another_protocol_is_answered_by_http(
         b"HTTP2-Settings: AAMAAABkAAQAAP__\r\nContent-Length: 5\r\n\r\n"
     )
     for piece in (head, b"hello", b"POST / HTTP/1.1\r\nContent-Length: 3\r\n\r\nbye"):
-        writer.write(piece)
         if apart:
-            await writer.drain()
-            await asyncio.sleep(0.01)
-    async with asyncio.timeout(WAIT_TIMEOUT):
+            await server.deliver(writer, piece)
+        else:
+            writer.write(piece)
+    async with real_timeout():
         for _ in range(2):
             assert (await reader.readuntil(b"\r\n\r\nxx")).startswith(b"HTTP/1.1 200 ")
     assert server.bodies == [b"hello", b"bye"]

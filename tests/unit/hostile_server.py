@@ -12,9 +12,8 @@ import inspect
 import socket
 import ssl
 import struct
-import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
@@ -23,6 +22,8 @@ from typing import Any
 import pytest
 import trustme
 import uvloop
+from tests.support.manual_clock import ManualClock, manual_clock, real_timeout, until
+from tests.support.process import WAIT_TIMEOUT
 
 from tocsin.delivery.http import (
     AllowAll,
@@ -30,7 +31,13 @@ from tocsin.delivery.http import (
     HttpOutcome,
     HttpRequest,
     ResumingContext,
+    connect,
+    fast_path,
+    response,
+    trace,
 )
+from tocsin.delivery.http import outcome as outcome_module
+from tocsin.delivery.http.connection import Connection
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
@@ -52,11 +59,11 @@ def on_both_loops(test: Callable[..., Awaitable[None]]) -> Any:
         async def guarded() -> None:
             loop = asyncio.get_running_loop()
             loop.set_exception_handler(lambda _, context: complaints.append(context))
-            async with asyncio.timeout(60):
+            async with real_timeout():
                 await test(**arguments)
             left = asyncio.all_tasks() - {asyncio.current_task()}
             if left:  # the server's loop may still be busy with a connection that is gone
-                _, left = await asyncio.wait(left, timeout=30)
+                _, left = await asyncio.wait(left, timeout=WAIT_TIMEOUT)
             assert not left, f"tasks left: {left}"
 
         before = _open_sockets()
@@ -292,7 +299,8 @@ async def serving(
 @asynccontextmanager
 async def calling(**options: Any) -> AsyncIterator[HttpClient]:
     """A client that may call anything, closed at the end."""
-    client = HttpClient(**{"guard": AllowAll(), "tls_context": trusting(), **options})
+    timeouts = {"connect_timeout": WAIT_TIMEOUT, "idle_timeout": WAIT_TIMEOUT}
+    client = HttpClient(**{"guard": AllowAll(), "tls_context": trusting(), **timeouts, **options})
     try:
         yield client
     finally:
@@ -301,7 +309,9 @@ async def calling(**options: Any) -> AsyncIterator[HttpClient]:
 
 
 def request(url: str, **changes: Any) -> HttpRequest:
-    return HttpRequest(**{"method": "POST", "url": url, "timeout": 30.0, "body": b"{}", **changes})
+    return HttpRequest(
+        **{"method": "POST", "url": url, "timeout": WAIT_TIMEOUT, "body": b"{}", **changes}
+    )
 
 
 def answered(outcome: HttpOutcome, status: int = 200) -> HttpOutcome:
@@ -321,20 +331,58 @@ def failed(outcome: HttpOutcome, kind: str, *words: str, written: bool) -> HttpO
     return outcome
 
 
+def client_clock() -> contextlib.AbstractContextManager[ManualClock]:
+    """Return a manual clock that also governs the timings of calls."""
+    return manual_clock(connect, fast_path, outcome_module, response, trace)
+
+
+@contextmanager
+def watching_phase() -> Iterator[Callable[[], str]]:
+    """Yield a function that returns the phase of the latest call within the block."""
+    openings: list[trace.ConnectTimings] = []
+    connections: list[Connection] = []
+    begin, send = trace.ConnectTimings.__init__, Connection.exchange
+
+    def watch_opening(self: trace.ConnectTimings) -> None:
+        begin(self)
+        openings.append(self)
+
+    def watch_exchange(self: Connection, *arguments: Any, **options: Any) -> Any:
+        connections.append(self)
+        return send(self, *arguments, **options)
+
+    def phase() -> str:
+        if connections:
+            return connections[-1]._describe_phase()
+        return openings[-1].phase if openings else ""
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(trace.ConnectTimings, "__init__", watch_opening)
+        patch.setattr(Connection, "exchange", watch_exchange)
+        yield phase
+
+
 async def timed_out(
-    call: Callable[[float], Awaitable[HttpOutcome]], *words: str, written: bool
+    call: Callable[[float], Awaitable[HttpOutcome]],
+    phase: str,
+    *words: str,
+    written: bool,
+    ready: Callable[[], object] = lambda: True,
 ) -> HttpOutcome:
-    """Assert that a call which may take so many seconds runs out of them in the phase that the
-    words tell. Where this machine stood still before it came to that, it is given more of them."""
-    for seconds in (0.1, 0.4, 1.6, 6.4):
-        began = time.perf_counter()
-        outcome = await call(seconds)
-        took = time.perf_counter() - began
-        if outcome.error is not None and all(word in outcome.error for word in words):
-            break
-    failed(outcome, "timeout", f" within {seconds:g}s", *words, written=written)
-    # The time of uvloop may be a little behind.
-    assert 800 * seconds <= outcome.timings.total_ms <= 1_000 * took + 1
+    """Assert that a call with a timeout of so many seconds runs out of them in a phase.
+
+    The clock starts when the call has reached that phase and ``ready`` is true.
+    """
+    seconds = 2
+    with client_clock() as clock, watching_phase() as current:
+        task = asyncio.ensure_future(call(seconds))
+        await until(lambda: task.done() or (phase in current() and ready()))
+        await clock.advance(seconds - 0.001)
+        assert not task.done(), task
+        await clock.advance(0.025)  # Deadlines within 20 ms share a timer.
+        outcome = await task
+    failed(outcome, "timeout", f" within {seconds}s", phase, *words, written=written)
+    assert 0 <= round(outcome.timings.total_ms) - 1_000 * seconds <= 25
     return outcome
 
 

@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import re
+import time
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
@@ -170,7 +171,9 @@ async def test_both_ways_send_the_same_request(fields: dict[str, Any], signed: b
 async def test_both_ways_tell_all_of_an_attempt() -> None:
     async with delivering() as lab:
         for way in (lab.long, lab.short):
+            began = time.perf_counter()
             result = await way(lab.claim(attempts=[attempt(1, error_kind=ErrorKind.TIMEOUT)]))
+            enclosing_ms = 1_000 * (time.perf_counter() - began)
             assert (result.request_written, result.retry_after) == (True, None)
             made = result.attempt
             assert (made.number, made.started_at, made.node) == (2, NOW, "node-1")
@@ -183,7 +186,7 @@ async def test_both_ways_tell_all_of_an_attempt() -> None:
             assert timings.tls_ms is None
             assert timings.total_ms == made.duration_ms
             assert timings.first_byte_ms is not None
-            assert 0 < timings.first_byte_ms <= made.duration_ms < 5_000
+            assert 0 < timings.first_byte_ms <= made.duration_ms <= enclosing_ms
 
 
 @on_both_loops

@@ -3,7 +3,6 @@
 import asyncio
 import socket
 import threading
-import time
 from collections.abc import Sequence
 
 import pytest
@@ -12,6 +11,7 @@ from hostile_server import (
     Peer,
     answered,
     calling,
+    client_clock,
     failed,
     holding,
     on_both_loops,
@@ -20,6 +20,8 @@ from hostile_server import (
     serving,
     timed_out,
 )
+from tests.support.manual_clock import settle
+from tests.support.process import WAIT_TIMEOUT
 from tests.support.refused import REFUSED
 
 from tocsin.delivery.http import NotSent, SystemResolver
@@ -90,7 +92,7 @@ async def test_lookups_of_one_name_share_a_question_and_its_answer() -> None:
 
     def slow(host: str) -> Sequence[str]:
         asked.append(host)
-        release.wait(5)
+        release.wait(WAIT_TIMEOUT)
         return ["127.0.0.1"]
 
     resolver = SystemResolver(lookup=slow)
@@ -126,7 +128,7 @@ async def test_closing_the_resolver_ends_its_questions() -> None:
     release = threading.Event()
 
     def slow(host: str) -> Sequence[str]:
-        release.wait(5)
+        release.wait(WAIT_TIMEOUT)
         return ["127.0.0.1"]
 
     resolver = SystemResolver(lookup=slow)
@@ -154,9 +156,9 @@ async def test_the_addresses_are_tried_in_order() -> None:
         serving() as server,
         calling(resolver=Fixed("127.0.0.9", "::1", "127.0.0.1", "127.0.0.8")) as client,
     ):
-        outcome = answered(await client.call(request(f"http://a.test:{server.port}/")))
-        assert outcome.timings.connect_ms is not None
-        assert outcome.timings.connect_ms < 200
+        with client_clock():  # A refused address is followed by the next without a delay.
+            outcome = answered(await client.call(request(f"http://a.test:{server.port}/")))
+        assert outcome.timings.connect_ms == 0
         assert server.connections == 1
     async with calling(resolver=Fixed("127.0.0.9", "127.0.0.8")) as client:
         outcome = await client.call(request(f"http://a.test:{REFUSED}/"))
@@ -171,23 +173,25 @@ async def test_an_address_that_does_not_answer_is_overtaken_by_the_next() -> Non
             serving(host="127.0.0.2", port=port) as server,
             calling(resolver=Fixed("127.0.0.1", "127.0.0.2")) as client,
         ):
-            began = time.perf_counter()
-            outcome = answered(await client.call(request(f"http://a.test:{port}/")))
-            assert outcome.timings.connect_ms is not None
-            assert 200 <= outcome.timings.connect_ms <= 1_000 * (time.perf_counter() - began) + 1
+            with client_clock() as clock:
+                call = asyncio.create_task(client.call(request(f"http://a.test:{port}/")))
+                await clock.advance(0.25)
+                outcome = answered(await call)
+            assert outcome.timings.connect_ms == pytest.approx(250)
             assert server.connections == 1
 
 
 @on_both_loops
-async def test_a_connect_that_is_never_answered() -> None:
-    with full() as port:
-        async with calling(connect_timeout=0.1) as client:
-            outcome = await client.call(request(f"http://127.0.0.1:{port}/"))
-            failed(outcome, "timeout", "no connection within 0.1s", str(port), written=False)
+async def test_a_connect_that_hangs_times_out() -> None:
+    with full() as port, client_clock() as clock:
+        async with calling(connect_timeout=3) as client:
+            outcome = await clock.run(client.call(request(f"http://127.0.0.1:{port}/")))
+            failed(outcome, "timeout", "no connection within 3s", str(port), written=False)
+            assert clock.elapsed == 3
         async with calling(resolver=Fixed("127.0.0.1")) as client:
-            outcome = await client.call(request(f"http://a.test:{port}/", timeout=0.1))
+            outcome = await clock.run(client.call(request(f"http://a.test:{port}/", timeout=2)))
             failed(
-                outcome, "timeout", "no response within 0.1s: connecting to", "(127.0.0.1)",
+                outcome, "timeout", "no response within 2s: connecting to", "(127.0.0.1)",
                 written=False,
             )  # fmt: skip
 
@@ -200,8 +204,11 @@ async def test_a_name_server_that_never_answers() -> None:
             return []
 
     async with calling(resolver=Never()) as client:
-        outcome = await client.call(request("http://a.test/", timeout=0.05))
-        failed(outcome, "timeout", "within 0.05s", "resolving a.test", written=False)
+        outcome = await timed_out(
+            lambda seconds: client.call(request("http://a.test/", timeout=seconds)),
+            "resolving a.test",
+            written=False,
+        )
         assert outcome.timings.dns_ms is not None
 
 
@@ -218,8 +225,8 @@ async def test_the_deadline_names_the_phase(answer: bytes, words: str, status: i
     async with serving(holding(answer)) as server, calling() as client:
         outcome = await timed_out(
             lambda seconds: client.call(request(server.url(), timeout=seconds)),
-            "no response",
             words,
+            "no response",
             written=True,
         )
         assert outcome.status == status
@@ -363,7 +370,7 @@ async def test_cancelling_in_the_connect() -> None:
         async with calling(resolver=Fixed("127.0.0.1", "127.0.0.9", "127.0.0.1")) as client:
             for host in ("127.0.0.1", "a.test"):
                 call = asyncio.create_task(client.call(request(f"http://{host}:{port}/")))
-                await asyncio.sleep(0.02)
+                await settle()
                 call.cancel()
                 with pytest.raises(asyncio.CancelledError):
                     await call

@@ -23,6 +23,7 @@ from hostile_server import (
     serving,
     timed_out,
 )
+from tests.support.process import WAIT_TIMEOUT
 
 from tocsin.delivery.http import HttpClient, HttpOutcome, NotSent
 from tocsin.delivery.http.deadline import DeadlineTimers
@@ -138,12 +139,12 @@ async def test_an_answer_that_is_none(
 @on_both_loops
 async def test_the_deadline(answer: bytes, words: str) -> None:
     async with serving(holding(OK, answer)) as server, calling() as client:
+        await warm(client, server)
 
         async def call(seconds: float) -> HttpOutcome:
-            await warm(client, server)
             return await Started(client, server.url(), timeout=seconds).outcome()
 
-        await timed_out(call, "no response", words, written=True)
+        await timed_out(call, words, "no response", written=True)
         await server.closed.wait()
         assert client.open_connections == 0
 
@@ -255,7 +256,14 @@ async def test_a_bug_in_taking_the_end_harms_no_connection() -> None:
 
         head = client.build_head("POST", server.url("/broken"), [])
         assert client.start(
-            head, b"", b"", timeout=5.0, max_body=9, excerpt=9, may_send=lambda: True, ended=broken
+            head,
+            b"",
+            b"",
+            timeout=WAIT_TIMEOUT,
+            max_body=9,
+            excerpt=9,
+            may_send=lambda: True,
+            ended=broken,
         )
         answered(await client.call(request(server.url())))
         answered(*heard)

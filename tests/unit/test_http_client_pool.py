@@ -12,6 +12,7 @@ from hostile_server import (
     answering,
     calling,
     certified,
+    client_clock,
     failed,
     holding,
     on_both_loops,
@@ -19,6 +20,9 @@ from hostile_server import (
     request,
     serving,
 )
+from tests.support.manual_clock import manual_clock
+
+from tocsin.delivery.http import pool
 
 
 async def gate(peer: Peer, opened: asyncio.Event) -> None:
@@ -111,7 +115,8 @@ async def test_giving_up_the_wait_for_a_place_loses_none() -> None:
         first = asyncio.create_task(client.call(request(server.url())))
         while not server.seen:
             await asyncio.sleep(0)
-        outcome = await client.call(request(server.url(), timeout=0.05))
+        with client_clock() as clock:
+            outcome = await clock.run(client.call(request(server.url(), timeout=2)))
         failed(outcome, "timeout", "waiting for a free connection", "1 are in use", written=False)
         cancelled = asyncio.create_task(client.call(request(server.url())))
         last = asyncio.create_task(client.call(request(server.url())))
@@ -141,9 +146,12 @@ async def test_cancelling_in_the_moment_of_being_served_loses_no_place() -> None
 
 @on_both_loops
 async def test_an_idle_connection_is_closed_after_its_time() -> None:
-    async with serving() as server, calling(idle_timeout=0.05) as client:
-        answered(await client.call(request(server.url())))
-        assert client.idle_connections == 1
+    async with serving() as server, calling(idle_timeout=5) as client:
+        with manual_clock(pool) as clock:
+            answered(await client.call(request(server.url())))
+            await clock.advance(4.9)
+            assert client.idle_connections == 1
+            await clock.advance(0.2)
         await server.closed.wait()
         assert client.idle_connections == 0
         answered(await client.call(request(server.url())))

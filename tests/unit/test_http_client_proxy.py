@@ -17,6 +17,7 @@ from hostile_server import (
     answering,
     calling,
     certified,
+    client_clock,
     failed,
     holding,
     on_both_loops,
@@ -25,6 +26,8 @@ from hostile_server import (
     serving,
     timed_out,
 )
+from tests.support.manual_clock import until
+from tests.support.process import WAIT_TIMEOUT
 from tests.support.refused import REFUSED
 
 from tocsin.delivery.http import HttpClient, HttpOutcome, SystemResolver
@@ -41,7 +44,7 @@ def hidden(outcome: HttpOutcome) -> HttpOutcome:
 async def call_through(script: Script) -> HttpOutcome:
     """Call once through a proxy that does what its script says; nothing stays open."""
     async with serving(script) as server, calling(proxies=through(server)) as client:
-        outcome = await client.call(request("http://hook.example/", timeout=2.0))
+        outcome = await client.call(request("http://hook.example/"))
         while client.open_connections:
             await asyncio.sleep(0)
         return hidden(outcome)
@@ -368,7 +371,7 @@ async def test_a_proxy_that_takes_its_time(script: Script) -> None:
                 return hidden(outcome)
 
         for within, what in ((call, "no response"), (connect, "no connection")):
-            outcome = await timed_out(within, what, waiting, written=False)
+            outcome = await timed_out(within, waiting, what, written=False)
             assert outcome.timings.proxy_ms is not None
 
 
@@ -376,8 +379,9 @@ async def test_a_proxy_that_takes_its_time(script: Script) -> None:
 async def test_a_proxy_that_cannot_be_connected_to() -> None:
     with full() as port:
         rules = ProxyRules.parse(f"http://127.0.0.1:{port}", "")
-        async with calling(proxies=rules, connect_timeout=0.1) as client:
-            outcome = await client.call(request("http://hook.example/"))
+        async with calling(proxies=rules) as client:
+            with client_clock() as clock:
+                outcome = await clock.run(client.call(request("http://hook.example/")))
             failed(outcome, "timeout", f"connecting to the proxy 127.0.0.1:{port}", written=False)
 
 
@@ -469,7 +473,7 @@ async def test_tls_that_fails_inside_of_a_tunnel() -> None:
             if kind == "timeout":
                 outcome = await timed_out(call, words, f"127.0.0.1:{target.port}", written=False)
             else:
-                outcome = await call(30)
+                outcome = await call(WAIT_TIMEOUT)
                 failed(outcome, kind, words, f"127.0.0.1:{target.port}", written=False)
             assert outcome.timings.proxy_ms is not None
 
@@ -554,14 +558,20 @@ async def test_a_new_rule_holds_for_tunnels_that_are_open() -> None:
 
 @on_both_loops
 async def test_many_calls_through_proxies_of_all_sorts_leak_nothing() -> None:
-    honest = ConnectProxy()
+    honest, hanging = ConnectProxy(), 0
+
+    async def hang(peer: Peer) -> None:
+        nonlocal hanging
+        hanging += 1
+        await saying(OPENED)(peer)
+
     scripts: list[Script] = [
         honest,
         answering(),
         saying(b"HTTP/1.1 502 No\r\n\r\n"),
         saying(b"garbage\r\n\r\n"),
         saying(OPENED + b"x"),
-        saying(OPENED),
+        hang,
         honest,
     ]
 
@@ -573,12 +583,12 @@ async def test_many_calls_through_proxies_of_all_sorts_leak_nothing() -> None:
         serving(mixed) as server,
         calling(proxies=through(server), max_connections_per_origin=4) as client,
     ):
-        outcomes = await asyncio.gather(
-            *(
-                client.call(request(target.url(), timeout=1.0, fresh_connection=i % 3 == 0))
-                for i in range(80)
-            )
-        )
+        with client_clock() as clock:
+            requests = [request(target.url(), fresh_connection=i % 3 == 0) for i in range(80)]
+            calls = [asyncio.create_task(client.call(one)) for one in requests]
+            # The calls that are left hang, or wait for the connection of one that hangs.
+            await until(lambda: hanging == min(4, sum(not call.done() for call in calls)))
+            outcomes = await clock.run(asyncio.gather(*calls))
         kinds = {outcome.error_kind for outcome in outcomes}
         assert kinds <= {None, "connection", "protocol", "timeout"}
         assert None in kinds

@@ -1,7 +1,5 @@
 """Redirects on real sockets; the rules themselves are in test_http_client_parts."""
 
-from dataclasses import replace
-
 import pytest
 from hostile_server import (
     OK,
@@ -19,7 +17,6 @@ from hostile_server import (
 )
 from tests.support.refused import REFUSED
 
-from tocsin.delivery.http import HttpOutcome
 from tocsin.domain.execution import RedirectStep
 
 
@@ -168,14 +165,12 @@ async def test_every_hop_of_at_most_once_has_a_connection_of_its_own() -> None:
 @on_both_loops
 async def test_the_deadline_covers_all_hops() -> None:
     async with serving(holding(to("/1"), to("/2"))) as server, calling() as client:
-
-        async def call(seconds: float) -> HttpOutcome:
-            server.seen.clear()
-            outcome = await client.call(request(server.url(), redirects=5, timeout=seconds))
-            # Where there was not even the time for two.
-            return outcome if len(server.seen) == 2 else replace(outcome, error=None)
-
-        outcome = await timed_out(call, "first byte", written=True)
+        outcome = await timed_out(
+            lambda seconds: client.call(request(server.url(), redirects=5, timeout=seconds)),
+            "first byte",
+            written=True,
+            ready=lambda: len(server.seen) == 2,
+        )
         assert outcome.status is None
         assert len(server.seen) == 2
 

@@ -1,6 +1,7 @@
 """Calls to servers that answer well, oddly, badly or not at all."""
 
 import asyncio
+import time
 from collections.abc import Callable
 
 import pytest
@@ -17,7 +18,9 @@ from hostile_server import (
     request,
     serving,
     timed_out,
+    watching_phase,
 )
+from tests.support.manual_clock import until
 
 HEAD = b"HTTP/1.1 200 OK\r\n"
 
@@ -29,9 +32,11 @@ async def test_a_call_sends_the_request_and_brings_the_answer() -> None:
         b"Location: /caf\xc3\xa9\r\nContent-Length: 4\r\n\r\ncaf\xe9"
     )
     async with serving(holding(answer)) as server, calling(user_agent="tocsin/9") as client:
+        began = time.perf_counter()
         outcome = await client.call(
             request(server.url("/hook?a=1"), method="PUT", headers=[("X-Team", "ops")], body=b"{1}")
         )
+        enclosing_ms = 1_000 * (time.perf_counter() - began)
         answered(outcome, 503)
         assert outcome.excerpt == "café"
         assert outcome.content_type == "text/plain; charset=latin-1"
@@ -43,7 +48,7 @@ async def test_a_call_sends_the_request_and_brings_the_answer() -> None:
         assert timings.tls_ms is None
         assert timings.connect_ms is not None
         assert timings.first_byte_ms is not None
-        assert 0 < timings.connect_ms + timings.first_byte_ms <= timings.total_ms < 5000
+        assert 0 < timings.connect_ms + timings.first_byte_ms <= timings.total_ms <= enclosing_ms
 
         seen = server.seen[0]
         assert (seen.method, seen.target, seen.body) == ("PUT", "/hook?a=1", b"{1}")
@@ -225,19 +230,14 @@ async def test_a_reset(answer: bytes, words: str) -> None:
         peer.reset()
 
     async with serving(resetting) as server, calling() as client:
-        calls = asyncio.create_task(client.call(request(server.url())))
-        if answer:
-            await until_read(calls, told)
-        outcome = await calls
+        with watching_phase() as phase:
+            call = asyncio.create_task(client.call(request(server.url())))
+            if answer:
+                await until(lambda: "response" in phase())
+                assert not call.done()
+                told.set()
+        outcome = await call
         failed(outcome, "connection", "reset", words, written=True)
-
-
-async def until_read(calls: "asyncio.Task[object]", told: asyncio.Event) -> None:
-    """Let the loop turn until what was sent must have arrived, then tell the server."""
-    for _ in range(50):
-        await asyncio.sleep(0.001)
-        assert not calls.done()
-    told.set()
 
 
 def forever(*, first: bytes, then: bytes) -> Script:
@@ -273,7 +273,7 @@ async def test_what_never_comes_to_a_body_or_an_end(
     first: bytes, then: bytes, status: int | None
 ) -> None:
     async with serving(forever(first=first, then=then)) as server, calling() as client:
-        outcome = await client.call(request(server.url(), timeout=30.0))
+        outcome = await client.call(request(server.url()))
         failed(outcome, "protocol", f"127.0.0.1:{server.port}", written=True)
         assert outcome.status == status
         await server.closed.wait()
@@ -317,7 +317,7 @@ async def test_a_half_closed_socket_is_not_waited_on(answer: bytes, words: str) 
         await peer.gone()
 
     async with serving(half_closing) as server, calling() as client:
-        outcome = await client.call(request(server.url(), timeout=30.0))
+        outcome = await client.call(request(server.url()))
         failed(outcome, "connection", "closed the connection", words, written=True)
         await server.closed.wait()
 
@@ -357,8 +357,8 @@ async def test_a_drip_of_a_body_does_not_move_the_deadline() -> None:
     async with serving(dripping) as server, calling() as client:
         outcome = await timed_out(
             lambda seconds: client.call(request(server.url(), timeout=seconds)),
-            "no response",
             "response 200 started",
+            "no response",
             written=True,
         )
         assert outcome.status == 200
@@ -377,8 +377,8 @@ async def test_a_drip_of_bytes_does_not_move_the_deadline() -> None:
     async with serving(dripping) as server, calling() as client:
         await timed_out(
             lambda seconds: client.call(request(server.url(), timeout=seconds)),
-            "no response",
             "header section",
+            "no response",
             written=True,
         )
         await server.closed.wait()
