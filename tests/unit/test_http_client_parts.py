@@ -4,7 +4,7 @@ from itertools import pairwise
 from time import perf_counter
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tocsin.delivery.http.excerpt import decode_excerpt
@@ -510,7 +510,8 @@ PIECES = st.sampled_from(
     cuts=st.sets(st.integers(1, 200), max_size=5),
     to_head=st.booleans(),
 )
-def test_whatever_comes_and_however_it_is_cut_the_finding_is_the_same(
+@example(data=b"HTTP/1.1 200 OK\r\n\n" + b"x" * 51, cuts={55}, to_head=False)
+def test_the_result_of_parsing_does_not_depend_on_how_the_input_is_split(
     data: bytes, cuts: set[int], to_head: bool
 ) -> None:
     known = HeaderCache()
@@ -522,7 +523,9 @@ def test_whatever_comes_and_however_it_is_cut_the_finding_is_the_same(
             complete = any(reader.feed(piece) for piece in pieces if piece)
         except CallFailed as failure:
             return (failure.kind, failure.reason)
-        return (complete, reader.status, reader.body, reader.size, reader.end())
+        # Reading stops after the piece that exceeds the limit, so the excess depends on the cuts.
+        size = "too large" if reader.exceeds_max_body else reader.size
+        return (complete, reader.status, reader.body, size, reader.end())
 
     edges = [0, *sorted(cut for cut in cuts if cut < len(data)), len(data)]
     pieces = [data[a:b] for a, b in pairwise(edges)]
