@@ -8,6 +8,7 @@ from typing import Any
 import orjson
 
 from tests.api.harness import JOB, JOBS, Api
+from tests.support.manual_clock import real_timeout
 
 BATCH = f"{JOBS}:batch"
 NDJSON = "application/x-ndjson"
@@ -77,7 +78,7 @@ class Caller:
 
     async def heard(self, count: int) -> list[dict[str, Any]]:
         """The answers, once there are so many."""
-        async with asyncio.timeout(30):
+        async with real_timeout():
             while self.told.count(b"\n") < count:
                 self._heard.clear()
                 await self._heard.wait()
@@ -86,7 +87,7 @@ class Caller:
     async def end(self) -> list[dict[str, Any]]:
         """All answers, once the application is done."""
         assert self._task is not None
-        async with asyncio.timeout(60):
+        async with real_timeout():
             await self._task
         return self.answers
 

@@ -1,12 +1,13 @@
 """What holds while batches of jobs are made, and after them."""
 
-import asyncio
 import gc
 import os
 import sys
+import threading
 
 import pytest
 
+from tests.support.manual_clock import manual_clock, until
 from tests.support.process import resident_bytes
 from tocsin.api.jobs import batching
 from tocsin.api.jobs.batching import SWITCH_INTERVAL, tune_for_batch
@@ -42,25 +43,26 @@ async def test_a_collector_that_is_off_stays_off() -> None:
 async def test_memory_is_given_back_once_after_the_last_of_several_batches(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    loop = asyncio.get_running_loop()
-    given = asyncio.Event()
-    times = 0
+    trims = []
+    monkeypatch.setattr(batching, "_trim_in_background", lambda: trims.append(clock.elapsed))
+    with manual_clock() as clock:
+        for _ in range(3):
+            with tune_for_batch():
+                pass
+        with tune_for_batch():
+            await clock.advance(3 * batching.TRIM_DELAY)
+        await clock.advance(3 * batching.TRIM_DELAY)
+    assert trims == [4 * batching.TRIM_DELAY]
 
-    def give_back() -> None:
-        nonlocal times
-        times += 1
-        loop.call_soon_threadsafe(given.set)
 
-    monkeypatch.setattr(batching, "TRIM_DELAY", 0.05)
-    monkeypatch.setattr(batching, "release_memory", give_back)
-    for _ in range(3):
+async def test_memory_is_released_after_a_batch(monkeypatch: pytest.MonkeyPatch) -> None:
+    released = threading.Event()
+    monkeypatch.setattr(batching, "release_memory", released.set)
+    with manual_clock() as clock:
         with tune_for_batch():
             pass
-    with tune_for_batch():
-        await asyncio.sleep(0.15)
-        assert not given.is_set(), "a batch is under way again"
-    await asyncio.wait_for(given.wait(), 10)
-    assert times == 1
+        await clock.advance(batching.TRIM_DELAY)
+    await until(released.is_set)
 
 
 @pytest.mark.needs("linux")

@@ -15,6 +15,7 @@ from tests.api.access import guarded
 from tests.api.harness import JOBS, Api, serving
 from tests.support import build
 from tests.support.build import MINUTE, NOW
+from tests.support.manual_clock import manual_clock, real_timeout, until
 from tests.support.stores import InMemory
 from tocsin.api.events import log as eventlog
 from tocsin.api.events import render
@@ -59,7 +60,7 @@ class Reader:
 
     async def next(self) -> list[Event]:
         """The next events; empty where the stream has ended."""
-        async with asyncio.timeout(60):
+        async with real_timeout():
             async for chunk in self._stream:
                 self.chunks.append(chunk)
                 found = parse(chunk)
@@ -259,16 +260,12 @@ class TestLog:
         found = await Reader(log, "boot-0", **wanted).next()
         assert [one["event"] for one in found] == expected
 
-    async def test_silence_is_broken_by_comments(
-        self, log: EventLog, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        monkeypatch.setattr(eventlog, "HEARTBEAT", 0.001)
+    async def test_silence_is_broken_by_comments(self, log: EventLog) -> None:
         stream = log.read(None, EventSubscription())
-        assert [await anext(stream) for _ in range(3)] == [
-            b"retry: 2000\n\n",
-            b": heartbeat\n\n",
-            b": heartbeat\n\n",
-        ]
+        with manual_clock() as clock:
+            chunks = [await clock.run(anext(stream)) for _ in range(3)]
+        assert chunks == [b"retry: 2000\n\n", b": heartbeat\n\n", b": heartbeat\n\n"]
+        assert clock.elapsed == 2 * eventlog.HEARTBEAT
         await stream.aclose()
 
     async def test_closing_ends_every_reader(self, bus: Bus, log: EventLog) -> None:
@@ -367,10 +364,7 @@ class TestRoute:
             await stack.enter_async_context(streaming(gate.api, EVENTS, client=greedy))
             assert (await greedy.get(EVENTS)).status_code == 503
 
-    async def test_a_reader_that_does_not_read_is_dropped(
-        self, bus: Bus, log: EventLog, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        monkeypatch.setattr(route, "SEND_TIMEOUT", 0.01)
+    async def test_a_reader_that_does_not_read_is_dropped(self, bus: Bus, log: EventLog) -> None:
         sent = []
 
         async def send(message: Any) -> None:
@@ -382,13 +376,12 @@ class TestRoute:
             await asyncio.Event().wait()
 
         stream = route.EventStream(log.read(None, EventSubscription()), AsyncMock())
-        serving_it = asyncio.create_task(stream({"type": "http"}, receive, send))
-        await asyncio.sleep(0)
-        while len(sent) < 2:
-            await asyncio.sleep(0)
-        bus.publish(started())
-        async with asyncio.timeout(60):
-            await serving_it
+        with manual_clock() as clock:
+            serving_it = asyncio.create_task(stream({"type": "http"}, receive, send))
+            await until(lambda: len(sent) == 2)
+            bus.publish(started())
+            await clock.run(serving_it)
+        assert clock.elapsed == route.SEND_TIMEOUT
         assert [one["type"] for one in sent] == ["http.response.start"] + ["http.response.body"] * 2
         assert len(log._wakers) == 0
 
@@ -406,7 +399,7 @@ class TestRoute:
         serving_it = asyncio.create_task(stream({"type": "http"}, receive, send))
         await asyncio.sleep(0)
         gone.set()
-        async with asyncio.timeout(60):
+        async with real_timeout():
             await serving_it
         assert len(log._wakers) == 0
 

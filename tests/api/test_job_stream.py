@@ -10,6 +10,7 @@ import pytest
 from tests.api.access import guarded
 from tests.api.harness import JOB, JOBS, Api, serving
 from tests.api.job_streams import BATCH, NDJSON, Caller, line, stream
+from tests.support.manual_clock import manual_clock
 from tests.support.stores import InMemory
 from tocsin.api.context import BodyLimits
 from tocsin.api.jobs import stream as job_stream
@@ -251,30 +252,32 @@ async def test_who_never_reads_is_hung_up_on(monkeypatch: pytest.MonkeyPatch) ->
         assert await names(api) == ["a"]
 
 
-async def test_who_sends_nothing_is_told_to_come_back(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(job_stream, "IDLE_TIMEOUT", 0.05)
+async def test_an_idle_stream_ends_with_a_problem() -> None:
     async with serving(InMemory()) as api:
-        caller = Caller(api).begin()
-        caller.write(line(name="a"))
-        answers = await caller.end()
+        with manual_clock() as clock:
+            caller = Caller(api).begin()
+            caller.write(line(name="a"))
+            await caller.heard(1)
+            await clock.advance(job_stream.IDLE_TIMEOUT - 1)
+            assert not caller.ended
+            await clock.advance(1)
+            answers = await caller.end()
     assert answers[0]["name"] == "a"
     assert answers[-1]["complete"] is False
     assert answers[-1]["problem"]["code"] == "stream_idle"
     assert caller.ended
 
 
-async def test_bytes_that_make_no_line_do_not_keep_a_stream(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setattr(job_stream, "IDLE_TIMEOUT", 0.05)
+async def test_bytes_that_make_no_line_do_not_keep_a_stream() -> None:
     async with serving(InMemory()) as api:
-        caller = Caller(api).begin()
-        caller.write(line(name="a"))
-        ending = asyncio.create_task(caller.end())
-        while not ending.done():
-            caller.write(b" ")
-            await asyncio.sleep(0.001)
-        answers = await ending
+        with manual_clock() as clock:
+            caller = Caller(api).begin()
+            caller.write(line(name="a"))
+            await caller.heard(1)
+            for _ in range(10):
+                caller.write(b" ")
+                await clock.advance(job_stream.IDLE_TIMEOUT / 10)
+            answers = await caller.end()
     assert answers[-1]["problem"]["code"] == "stream_idle"
 
 

@@ -38,8 +38,10 @@ def test_the_engine_can_be_handed_it(metrics: Metrics) -> None:
 
 @pytest.mark.needs("linux")
 def test_each_process_reports_its_cpu_and_memory(metrics):
+    before = time.process_time()
     found = values(metrics)
-    assert found["process_cpu_seconds_total"] == pytest.approx(time.process_time(), abs=1)
+    # The kernel reports CPU time in ticks.
+    assert before - 0.1 <= found["process_cpu_seconds_total"] <= time.process_time() + 0.1
     assert found["process_resident_memory_bytes"] > 10_000_000
     assert b'process_open_fds{node="a"}' in metrics.render_for_host(with_store=False)
 

@@ -13,6 +13,7 @@ from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.api.test_events import EVENTS, parse, streaming
 from tests.support import build
 from tests.support.build import MINUTE, NOW
+from tests.support.process import WAIT_TIMEOUT
 from tocsin.domain.instant import format_instant
 from tocsin.services.stats import timeline
 from tocsin.store.port import Store
@@ -275,7 +276,7 @@ async def test_events_are_of_the_namespace_and_the_tags_of_the_reader(
 
 async def reading(api: Guarded, count: int) -> None:
     """Wait until so many streams have begun."""
-    async with asyncio.timeout(30):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         while api.api.context.events.reader_count < count:
             await asyncio.sleep(0)
 
@@ -296,5 +297,5 @@ async def test_a_stream_of_events_ends_with_its_key(
     async with streaming(api.api, EVENTS, **headers) as request:
         await reading(api, 1)
         await api.api.ask("DELETE", f"/api/v1/keys/{made['id']}", status=204)
-        async with asyncio.timeout(30):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             assert (await request).status_code == 200

@@ -2,18 +2,15 @@
 
 import json
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import httpx
 import pytest
 
 from tests.support.listener import Listener, Seen, listening
-from tests.support.process import KEY, Tocsin, wait_until
+from tests.support.process import KEY, WAIT_TIMEOUT, Tocsin, wait_until
 from tocsin.domain.compat import NAMES
-
-SOON = 4
-"""Seconds from now; a busy machine may take some to hear of it."""
 
 
 @pytest.fixture(scope="module")
@@ -37,6 +34,17 @@ def ask(node: Tocsin, method: str, path: str, body: Any = None) -> Any:
     )
     assert answer.is_success, answer.text
     return answer.json() if answer.content else None
+
+
+def create_due_soon(node: Tocsin, path: str, body: Callable[[int], Any]) -> tuple[int, Any]:
+    """Create a job for a Unix time in the near future; return that time and the response."""
+    url = f"http://127.0.0.1:{node.port}/compat/{path}"
+    while True:
+        at = int(time.time()) + 2
+        response = httpx.post(url, json=body(at), timeout=WAIT_TIMEOUT)
+        if response.is_success:
+            return at, response.json()
+        assert time.time() >= at, f"only a past time may be rejected: {response.text}"
 
 
 def first(receiver: Listener) -> Seen:
@@ -83,9 +91,9 @@ def test_job_scheduler(node: Tocsin, receiver: Listener) -> None:
 
 
 def test_scheduled_db(node: Tocsin, receiver: Listener) -> None:
-    at = int(time.time()) + SOON
-    job = {"type": "unico", "timestamp": at, "webhook_url": receiver.url(), "payload": {"a": 1}}
-    job_id = ask(node, "POST", "scheduled-db/jobs", job)["id"]
+    job = {"type": "unico", "webhook_url": receiver.url(), "payload": {"a": 1}}
+    at, created = create_due_soon(node, "scheduled-db/jobs", lambda at: job | {"timestamp": at})
+    job_id = created["id"]
     assert json.loads(first(receiver).body) == {
         "job_id": job_id,
         "type": "unico",
@@ -104,9 +112,12 @@ def test_scheduled_db(node: Tocsin, receiver: Listener) -> None:
 
 
 def test_task_scheduler(node: Tocsin) -> None:
-    moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + SOON))
-    task = {"description": "Feed {{ the }} cat", "time": moment, "recurring": True}
-    ask(node, "POST", "task-scheduler/tasks", task)
+    def task(at: int) -> dict[str, Any]:
+        moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(at))
+        return {"description": "Feed {{ the }} cat", "time": moment, "recurring": True}
+
+    at, _ = create_due_soon(node, "task-scheduler/tasks", task)
+    moment = task(at)["time"]
     lines = wait_until(lambda: ask(node, "GET", "task-scheduler/tasks/logs"), "the task ran")
     assert lines == [f"{moment} Feed {{{{ the }}}} cat"]
     reminders = wait_until(lambda: list(node.events("reminder")), "the log has it")

@@ -10,6 +10,7 @@ callback, as after ``kill -9``; those of a paused one wait until it goes on, as 
 
 import asyncio
 import contextvars
+import functools
 import gc
 import heapq
 import random
@@ -259,3 +260,15 @@ class VirtualLoop(asyncio.BaseEventLoop):
             self.run_until_complete(asyncio.wait(left, timeout=1))
         # What breaks while everything is torn down says nothing.
         del self.errors[known:]
+
+
+def in_virtual_time(test: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., None]:
+    """Run an async test on a `VirtualLoop`."""
+
+    @functools.wraps(test)
+    def run(**fixtures: Any) -> None:
+        loop = VirtualLoop()
+        loop.run(test(**fixtures), list)
+        assert not loop.errors
+
+    return run

@@ -70,9 +70,10 @@ def test_a_time_zone_that_does_not_exist_is_refused() -> None:
 
 
 def test_a_duration_is_counted_back_where_the_past_is_asked_for() -> None:
+    before = now_ms()
     text = parse_past_time_option("--since", "1h")
     assert text is not None
-    assert abs(now_ms() - 3_600_000 - parse_instant(text)) < 10_000
+    assert before - 1_000 < parse_instant(text) + 3_600_000 <= now_ms()
     assert parse_past_time_option("--since", "2026-11-21T01:00:00Z") == "2026-11-21T01:00:00Z"
     with pytest.raises(CommandFailed, match="--since: 'yesterday' is not an instant"):
         parse_past_time_option("--since", "yesterday")

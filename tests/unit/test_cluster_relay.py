@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.support import build
+from tests.support.virtual_loop import in_virtual_time
 
 from tocsin.cluster import relay as relay_module
 from tocsin.cluster.bus import (
@@ -193,6 +194,7 @@ def ended(number: int = 0, **fields: Any) -> Execution:
     )
 
 
+@in_virtual_time
 async def test_no_word_of_a_fire_where_nobody_reads() -> None:
     side = Side()
     side.unwanted()
@@ -202,6 +204,7 @@ async def test_no_word_of_a_fire_where_nobody_reads() -> None:
     assert side.told() == []
 
 
+@in_virtual_time
 async def test_all_is_told_while_somebody_reads_elsewhere() -> None:
     reader, side = Side(), Side()
     side.unwanted()
@@ -220,6 +223,7 @@ async def test_all_is_told_while_somebody_reads_elsewhere() -> None:
     assert third == JobChangedItem("created", JOB.id, JOB.version)
 
 
+@in_virtual_time
 async def test_a_node_that_stood_still_knows_that_it_was_not_told_of_all() -> None:
     reader = Side()
     reader.relay.subscribe()
@@ -235,6 +239,7 @@ async def test_a_node_that_stood_still_knows_that_it_was_not_told_of_all() -> No
         assert reader.told() == [[SubscribeItem()]]
 
 
+@in_virtual_time
 async def test_important_news_goes_first_and_is_never_left_out() -> None:
     side = Side()
     side.bus.publish(ExecutionsChanged(executions=[ended(n) for n in range(MAX_WAITING + 50)]))
@@ -252,6 +257,7 @@ async def test_important_news_goes_first_and_is_never_left_out() -> None:
     assert len(messages) > 10
 
 
+@in_virtual_time
 async def test_pending_executions_are_one_hint_at_the_earliest() -> None:
     side = Side()
     side.unwanted()
@@ -263,6 +269,7 @@ async def test_pending_executions_are_one_hint_at_the_earliest() -> None:
     assert side.told() == [[WorkDueItem(build.NOW + 91)]]
 
 
+@in_virtual_time
 async def test_what_is_given_back_is_a_hint() -> None:
     side = Side()
     side.unwanted()
@@ -270,6 +277,7 @@ async def test_what_is_given_back_is_a_hint() -> None:
     assert side.told() == [[WorkDueItem(build.NOW + 5)]]
 
 
+@in_virtual_time
 async def test_an_item_too_large_for_any_message_is_counted() -> None:
     side = Side()
     side.bus.publish(JobsChanged(change="x" * MAX_MESSAGE, jobs=[JOB]))
@@ -279,6 +287,7 @@ async def test_an_item_too_large_for_any_message_is_counted() -> None:
     assert DroppedItem(1) in flat
 
 
+@in_virtual_time
 async def test_from_bus_to_bus_without_an_echo() -> None:
     paused = build.job("paused-one")
     here, there = Side(started=True), Side({paused.id: paused}, started=True)
@@ -315,10 +324,8 @@ async def test_from_bus_to_bus_without_an_echo() -> None:
         await there.relay.stop()
 
 
-async def test_a_job_is_read_again_until_the_change_is_there(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setattr(relay_module, "READ_RETRY_DELAY", 0.001)
+@in_virtual_time
+async def test_a_job_is_read_again_until_the_change_is_there() -> None:
     old = build.job("late")
     new = replace(old, version=old.version + 1)
     side = Side({old.id: old}, started=True)
@@ -337,6 +344,7 @@ async def test_a_job_is_read_again_until_the_change_is_there(
         await side.relay.stop()
 
 
+@in_virtual_time
 async def test_gaps_are_noticed_and_own_messages_ignored() -> None:
     here, there = Side(), Side()
     messages = []
@@ -353,6 +361,7 @@ async def test_gaps_are_noticed_and_own_messages_ignored() -> None:
     there.relay.receive(b"rubbish")
 
 
+@in_virtual_time
 async def test_a_transport_that_fails_loses_only_messages() -> None:
     here, there = Side(started=True), Side()
     here.wire.other = there.relay
@@ -372,8 +381,8 @@ async def test_a_transport_that_fails_loses_only_messages() -> None:
         await here.relay.stop()
 
 
-async def test_an_end_waits_for_the_message_under_way(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(relay_module, "FLUSH_TIMEOUT", 60)
+@in_virtual_time
+async def test_an_end_waits_for_the_message_under_way() -> None:
     side = Side(started=True)
     side.wire.is_open.clear()
     await side.relay.start()
@@ -391,10 +400,8 @@ async def test_an_end_waits_for_the_message_under_way(monkeypatch: pytest.Monkey
     ]
 
 
-async def test_an_end_does_not_wait_for_a_transport_that_stands_still(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setattr(relay_module, "FLUSH_TIMEOUT", 0.05)
+@in_virtual_time
+async def test_an_end_does_not_wait_for_a_transport_that_stands_still() -> None:
     side = Side(started=True)
     side.wire.is_open.clear()
     await side.relay.start()
@@ -403,6 +410,7 @@ async def test_an_end_does_not_wait_for_a_transport_that_stands_still(
         await side.relay.stop()
 
 
+@in_virtual_time
 async def test_where_nobody_reads_only_what_the_node_had_in_hands_is_taken() -> None:
     side = Side()
     others, own = ended(0, owner="other"), ended(1, owner="me")
@@ -426,6 +434,7 @@ async def test_where_nobody_reads_only_what_the_node_had_in_hands_is_taken() -> 
     assert [type(news) for news in side.heard] == [CallsStarted, ExecutionsChanged, WorkDue]
 
 
+@in_virtual_time
 async def test_that_news_was_left_out_is_said_once_in_a_second() -> None:
     side = Side()
     crowd = [ended(number) for number in range(MAX_WAITING + 10)]
@@ -438,6 +447,7 @@ async def test_that_news_was_left_out_is_said_once_in_a_second() -> None:
     assert side.told() == [[DroppedItem(40)]]
 
 
+@in_virtual_time
 async def test_the_rate_is_bounded() -> None:
     side = Side(max_per_second=10)
     pauses = [side.relay._rate_limit_delay() for _ in range(4)]
@@ -447,6 +457,7 @@ async def test_the_rate_is_bounded() -> None:
 
 
 @pytest.mark.parametrize("alone", [False, True])
+@in_virtual_time
 async def test_what_is_due_is_told_only_where_others_claim(alone: bool) -> None:
     side = Side(claims_alone=lambda: alone)
     side.bus.publish(WorkDue(at=5))

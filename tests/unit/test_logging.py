@@ -16,6 +16,8 @@ from typing import Any
 
 import pytest
 import structlog
+from tests.support.calls import count_calls
+from tests.support.process import WAIT_TIMEOUT
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.telemetry import log_writer
@@ -337,9 +339,9 @@ def test_nobody_waits_for_a_reader_that_does_not_read(monkeypatch: pytest.Monkey
 
         reader = threading.Thread(target=read)
         reader.start()
-        assert writer.flush(timeout=30)
+        assert writer.flush(timeout=WAIT_TIMEOUT)
         writer.put(b"after\n")
-        writer.close(timeout=30)
+        writer.close(timeout=WAIT_TIMEOUT)
     reader.join()
     assert seen[-1] == b"after\n"
     assert any(one.startswith(b"lost ") and b"as fast as it grows" in one for one in seen)
@@ -404,18 +406,9 @@ def test_a_log_line_is_cheap(configure: Configure) -> None:
     configure()
     log = structlog.stdlib.get_logger("tocsin.test")
     fields = {"job": "a", "execution_id": "e" * 36, "attempt": 1, "duration_ms": 3.2}
-    best = min(_microseconds(lambda: log.info("execution.succeeded", **fields)) for _ in range(5))
-    filtered = min(_microseconds(lambda: log.debug("x", a=1)) for _ in range(5))
-    # The goal is 15 and 1; the rest is room for a machine that is busy with other things.
-    assert best < 60
-    assert filtered < 10
-
-
-def _microseconds(act: Callable[[], None], times: int = 500) -> float:
-    begun = time.thread_time()
-    for _ in range(times):
-        act()
-    return (time.thread_time() - begun) / times * 1e6
+    log.info("execution.succeeded", **fields)  # The first call builds the logger.
+    assert count_calls(lambda: log.info("execution.succeeded", **fields)) < 80
+    assert count_calls(lambda: log.debug("x", a=1)) < 12
 
 
 @pytest.fixture(autouse=True)

@@ -11,12 +11,13 @@ from pathlib import Path
 
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
+from tests.support.manual_clock import manual_clock
 from tests.support.process import WAIT_TIMEOUT
 
 from tocsin.node.processes import supervisor as supervisor_module
 from tocsin.node.processes.launch import child_command
 from tocsin.node.processes.role import ProcessRole, pop_process_role
-from tocsin.node.processes.siblings import SiblingTransport
+from tocsin.node.processes.siblings import RETRY_DELAY, TRIES, SiblingTransport
 from tocsin.node.processes.supervisor import Supervisor
 from tocsin.telemetry.log_writer import ATOMIC, StreamSink
 from tocsin.telemetry.metrics import Metrics, merge_metrics
@@ -90,9 +91,10 @@ async def test_a_sibling_that_does_not_listen_is_not_waited_for(directory: str) 
     await two.open(receive=lambda _: None, metrics=lambda: b"")
     asyncio.get_running_loop().remove_reader(two._events.fileno())
     try:
-        async with asyncio.timeout(WAIT_TIMEOUT):
+        with manual_clock() as clock:
             for _ in range(300):
-                await one.send(b"x" * 7_900)
+                await clock.run(one.send(b"x" * 7_900))
+        assert 0 < clock.elapsed <= 300 * TRIES * RETRY_DELAY
     finally:
         one.close(orphaned=False)
         two.close(orphaned=False)
@@ -115,14 +117,12 @@ with open(sys.argv[1], "a") as file:
 class Host:
     """A supervisor over children that do what a script says."""
 
-    def __init__(
-        self, path: Path, script: str, *, patience: float = WAIT_TIMEOUT, deaf: bool = False
-    ) -> None:
+    def __init__(self, path: Path, script: str, *, deaf: bool = False) -> None:
         self.path = path
         self._script = CHILD.replace("DEAF", str(deaf)) + script
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.supervisor = Supervisor(
-            count=2, launch=self._launch, listener=self.listener, timeout=patience
+            count=2, launch=self._launch, listener=self.listener, timeout=WAIT_TIMEOUT
         )
 
     def _launch(self, number: int) -> tuple[Sequence[str], Mapping[str, str]]:
@@ -175,11 +175,12 @@ async def test_the_same_exit_code_after_a_start_is_no_reason(
 
 
 async def test_one_that_does_not_stop_is_killed(tmp_path: Path) -> None:
-    host = Host(tmp_path / "starts", SLEEP, patience=0.3, deaf=True)
+    host = Host(tmp_path / "starts", SLEEP, deaf=True)
     running = asyncio.create_task(host.supervisor.run(lambda: None))
     await host.starts_are(2)
-    os.kill(os.getpid(), 15)
-    assert await asyncio.wait_for(running, WAIT_TIMEOUT) == 0
+    with manual_clock() as clock:
+        os.kill(os.getpid(), 15)
+        assert await clock.run(running) == 0
 
 
 def test_the_pause_grows_and_is_bounded() -> None:

@@ -1,9 +1,9 @@
 """Cron expressions: what is accepted, what they match, and what clock changes do to them."""
 
-import time
 from itertools import pairwise
 
 import pytest
+from tests.support.calls import count_calls
 
 from tocsin.domain.instant import MAX_INSTANT, format_instant, parse_instant
 from tocsin.domain.schedule.cron_field import CronSyntaxError
@@ -169,9 +169,9 @@ def test_dates_that_never_come_are_found_out(expression: str) -> None:
 def test_a_time_that_only_exists_while_clocks_skip_it_never_fires_within_bounded_work() -> None:
     # In Berlin the clocks skip 02:30 on the last Sunday of March, every year.
     times = cron_times("0 30 2 * MAR SUNL", "Europe/Berlin")
-    started = time.process_time()
-    assert times.next_after(parse_instant("2026-01-01T00:00:00Z")) is None
-    assert time.process_time() - started < 1
+    start = parse_instant("2026-01-01T00:00:00Z")
+    assert times.next_after(start) is None
+    assert count_calls(lambda: times.next_after(start)) < 50_000
 
 
 class TestClockChangeForward:

@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 import uvicorn
+from tests.support.process import WAIT_TIMEOUT
 
 from tocsin.api.server import server as server_module
 from tocsin.api.server.server import Server
@@ -23,7 +24,7 @@ async def test_the_server_ends_at_once_however_seldom_it_looks(
     await asyncio.sleep(0)
     assert not ticking.done()
     server.begin_shutdown()
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(WAIT_TIMEOUT):
         await ticking
 
 
@@ -33,7 +34,7 @@ async def test_the_date_of_answers_is_kept_right(monkeypatch: pytest.MonkeyPatch
     ticking = asyncio.create_task(server.main_loop())
     for _ in range(2):
         server.server_state.default_headers = []
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             while [name for name, _ in server.server_state.default_headers] != [b"date"]:
                 await asyncio.sleep(0)
     server.begin_shutdown()

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 from tests.support.build import MINUTE, NO_LIMITS, NOW, claim_request, every, job, new_job, node
+from tests.support.process import WAIT_TIMEOUT
 
 from tocsin.domain.planning import plan_fires
 from tocsin.store.port import ClaimResult
@@ -33,7 +34,7 @@ class Gate:
 
     def __call__(self, *arguments: Any) -> Any:
         self.reached.set()
-        assert self.go_on.wait(10)
+        assert self.go_on.wait(WAIT_TIMEOUT)
         return plan_fires(*arguments)
 
 
@@ -48,7 +49,7 @@ async def claiming_at_a_gate(store: SqliteStore) -> tuple["asyncio.Task[ClaimRes
     await ready(store)
     gate = Gate()
     claiming = asyncio.create_task(store.claim(claim_request(), gate))
-    await asyncio.to_thread(gate.reached.wait, 10)
+    await asyncio.to_thread(gate.reached.wait, WAIT_TIMEOUT)
     return claiming, gate
 
 

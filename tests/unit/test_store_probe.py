@@ -4,6 +4,7 @@ import asyncio
 from typing import cast
 
 import pytest
+from tests.support.manual_clock import manual_clock
 
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.services.stats import store_probe as pulse_module
@@ -63,14 +64,12 @@ async def test_what_is_wrong_is_told_and_found_out_to_be_right_again() -> None:
     assert await pulse.check_writable() == ""
 
 
-async def test_who_asks_does_not_wait_for_a_store_that_does_not_answer(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setattr(pulse_module, "PROBE_TIMEOUT", 0.01)
+async def test_a_check_times_out_if_the_store_does_not_respond() -> None:
     pulse, store, _ = made()
-    for _ in range(3):
-        assert "has not responded" in await pulse.check_writable()
+    with manual_clock() as clock:
+        for _ in range(3):
+            assert "has not responded" in await clock.run(pulse.check_writable())
+    assert clock.elapsed == pytest.approx(3 * pulse_module.PROBE_TIMEOUT)
     assert store.asked == 1
-    monkeypatch.undo()
     store.let.set()
     assert await pulse.check_writable() == ""
