@@ -1,14 +1,13 @@
 """Messages between nodes, on a real server."""
 
 import asyncio
-import time
 from collections.abc import AsyncIterator
 
 import psycopg
 import pytest
 
 from tests.support.postgres import new_database, shared_server
-from tests.support.process import WAIT_TIMEOUT
+from tests.support.process import WAIT_TIMEOUT, wait_until
 from tests.support.refused import REFUSED
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.store.postgres import notifications as notices_module
@@ -23,6 +22,7 @@ class Node:
     def __init__(self, url: str) -> None:
         self.heard: list[bytes] = []
         self.missed = 0
+        self.database = url.rpartition("/")[2]
         self.notices = PostgresNotifications(url)
         self.notices.receive = self.heard.append
         self.notices.missed = self._note
@@ -84,11 +84,7 @@ async def test_nodes_of_other_databases_hear_nothing(two: tuple[Node, Node]) -> 
 
 async def test_cut_connections_are_made_anew_and_that_is_told(two: tuple[Node, Node]) -> None:
     one, other = two
-    [(database,)] = shared_server().execute(
-        "SELECT datname FROM pg_stat_activity WHERE query LIKE 'LISTEN%' ORDER BY backend_start "
-        "DESC LIMIT 1"
-    )
-    cut_all(str(database))
+    cut_all(one.database)
     with pytest.raises(StoreUnavailable):
         await one.notices.send(b"into the void")
     async with asyncio.timeout(WAIT_TIMEOUT):
@@ -106,13 +102,9 @@ async def test_nodes_meet_again_on_the_server_that_can_be_written_to(
     monkeypatch.setattr(notices_module, "WRITABLE_CHECK_INTERVAL", 0.05)
     monkeypatch.setattr(notices_module, "RECONNECT_DELAY", 0.01)
     one, other = two
-    [(database,)] = shared_server().execute(
-        "SELECT datname FROM pg_stat_activity WHERE query LIKE 'LISTEN%' ORDER BY backend_start "
-        "DESC LIMIT 1"
-    )
-    alter = f'ALTER DATABASE "{database}"'
+    alter = f'ALTER DATABASE "{one.database}"'
     shared_server().execute(f"{alter} SET default_transaction_read_only = on")
-    cut_all(str(database))
+    cut_all(one.database)
     async with asyncio.timeout(WAIT_TIMEOUT):
         while min(one.missed, other.missed) < 3:
             await asyncio.sleep(0.01)
@@ -182,12 +174,13 @@ async def test_the_server_hangs_up_on_a_node_that_stands_still(
         # From here on nothing of the node runs: its loop is this very thread.
         with psycopg.connect(url, autocommit=True) as conn:
             assert conn.execute(listeners).fetchone() == (1,)
-            give_up = time.monotonic() + WAIT_TIMEOUT
-            while conn.execute(listeners).fetchone() == (1,):
-                assert time.monotonic() < give_up, "the server still waits for it"
+
+            def flood() -> bool:
                 for _ in range(50):
                     conn.execute("SELECT pg_notify('tocsin', repeat('x', 7900))")
-                time.sleep(0.05)
+                return conn.execute(listeners).fetchone() == (0,)
+
+            wait_until(flood, "the server disconnects the listener", poll=0.05)
     finally:
         await node.notices.stop()
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from typing import Any
 
 import psycopg
 import pytest
@@ -22,6 +23,7 @@ from tests.support.build import (
     triggered,
 )
 from tests.support.drive import add, claim, claim_all, executions, join, record, trigger
+from tests.support.process import WAIT_TIMEOUT
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.execution import Execution, Reason, State, close_execution
 from tocsin.domain.job import Job, JobStatus
@@ -33,9 +35,27 @@ pytestmark = pytest.mark.needs("postgres")
 OLD = NOW - 40 * DAY
 """A day that no migration makes."""
 
-AS_LONG_AS_OTHERS = 5.0
-"""Seconds that a transaction waits for a lock that is not of a whole day: fifty times as long, so
-that even a machine that is very busy tells the two apart."""
+
+@pytest.fixture(autouse=True)
+def _no_scan_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(partitions, "SCAN_TIMEOUT", int(1_000 * WAIT_TIMEOUT))
+
+
+@pytest.fixture
+def lock_timeouts(monkeypatch: pytest.MonkeyPatch) -> dict[str, set[int]]:
+    """The milliseconds that each ATTACH and DETACH was allowed to wait for its lock."""
+    found: dict[str, set[int]] = {"ATTACH": set(), "DETACH": set()}
+    execute = psycopg.Connection.execute
+
+    def record_timeout(conn: Any, statement: Any, *arguments: Any, **options: Any) -> Any:
+        for action, timeouts in found.items():
+            if f"{action} PARTITION" in str(statement):
+                setting = "SELECT setting::int FROM pg_settings WHERE name = 'lock_timeout'"
+                timeouts.update(execute(conn, setting).fetchone())
+        return execute(conn, statement, *arguments, **options)
+
+    monkeypatch.setattr(psycopg.Connection, "execute", record_timeout)
+    return found
 
 
 async def days(store: PostgresStore) -> list[int]:
@@ -190,8 +210,9 @@ async def test_a_day_with_something_unfinished_stays(store: PostgresStore) -> No
 
 
 async def test_a_day_stays_where_something_comes_between_the_look_and_the_lock(
-    store: PostgresStore, url: str, sql: Sql
+    store: PostgresStore, url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(partitions, "LOCK_TIMEOUT", int(1_000 * WAIT_TIMEOUT))
     of = job("one")
     await add(store, of)
     await make(store, OLD)
@@ -215,33 +236,28 @@ async def test_a_day_stays_where_something_comes_between_the_look_and_the_lock(
 
 
 @pytest.mark.parametrize("lock", ["ACCESS SHARE", "ROW EXCLUSIVE"])
-async def test_a_long_transaction_keeps_a_day_and_holds_up_nobody(
-    store: PostgresStore, url: str, lock: str
+async def test_a_long_transaction_keeps_a_partition_and_does_not_block_claims(
+    store: PostgresStore, url: str, lock: str, lock_timeouts: dict[str, set[int]]
 ) -> None:
     of = job("one")
     await add(store, of)
     await make(store, OLD)
     await join(store)
+    lock_timeouts["ATTACH"].clear()
     with psycopg.connect(url) as conn:
         conn.execute(f"LOCK TABLE executions IN {lock} MODE".encode())
         with pytest.raises(StoreUnavailable) as caught:
             await drop(store, OLD)
         assert partitions.is_transient_error(caught.value.__cause__)  # type: ignore[arg-type]
         forgetting = asyncio.create_task(store.delete_history(before=OLD + 10 * DAY, limit=10))
-        await until_waiting(url)
-        slowest = 0.0
         while not forgetting.done():
-            started = time.monotonic()
             await claim(store)
-            slowest = max(slowest, time.monotonic() - started)
-        # A claim waits behind it only as long as it waits itself.
-        assert slowest < AS_LONG_AS_OTHERS
         await forgetting
         assert OLD in await days(store)
-        started = time.monotonic()
         with pytest.raises(StoreUnavailable):
             await make(store, OLD + 2 * DAY)
-        assert time.monotonic() - started < AS_LONG_AS_OTHERS
+        # A claim queues behind these statements only while they wait for their lock.
+        assert lock_timeouts == {"ATTACH": {100}, "DETACH": {100}}
     await store.delete_history(before=OLD + 10 * DAY, limit=10)
     assert OLD not in await days(store)
     assert await make(store, OLD + 2 * DAY)

@@ -433,22 +433,24 @@ async def test_everything_at_once_leaves_the_books_in_order(
         for number in range(5)
     ]
     await add(stores[0], *of)
-    started = time.monotonic()
+    rounds = 0
     claims: Counter[tuple[str, int]] = Counter()
     overlapping: list[object] = []
     over = False
 
     def now() -> int:
-        return NOW + int((time.monotonic() - started) * 4_000)
+        return NOW + rounds * 50
 
     async def fire(one: PostgresStore, name: str) -> None:
         """A node that is revoked now and then with whatever it has."""
+        nonlocal rounds
         turn = 0
-        while not over:
+        while not over and rounds < 320:
             turn += 1
             inc = f"{name}-{turn}"
             await one.register(node(inc))
             for _ in range(chance.randrange(10, 40)):
+                rounds += 1
                 at_once = now()
                 found = (await claim(one, at_once, incarnation=inc, limit=20, ahead=0)).claims
                 claims.update((each.execution.id, len(each.execution.attempts)) for each in found)
@@ -519,10 +521,9 @@ async def test_everything_at_once_leaves_the_books_in_order(
     loops += [asyncio.create_task(ask(one)) for one in stores[3:6]]
     loops += [asyncio.create_task(edit(one)) for one in stores[5:7]]
     loops += [asyncio.create_task(mind(stores[7])), asyncio.create_task(watch())]
-    done, _ = await asyncio.wait(loops, timeout=4, return_when=asyncio.FIRST_EXCEPTION)
+    await asyncio.wait(loops, return_when=asyncio.FIRST_COMPLETED)
     over = True
     await asyncio.gather(*loops)
-    assert not done
     assert overlapping == []
     assert deadlocks() == 0
 

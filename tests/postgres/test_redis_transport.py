@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.process import WAIT_TIMEOUT
 from tests.support.redis import RedisServer, redis_with_tls
 from tocsin.cluster.redis_transport import RedisTransport
 
@@ -48,10 +49,16 @@ class Ear:
         self._changed.set()
 
     async def until(self, condition: Callable[[], bool]) -> None:
-        async with asyncio.timeout(60):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             while not condition():
                 self._changed.clear()
                 await self._changed.wait()
+
+
+@pytest.fixture(autouse=True)
+def _no_redis_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A slow machine must not look like a Redis that is down."""
+    monkeypatch.setattr("tocsin.cluster.redis_transport.TIMEOUT", WAIT_TIMEOUT)
 
 
 async def started(*ears: Ear) -> None:
@@ -130,8 +137,7 @@ async def test_a_redis_that_was_never_there_stops_nothing() -> None:
     server.close()
 
 
-async def test_news_travels_by_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tocsin.cluster.redis_transport.TIMEOUT", 30)  # handshakes take CPU
+async def test_news_travels_by_tls(tmp_path: Path) -> None:
     server = redis_with_tls(tmp_path).start()
     one, two = Ear(server), Ear(server)
     await started(one, two)
