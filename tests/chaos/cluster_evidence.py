@@ -4,14 +4,15 @@ Checked from the receiver's log, the rows (by plain SQL) and what was done to th
 that a node says of itself counts.
 """
 
+import time
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from itertools import pairwise
 from typing import Any
 
 from tests.chaos.evidence import LOST, OneShot, by_execution
-from tests.support.cluster import PATIENT_POLL, Cluster, Disturbance, Life
+from tests.support.cluster import DATABASE_POLL, Cluster, Disturbance, Life
 from tests.support.process import Receiver, Row, wait_until
 from tests.support.receiver import Arrival
 from tocsin.engine.clock import MAX_ROUND_TRIP
@@ -61,16 +62,15 @@ class ClusterCounts:
 
 
 def wait_ended(cluster: Cluster, count: int, *, like: str = "once-%") -> None:
-    """Wait until so many executions have ended, and nothing of these jobs is left to do."""
+    """Wait until nothing of these jobs is left to do; ``count`` executions must have ended."""
     left = (
         "SELECT (SELECT count(*) FROM timers t JOIN jobs j ON j.id = t.job_id WHERE j.name LIKE %s)"
         " + (SELECT count(*) FROM executions WHERE finished_at IS NULL AND job_name LIKE %s)"
     )
     wait_until(
-        lambda: cluster.rows.ended(like) >= count and cluster.rows.one(left, like, like) == 0,
-        f"{count} executions have ended",
-        poll=PATIENT_POLL,
+        lambda: cluster.rows.one(left, like, like) == 0, "every job has ended", poll=DATABASE_POLL
     )
+    assert cluster.rows.ended(like) >= count, "a fire time has no execution"
 
 
 def wait_kept(cluster: Cluster, until: int, *, like: str = "tick-%") -> None:
@@ -83,7 +83,7 @@ def wait_kept(cluster: Cluster, until: int, *, like: str = "tick-%") -> None:
     wait_until(
         lambda: cluster.rows.one(left, like, until, like, until) == 0,
         "all fire times until then have ended",
-        poll=PATIENT_POLL,
+        poll=DATABASE_POLL,
     )
 
 
@@ -103,12 +103,32 @@ def check_cluster(
     arrivals = [one for one in receiver.arrivals() if one.job_name.startswith(stem)]
     check_database(cluster, like)
     rows = cluster.rows.executions(f"job_name LIKE '{like}'")
-    counts = check_shots(jobs, rows, arrivals, cluster.disturbances, cluster.rows.lives())
+    counts = check_shots(jobs, rows, arrivals, _disturbances(cluster), cluster.rows.lives())
     counts.early_ms = max(0.0, *(one.fire_ms - one.at_ns / 1e6 for one in arrivals))
     assert counts.early_ms <= EARLY_MS, f"a call {counts.early_ms:.0f} ms before its instant"
     counts.rescued = sum(int(line["count"]) for line in cluster.events("executions.rescued"))
-    counts.revoked = len(cluster.events("node.revoked"))
+    revoked = [line["node"] for line in cluster.events("node.revoked")]
+    disturbed = {one.node for one in cluster.disturbances} | cluster.detector.stalled_nodes
+    assert disturbed.issuperset(revoked), f"an undisturbed node was revoked: {revoked}"
+    counts.revoked = len(revoked)
     return counts
+
+
+def _disturbances(cluster: Cluster) -> list[Disturbance]:
+    """What the test did to the nodes, and the stalls that the machine added."""
+    lives = cluster.rows.lives()
+
+    def revoked_at(node: str) -> int:
+        return max(life.ended_ns or time.time_ns() for life in lives if life.node == node)
+
+    # The calls of a killed node arrive before those of its rescuer.
+    planned = [
+        replace(one, over_ns=one.over_ns or revoked_at(one.node)) for one in cluster.disturbances
+    ]
+    return planned + [
+        Disturbance(kind="stalled", node=one.node, began_ns=one.began_ns, over_ns=time.time_ns())
+        for one in cluster.detector.stalls
+    ]
 
 
 def check_database(cluster: Cluster, like: str) -> None:
@@ -267,9 +287,12 @@ def quantile(ordered: Sequence[float], part: float) -> float:
 
 
 def nothing_was_lost(counts: ClusterCounts, cluster: Cluster) -> None:
-    """No node was taken for dead, so no call was repeated, and no answer went without a record."""
-    assert not cluster.events("lease.lost"), cluster.events("lease.lost")
-    assert (counts.repeats, counts.lost_attempts, counts.lost_for_good, counts.rejected) == (
-        0, 0, 0, 0,
-    ), str(counts)  # fmt: skip
-    assert counts.revoked == 0, str(counts)
+    """No node was revoked, so no call was repeated and every response was recorded.
+
+    The exception is a node that the machine stalled. `check_cluster` has verified its repeats.
+    """
+    lost = {line["in"] for line in cluster.events("lease.lost")}
+    assert lost <= cluster.detector.stalled_nodes, cluster.events("lease.lost")
+    if not lost:
+        assert counts.repeats == counts.lost_attempts == counts.lost_for_good == 0, str(counts)
+        assert counts.rejected == counts.revoked == 0, str(counts)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any
 
-from tests.support.process import Row, Rows, Tocsin, now_ms, rfc3339, wait_until
+from tests.support.process import Row, Rows, Tocsin, WaitTimeout, now_ms, rfc3339, wait_until
 from tests.support.receiver import Arrival
 
 LOST = "lost"
@@ -233,6 +233,16 @@ def wait_all_ended(rows: Rows) -> None:
     wait_until(lambda: rows.timers() == 0 and rows.unfinished() == 0, "every job has ended")
 
 
+def wait_one_shots_ended(rows: Rows) -> None:
+    """Wait until nothing is left to do for the jobs named ``once-…``; others may keep firing."""
+    left = (
+        "SELECT EXISTS (SELECT 1 FROM executions WHERE state IN ('pending', 'claimed') "
+        "AND job_name LIKE 'once-%') OR EXISTS "
+        "(SELECT 1 FROM timers JOIN jobs ON jobs.id = timers.job_id WHERE name LIKE 'once-%')"
+    )
+    wait_until(lambda: rows.query(left) == [(0,)], "every one-shot job has ended", poll=0.1)
+
+
 def check_once(rows: Iterable[Row], arrivals: Iterable[Arrival]) -> None:
     """What succeeded arrived exactly once, and nothing arrived twice."""
     heard = by_execution(arrivals)
@@ -252,4 +262,4 @@ def leads() -> Iterator[float]:
     twice the time of the one before; leave the loop when one was in time."""
     for doubled in range(5):
         yield 2.5 * 2**doubled
-    raise AssertionError("this machine is too slow to prove anything")
+    raise WaitTimeout("no try was prepared before its fire time")

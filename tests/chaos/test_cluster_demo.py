@@ -9,10 +9,16 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.process import clean_environment, free_port, tocsin_command, wait_until
+from tests.support.process import (
+    WAIT_TIMEOUT,
+    clean_environment,
+    free_port,
+    tocsin_command,
+    wait_until,
+)
 from tocsin import Client
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, pytest.mark.alone, pytest.mark.needs("etcd")]
 
 
 def are_free(ports):
@@ -57,6 +63,6 @@ def test_killed_leader_is_replaced_and_restarted(tmp_path):
             )
     finally:
         demo.terminate()
-        assert demo.wait(60) == 0
+        assert demo.wait(WAIT_TIMEOUT) == 0
     assert not Path(folder).exists()
     wait_until(lambda: are_free(ports), "the nodes and their etcd members have exited")

@@ -16,7 +16,8 @@ from typing import Any
 import pytest
 import trustme
 
-from tests.chaos.conftest import ClusterFactory, NodeFactory
+from tests.chaos.conftest import ON_POSTGRES, ClusterFactory, NodeFactory
+from tests.support.cluster import LONG_LEASES
 from tests.support.process import Tocsin, now_ms, rfc3339, wait_until
 
 
@@ -77,7 +78,9 @@ def succeeded(node: Tocsin) -> list[Any]:
     return list(node.get("/executions", state="succeeded")["items"])
 
 
-@pytest.mark.parametrize("database", ["sqlite", "postgresql"])
+@pytest.mark.parametrize(
+    "database", ["sqlite", pytest.param("postgres", marks=[*ON_POSTGRES, pytest.mark.exhaustive])]
+)
 def test_each_kind_of_job_connects_early_and_sends_on_time(
     database: str, target: Target, node: NodeFactory, request: pytest.FixtureRequest
 ) -> None:
@@ -85,7 +88,7 @@ def test_each_kind_of_job_connects_early_and_sends_on_time(
         first = node(env=target.env).start()
     else:
         make: ClusterFactory = request.getfixturevalue("cluster")
-        nodes = make(env=target.env)
+        nodes = make(env=LONG_LEASES | target.env)
         first = nodes.add()
         nodes.add()
     kinds: dict[str, Any] = {

@@ -8,6 +8,7 @@ from contextlib import closing, contextmanager
 
 import pytest
 
+from tests.chaos.conftest import ON_POSTGRES, ON_REPLICAS
 from tests.support.listener import listening
 from tests.support.process import (
     KEY,
@@ -32,7 +33,13 @@ def single_node(home, *options):
         assert "Traceback" not in node.whole_log()
 
 
-@pytest.fixture(params=["sqlite", "postgres", "replicated"])
+@pytest.fixture(
+    params=[
+        "sqlite",
+        pytest.param("postgres", marks=[*ON_POSTGRES, pytest.mark.exhaustive]),
+        pytest.param("replicated", marks=[*ON_REPLICAS, pytest.mark.exhaustive]),
+    ]
+)
 def installation(request, tmp_path):
     """The node to talk to, and a function that starts the killed nodes again."""
     if request.param == "replicated":

@@ -15,7 +15,7 @@ from tests.chaos.conftest import NodeFactory
 from tests.chaos.evidence import check_gapless, check_once, delete_ticking
 from tests.support.process import Receiver, Tocsin, wait_until
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
 
 SIZE = 128 * 1_048_576  # The jobs write 1 MB a second for as long as the test takes.
 JOBS = 200
@@ -174,6 +174,7 @@ def test_full_disk_and_recovery(
     )
 
 
+@pytest.mark.needs("prlimit")
 def test_started_on_a_full_disk(disk: SmallDisk, node: NodeFactory, receiver: Receiver) -> None:
     """Neither a new database nor an old one ends in a traceback; the old one loses nothing."""
     # Where nothing was mounted: enough for the log, too little for the tables.

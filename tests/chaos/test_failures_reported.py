@@ -6,31 +6,43 @@ Nodes, command line, shell and SMTP server are real. Only the intervals are shor
 import json
 import os
 import subprocess
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
+from tests.chaos.conftest import ON_POSTGRES, ON_REPLICAS
 from tests.chaos.installations import replicated_cluster, single_node, smtp_server, text_of
 from tests.support.process import KEY, WAIT_TIMEOUT, tocsin_command, wait_until
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
+
+SHORT_DEADLINES = {"PYTHONPATH": str(Path(__file__).parents[1] / "support/short_deadlines")}
 
 
-def test_each_failure_sends_one_useful_email(tmp_path_factory, postgres, receiver):
-    """The three stores run side by side, because a job's deadline takes over a minute."""
-    home = tmp_path_factory.mktemp
-    with (
-        single_node(home("sqlite"), {}) as on_sqlite,
-        single_node(home("postgres"), {}, postgres.create()) as on_postgres,
-        replicated_cluster(home("replicated"), {}) as cluster,
-        ThreadPoolExecutor() as pool,
-    ):
-        sqlite_check = pool.submit(check_failures, on_sqlite, receiver)
-        postgres_check = pool.submit(check_failures, on_postgres, receiver)
-        check_failures(cluster.followers()[0], receiver)
-        sqlite_check.result()
-        postgres_check.result()
+@pytest.mark.parametrize(
+    ("store", "env"),
+    [
+        pytest.param("sqlite", SHORT_DEADLINES, id="sqlite"),
+        pytest.param("sqlite", {}, id="real deadline", marks=pytest.mark.exhaustive),
+        pytest.param(
+            "postgres", SHORT_DEADLINES, id="postgres", marks=[*ON_POSTGRES, pytest.mark.exhaustive]
+        ),
+        pytest.param(
+            "replicated",
+            SHORT_DEADLINES,
+            id="replicated",
+            marks=[*ON_REPLICAS, pytest.mark.exhaustive],
+        ),
+    ],
+)
+def test_each_failure_sends_one_useful_email(store, env, tmp_path, receiver, request):
+    if store == "replicated":
+        with replicated_cluster(tmp_path, env) as cluster:
+            check_failures(cluster.followers()[0], receiver)
+    else:
+        database = request.getfixturevalue("postgres").create() if store == "postgres" else None
+        with single_node(tmp_path, env, database) as node:
+            check_failures(node, receiver)
 
 
 def shell(server, command):

@@ -4,6 +4,7 @@ import contextlib
 import random
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import httpx
@@ -18,9 +19,11 @@ from tests.chaos.evidence import (
     kill,
     restart,
     soon,
+    wait_all_ended,
+    wait_one_shots_ended,
 )
 from tests.chaos.shots import shots
-from tests.support.process import AUTHORIZED, Receiver, Tocsin, rfc3339, wait_until
+from tests.support.process import AUTHORIZED, WAIT_TIMEOUT, Receiver, Tocsin, rfc3339, wait_until
 
 pytestmark = pytest.mark.chaos
 
@@ -64,16 +67,7 @@ def test_burst_survives_kills(
             restart(tocsin, interruptions[-1])
 
     rows = tocsin.rows()
-    wait_until(
-        lambda: (
-            rows.query(
-                "SELECT count(*) FROM executions WHERE job_name LIKE 'once-%' "
-                "AND state IN ('succeeded', 'failed')"
-            )[0][0]
-            >= JOBS
-        ),
-        "every one-shot job has ended",
-    )
+    wait_one_shots_ended(rows)
     until = delete_ticking(tocsin, ticking)
     assert tocsin.terminate() == 0
 
@@ -108,7 +102,11 @@ class _Creators:
 
     def _work(self) -> None:
         with httpx.Client(
-            base_url=self._url, timeout=30, trust_env=False, headers=AUTHORIZED
+            base_url=self._url,
+            timeout=WAIT_TIMEOUT,
+            trust_env=False,
+            verify=False,
+            headers=AUTHORIZED,
         ) as client:
             while True:
                 serial = f"{threading.get_ident():x}-{time.monotonic_ns():x}"
@@ -144,8 +142,7 @@ class _Creators:
 
     def join(self) -> None:
         for thread in self._threads:
-            thread.join(60)
-            assert not thread.is_alive()
+            thread.join()
         assert not self.refused, self.refused[:3]
 
 
@@ -213,22 +210,23 @@ def test_repeated_requests_after_a_kill(node: NodeFactory, receiver: Receiver) -
     def ask_until_killed(mine: list[str]) -> None:
         with (
             httpx.Client(
-                base_url=f"http://127.0.0.1:{tocsin.port}", trust_env=False, headers=AUTHORIZED
+                base_url=f"http://127.0.0.1:{tocsin.port}",
+                timeout=WAIT_TIMEOUT,
+                trust_env=False,
+                verify=False,
+                headers=AUTHORIZED,
             ) as client,
             contextlib.suppress(httpx.TransportError),
         ):
             for key in mine:
                 ask(client, key)
+                if len(answers) >= 100:
+                    tocsin.running.kill()  # The other threads have requests in progress.
+                    return
 
-    threads = [
-        threading.Thread(target=ask_until_killed, args=(keys[part::4],)) for part in range(4)
-    ]
-    for thread in threads:
-        thread.start()
-    wait_until(lambda: len(answers) >= 100, "some requests are answered", poll=0.001)
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(ask_until_killed, (keys[part::4] for part in range(4))))
     tocsin.kill()
-    for thread in threads:
-        thread.join(60)
     assert len(answers) < 2 * len(keys), "the kill came too late to prove anything"
     tocsin.start()
     for key in keys:
@@ -245,7 +243,7 @@ def test_repeated_requests_after_a_kill(node: NodeFactory, receiver: Receiver) -
     assert {arrival.execution_id for arrival in receiver.arrivals()} == {row.id for row in ended}
 
 
-def test_killed_right_after_the_answer(node: NodeFactory) -> None:
+def test_killed_right_after_the_response(node: NodeFactory) -> None:
     """The 201 is not earlier than the disk; the job fires after the restart."""
     tocsin = node()
     for number in range(2):
@@ -260,13 +258,10 @@ def test_killed_right_after_the_answer(node: NodeFactory) -> None:
         )
         tocsin.kill()
         tocsin.start()
-        _wait_fired(tocsin, created["id"])
+        wait_all_ended(tocsin.rows())
+        ended = tocsin.rows().executions(f"job_id = '{created['id']}'")
+        assert [row.state for row in ended] == ["succeeded"]
         tocsin.kill()
-
-
-def _wait_fired(tocsin: Tocsin, job_id: str) -> None:
-    succeeded = f"job_id = '{job_id}' AND state = 'succeeded'"
-    wait_until(lambda: tocsin.rows().executions(succeeded), "the job has fired")
 
 
 @seeds(3)

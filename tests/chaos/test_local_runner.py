@@ -4,8 +4,12 @@ import subprocess
 from contextlib import closing
 from pathlib import Path
 
+import pytest
+
 from tests.support.process import KEY, Tocsin, clean_environment, tocsin_command, wait_until
 from tests.support.replicas import STEADY, Replicas
+
+pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
 
 FILE = """
 [commands.hello]
@@ -83,6 +87,8 @@ def test_a_node_runs_named_commands_if_its_operator_turns_that_on(tmp_path):
         assert "Traceback" not in node.whole_log()
 
 
+@pytest.mark.alone
+@pytest.mark.needs("etcd")
 def test_followers_register_their_runners_too(tmp_path):
     with Replicas(tmp_path, env=STEADY | {"TOCSIN_RUNNER_FILE": runner_file(tmp_path)}) as cluster:
         for node in cluster.nodes:

@@ -39,14 +39,19 @@ def test_postgres_is_down(tmp_path, postgres):
     with single_node(tmp_path, ENV, postgres.create()) as node:
 
         def restart():
-            other_route = node.client.get("/api/v1/channel-kinds")
-            other_key = node.client.get("/metrics", headers={"Authorization": "Bearer tcs_other"})
-            postgres.start()
+            try:
+                other_route = node.client.get("/api/v1/channel-kinds")
+                other_key = node.client.get(
+                    "/metrics", headers={"Authorization": "Bearer tcs_other"}
+                )
+            finally:
+                postgres.start()
             assert (other_route.status_code, other_key.status_code) == (503, 503)
 
         check_outage(node, postgres.kill, restart, cause="unreachable", metric="store_up 0")
 
 
+@pytest.mark.exhaustive
 def test_postgres_hangs(tmp_path, postgres):
     with closing(Proxy(postgres.port)) as proxy:
         url = postgres.url(postgres.create().rpartition("/")[2], port=proxy.port)
@@ -54,6 +59,7 @@ def test_postgres_hangs(tmp_path, postgres):
             check_outage(node, proxy.hold, proxy.release, cause="unreachable", metric="store_up 0")
 
 
+@pytest.mark.needs("linux")
 def test_the_disk_is_full(tmp_path):
     with single_node(tmp_path, ENV) as node:
 
@@ -65,6 +71,9 @@ def test_the_disk_is_full(tmp_path):
         check_outage(node, fill, free, cause="disk", metric="lease_held 0")
 
 
+@pytest.mark.alone
+@pytest.mark.exhaustive
+@pytest.mark.needs("etcd", "linux")
 def test_the_cluster_has_no_majority(tmp_path):
     with replicated_cluster(tmp_path, ENV) as cluster:
         node, *others = cluster.nodes

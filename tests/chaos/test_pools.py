@@ -16,7 +16,7 @@ from tests.chaos.conftest import FULL
 from tests.support.cluster import SHORT_LEASES
 from tests.support.process import now_ms, rfc3339, wait_until
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, pytest.mark.alone]
 
 JOBS = 600 if FULL else 60
 SLOTS, RATE = 3, 20
@@ -74,7 +74,7 @@ def counter():
 
 
 def test_limits_hold_across_nodes_and_a_kill(cluster, counter, record_property):
-    them = cluster(env=SHORT_LEASES)
+    them = cluster(env=SHORT_LEASES, detect_stalls=True)
     nodes = them.start(3)
 
     def put_pool(name, **limits):
@@ -94,11 +94,15 @@ def test_limits_hold_across_nodes_and_a_kill(cluster, counter, record_property):
         for node in nodes:
             node.post(f"/jobs/{pool}-0/trigger", expect=202)
     total = JOBS + len(nodes)
-    wait_until(lambda: them.any.get("/pools/db")["waiting"] == total, "all are waiting", poll=0.1)
+    wait_until(
+        lambda: counter.arrivals or them.any.get("/pools/db")["waiting"] == total,
+        "all are waiting",
+        poll=0.1,
+    )
     assert not counter.arrivals
 
     put_pool("db", concurrency=SLOTS)
-    wait_until(lambda: len(counter.open) == SLOTS, "the slots are taken")
+    wait_until(lambda: len(counter.open) >= SLOTS, "the slots are taken")
     holder = wait_until(lambda: next((one for one in nodes if one.claimed()), None), "a holder")
     opened_at = time.time()
     put_pool("api", rate=f"{RATE}/second", burst=1)
@@ -110,7 +114,10 @@ def test_limits_hold_across_nodes_and_a_kill(cluster, counter, record_property):
 
     assert {row.state for row in them.rows.executions()} == {"succeeded"}
     assert len(counter.succeeded) == 2 * total
-    assert counter.most_open == SLOTS
+    # A node that the machine stalled loses its slots, although its connections are still open.
+    revoked = [line["node"] for line in them.events("node.revoked")]
+    assert set(revoked) <= {holder.name, *them.detector.stalled_nodes}
+    assert SLOTS <= counter.most_open <= SLOTS * len(revoked)
     # Delays can bunch arrivals, but none can come before its token. One more is for clock error.
     calls = counter.arrivals["/api"]
     assert all(number <= 2 + RATE * (at - opened_at) for number, at in enumerate(calls, 1))

@@ -15,7 +15,7 @@ from tests.support.postgres import PostgresServer
 from tests.support.process import Receiver, Row, now_ms, wait_until
 from tests.support.receiver import Arrival
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, pytest.mark.alone, pytest.mark.exhaustive]
 
 JOBS, SECONDS = (20_000, 20) if FULL else (1_200, 3)
 GRACE = 1_000
@@ -42,7 +42,7 @@ def test_older_backup_is_restored(
     """The nodes stop, an older copy of the database takes its place, the nodes start: misfire
     rules hold for the time in between, and what happens again carries the same id."""
     dice = random.Random(seed)
-    them: Cluster = cluster(env=SHORT_LEASES)
+    them: Cluster = cluster(env=SHORT_LEASES, detect_stalls=True)
     them.start(2)
     jobs = shots(dice, receiver, JOBS, seconds=SECONDS)
     create(them.any, jobs)
@@ -93,7 +93,8 @@ def test_older_backup_is_restored(
 
     _check_same_ids(before, again)
     _check_same_ids_of_rows(first_lives, rows)
-    replayed = _check_replays(rows, in_backup, before, again, {job.name for job in jobs})
+    names, stalled = {job.name for job in jobs}, bool(them.detector.stalls)
+    replayed = _check_replays(rows, in_backup, before, again, names, stalled=stalled)
     fire_times = 0
     for job in ticking:
         mine = [row for row in rows if row.job_id == job["id"]]
@@ -131,6 +132,8 @@ def _check_replays(
     before: list[Arrival],
     again: list[Arrival],
     one_shots: set[str],
+    *,
+    stalled: bool,
 ) -> int:
     """What had ended in the backup is not called again; what had not is, once; nothing is lost."""
     ended = {id_ for id_, row in in_backup.items() if row.state not in {"pending", "claimed"}}
@@ -147,7 +150,8 @@ def _check_replays(
             assert row.state == "succeeded", row
             assert row.id in heard, f"succeeded, but never arrived: {row}"
         refused = sum(attempt.get("http_status") == 503 for attempt in row.attempts)
-        assert len(after.get(row.id, [])) <= 1 + refused, f"repeated without a reason: {row}"
+        most = 1 + refused + (row.lost if stalled else 0)
+        assert len(after.get(row.id, [])) <= most, f"repeated without a reason: {row}"
     return len(after.keys() & {call.execution_id for call in before})
 
 

@@ -7,8 +7,8 @@ import pytest
 
 from tests.chaos.conftest import ClusterFactory
 from tests.chaos.evidence import leads, soon
-from tests.support.cluster import Cluster, ClusterNode
-from tests.support.process import Receiver, rfc3339, wait_until
+from tests.support.cluster import LONG_LEASES, Cluster, ClusterNode
+from tests.support.process import WAIT_TIMEOUT, Receiver, rfc3339, wait_until
 
 pytestmark = pytest.mark.chaos
 
@@ -26,7 +26,7 @@ fires."""
 
 def _pair(cluster: ClusterFactory, receiver: Receiver, **env: str) -> tuple[Cluster, ClusterNode]:
     """Two nodes: the first takes requests and can fire nothing, the second looks far ahead."""
-    them: Cluster = cluster(env=env)
+    them: Cluster = cluster(env=LONG_LEASES | env)
     first = them.add(env=FULL_HANDS)
     first.post("/jobs", _job("hang", receiver.url("/hang"), soon(0), timeout="10m"))
     receiver.wait_for(1)
@@ -48,8 +48,8 @@ def _hourly(url: str, at: int) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("notify", [True, False], ids=["notified", "polling"])
-def test_news_reach_the_node_that_fires(
-    notify: bool, cluster: ClusterFactory, receiver: Receiver, record_property: Any
+def test_changes_reach_the_node_that_fires(
+    notify: bool, cluster: ClusterFactory, receiver: Receiver
 ) -> None:
     """Jobs are created on one node and fire on another; they are paused, deleted and changed while
     the other one has claimed their fires ahead; and its call is cancelled.
@@ -67,44 +67,35 @@ def test_news_reach_the_node_that_fires(
         TOCSIN_ADOPT_INTERVAL="10m" if notify else "1s",
     )
     second = them.nodes[1]
-    late = _lateness_of_new_jobs(
-        first, receiver, due_in=0.2 if notify else 0, count=8 if notify else 4
-    )
+    # With notifications, so many that polling alone could not fire them within the wait.
+    _fire_in_turn(first, receiver, count=2 + round(2 * WAIT_TIMEOUT / RARELY) if notify else 2)
     rows = them.rows.executions("job_name LIKE 'soon-%'")
     nodes = {attempt["node"] for row in rows for attempt in row.attempts}
     assert nodes <= {second.name}, "the wrong node made the call"
-    if notify:
-        # Each is created after the one before was called: looking alone would take whole intervals.
-        assert late[len(late) // 2] < 1_000 * RARELY / 2, late
 
-    aborted_after = _cancel_a_call(them, first, second, receiver)
+    _cancel_a_call(them, first, second, receiver)
     _change_what_is_held(them, first, second, receiver)
-    record_property(
-        "counts",
-        f"lateness of jobs created on another node: p50 {late[len(late) // 2]:.1f} ms, "
-        f"max {late[-1]:.1f} ms; a call cancelled on another node was aborted within "
-        f"{aborted_after} ms (heartbeats tell, one each second)",
-    )
 
 
-def _lateness_of_new_jobs(
-    first: ClusterNode, receiver: Receiver, *, due_in: float, count: int
-) -> list[float]:
-    """Milliseconds, sorted."""
-    late = []
-    for number in range(count):
-        at = soon(due_in)
-        before = receiver.count()
-        first.post("/jobs", _job(f"soon-{number}", receiver.url(), at))
-        receiver.wait_for(before + 1)
-        late.append(receiver.arrivals()[-1].at_ns / 1e6 - at)
-    return sorted(late)
+def _fire_in_turn(first: ClusterNode, receiver: Receiver, *, count: int) -> None:
+    """Create each job when the previous one has been called."""
+    before, created = receiver.count(), 0
+
+    def all_are_called() -> bool:
+        nonlocal created
+        called = receiver.count() - before
+        if called == created < count:
+            first.post("/jobs", _job(f"soon-{created}", receiver.url(), soon(0)))
+            created += 1
+        assert called <= created, "a call was repeated"
+        return called == count
+
+    wait_until(all_are_called, f"{count} jobs have fired, one after the other")
 
 
 def _cancel_a_call(
     them: Cluster, first: ClusterNode, second: ClusterNode, receiver: Receiver
-) -> int:
-    """Returns after how many milliseconds it was aborted."""
+) -> None:
     before = receiver.count()
     hanging = first.post("/jobs", _job("hanging", receiver.url("/hang"), soon(0), timeout="10m"))
     receiver.wait_for(before + 1)
@@ -112,12 +103,9 @@ def _cancel_a_call(
     wait_until(lambda: _in_flight(them, second) == 1, "it tells of the call")
     (call,) = them.rows.executions(f"job_id = '{hanging['id']}'")
     _done(first.client.post(f"/api/v1/executions/{call.id}/cancel"))
-    cancelled_at = soon(0)
     wait_until(lambda: _in_flight(them, second) == 0, "it has aborted the call")
-    aborted_after = soon(0) - cancelled_at
     (call,) = them.rows.executions(f"job_id = '{hanging['id']}'")
     assert (call.state, call.reason) == ("cancelled", "requested")
-    return aborted_after
 
 
 def _change_what_is_held(

@@ -12,6 +12,7 @@ import uuid
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -28,7 +29,9 @@ from tests.chaos.evidence import (
     leads,
     soon,
     wait_all_ended,
+    wait_one_shots_ended,
 )
+from tests.support.cluster import LONG_LEASES
 from tests.support.process import (
     AUTHORIZED,
     WAIT_TIMEOUT,
@@ -38,11 +41,12 @@ from tests.support.process import (
     rfc3339,
     wait_until,
 )
+from tests.support.stalls import PROBE_PATH, StallDetector
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
 
 FAR = "2100-01-01T00:00:00Z"
-ENV = {"TOCSIN_SHUTDOWN_GRACE": "60s", "TOCSIN_NODE_NAME": "host"}
+ENV = LONG_LEASES | {"TOCSIN_SHUTDOWN_GRACE": "10m", "TOCSIN_NODE_NAME": "host"}
 NUMBERS = (1, 2, 3)
 NAMES = {f"host-{number}" for number in NUMBERS}
 
@@ -78,6 +82,7 @@ class Host:
                 base_url=f"http://127.0.0.1:{self.tocsin.port}",
                 timeout=60,
                 trust_env=False,
+                verify=False,
                 headers=AUTHORIZED,
             )
             if client.get("/api/v1/cluster").json()["this"]["name"] == process:
@@ -100,20 +105,14 @@ def host(node: NodeFactory) -> Iterator[Host]:
     made.close()
 
 
-@pytest.fixture(scope="module")
-def lasting(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Host]:
-    """Three processes for several tests, not started."""
-    options = ("--processes", str(len(NUMBERS)))
-    made = Host(Tocsin(tmp_path_factory.mktemp("lasting"), env=ENV, options=options))
-    yield made
-    made.close()
-    assert "Traceback" not in made.tocsin.whole_log()
-
-
-@pytest.fixture
-def shared(lasting: Host) -> Host:
-    """Three processes that run, with what other tests have left there."""
-    return lasting if lasting.tocsin.alive else lasting.start()
+@contextlib.contextmanager
+def _detecting_stalls(host: Host) -> Iterator[StallDetector]:
+    with contextlib.ExitStack() as stack:
+        clients = {name: stack.enter_context(closing(host.client(name))) for name in NAMES}
+        detector = stack.enter_context(closing(StallDetector()))
+        for name, client in clients.items():
+            detector.watch(name, partial(client.get, PROBE_PATH))
+        yield detector
 
 
 def _alive(pid: int) -> bool:
@@ -123,13 +122,15 @@ def _alive(pid: int) -> bool:
         return False
 
 
+@pytest.mark.alone
 def test_one_process_is_killed_under_load(
     host: Host, receiver: Receiver, record_property: Any
 ) -> None:
     """2,000 fires in 4 s over three processes, one of them killed: each has one execution."""
     dice = random.Random(5)
+    host.tocsin.env["TOCSIN_LEASE_TTL"] = "5s"
     host.start()
-    start = soon(3)
+    start = soon(2)
     jobs = [
         OneShot(
             name=f"once-{number:05}",
@@ -149,24 +150,16 @@ def test_one_process_is_killed_under_load(
             }
         ]
     )
-    receiver.wait_for(500)
     rows = host.tocsin.rows()
-    victim = random.Random(1).choice(host.children())
-    began = time.time_ns()
-    os.kill(victim, signal.SIGKILL)
-    wait_until(lambda: not _alive(victim), "it is dead", poll=0.001)
-    dead = time.time_ns()
-    wait_until(lambda: len(host.started()) == 4, "the killed one was replaced")
-    wait_until(
-        lambda: (
-            rows.query(
-                "SELECT count(*) FROM executions WHERE job_name LIKE 'once-%' "
-                "AND state IN ('succeeded', 'failed')"
-            )[0][0]
-            >= len(jobs)
-        ),
-        "every one-shot job has ended",
-    )
+    with _detecting_stalls(host) as detector:
+        receiver.wait_for(500)
+        victim = random.Random(1).choice(host.children())
+        began = time.time_ns()
+        os.kill(victim, signal.SIGKILL)
+        wait_until(lambda: not _alive(victim), "it is dead", poll=0.001)
+        dead = time.time_ns()
+        wait_until(lambda: len(host.started()) > len(NUMBERS), "it was replaced")
+        wait_one_shots_ended(rows)
     assert host.tocsin.client.delete(f"/api/v1/jobs/{ticking[0]['id']}").status_code in {200, 204}
     wait_until(lambda: rows.unfinished() == 0, "nothing is left to do")
 
@@ -182,9 +175,11 @@ def test_one_process_is_killed_under_load(
         for row in lost
         for attempt in row.attempts
         if attempt.get("error_kind") == LOST
-    } - {f"host-{line['number']}"}
-    assert len(lost_by) <= 1, lost_by
+    } - {f"host-{line['number']}", *detector.stalled_nodes}
+    assert len(lost_by) <= 1 + len(detector.stalls), lost_by
     assert all(name.startswith("with incarnation ") for name in lost_by), lost_by
+    for stall in detector.stalls:
+        began, dead = min(began, stall.began_ns), max(dead, stall.ended_ns)
     killed = Interruption(
         began_ns=began, dead_ns=dead, in_hands={row.id: row for row in lost}, over_ns=time.time_ns()
     )
@@ -301,23 +296,24 @@ def test_a_start_that_cannot_work_is_not_repeated(node: NodeFactory, tmp_path: P
     assert "process.ended" not in ended.output
 
 
-def test_port_in_use(shared: Host, node: NodeFactory) -> None:
-    second = node(env=ENV, options=("--processes", "2", "--port", str(shared.tocsin.port)))
+def test_port_in_use(host: Host, node: NodeFactory) -> None:
+    host.start()
+    second = node(env=ENV, options=("--processes", "2", "--port", str(host.tocsin.port)))
     assert second.run_to_end().code == 1
     assert "another program" in second.log()
 
 
-def test_metrics_of_all(shared: Host, receiver: Receiver) -> None:
+def test_metrics_of_all(host: Host, receiver: Receiver) -> None:
     """Whoever is asked answers for all; each sample says whose it is, and none is there twice."""
+    host.start()
     jobs = [
         {"schedule": {"at": rfc3339(soon(1))}, "target": {"url": receiver.url("/ok")}}
         for _ in range(60)
     ]
-    fires = len(shared.tocsin.rows().executions("state = 'succeeded'")) + len(jobs)
-    shared.tocsin.create(jobs)
+    host.tocsin.create(jobs)
     for _ in range(6):
         # A process counts what it has recorded, right after; and shows no sibling that is slow.
-        text = wait_until(lambda: _metrics_with(shared, fires), "all tell of all")
+        text = wait_until(lambda: _metrics_with(host, len(jobs)), "all tell of all")
         lines = [line for line in text.splitlines() if not line.startswith("#")]
         assert len(lines) == len({line.rpartition(" ")[0] for line in lines})
         heads = re.findall(r"^# TYPE (\S+)", text, re.MULTILINE)
@@ -325,8 +321,8 @@ def test_metrics_of_all(shared: Host, receiver: Receiver) -> None:
         assert text.count("\ntocsin_store_up ") == 1
         assert text.count("\ntocsin_nodes ") == 1
     # One that hangs is left out, and holds the others up for no more than a moment.
-    frozen = shared.children()[0]
-    others = [shared.client(name) for name in sorted(NAMES)]
+    frozen = host.children()[0]
+    others = [host.client(name) for name in sorted(NAMES)]
     os.kill(frozen, signal.SIGSTOP)
     try:
         # Whoever hangs itself answers nobody.
@@ -345,7 +341,7 @@ def test_metrics_of_all(shared: Host, receiver: Receiver) -> None:
 def _metrics_with(host: Host, fires: int) -> str:
     """What somebody says who knows of all, once they have counted so many fires together."""
     address = f"http://127.0.0.1:{host.tocsin.port}/metrics"
-    text = httpx.get(address, trust_env=False, timeout=60, headers=AUTHORIZED).text
+    text = httpx.get(address, trust_env=False, verify=False, timeout=60, headers=AUTHORIZED).text
     counted = re.findall(
         r'^tocsin_fires_total\{node="(.*?)",state="succeeded"\} (\S+)', text, re.MULTILINE
     )
@@ -421,7 +417,7 @@ def test_events_of_all(host: Host) -> None:
         def listen() -> None:
             with (
                 contextlib.suppress(httpx.TransportError),
-                one.stream("GET", "/api/v1/events", timeout=30) as stream,
+                one.stream("GET", "/api/v1/events", timeout=WAIT_TIMEOUT) as stream,
             ):
                 kind = ""
                 for line in stream.iter_lines():
@@ -433,7 +429,7 @@ def test_events_of_all(host: Host) -> None:
 
         reader = threading.Thread(target=listen, daemon=True)
         reader.start()
-        assert ready.wait(WAIT_TIMEOUT)
+        wait_until(ready.is_set, "the stream is open")
 
         # The wish to hear all is on its way to the others; what they do before is not told.
         for teller in (two, three):
@@ -464,8 +460,9 @@ def test_events_of_all(host: Host) -> None:
             )
 
         wait_until(lambda: counts()["execution.succeeded"] >= 20, "all ends are heard")
-        wait_until(lambda: counts()["job.paused"] == 1, "the pause is heard")
+        wait_until(lambda: counts()["job.paused"], "the pause is heard")
         wait_until(lambda: counts()["job.created"] >= 21, "all creations are heard")
+        assert counts()["job.paused"] == 1
         assert counts()["job.created"] == 21
         assert counts()["execution.started"] == 20
         assert counts()["execution.succeeded"] == 20
@@ -487,15 +484,13 @@ def _tell_until_heard(client: httpx.Client, heard: Sequence[tuple[str, dict[str,
     wait_until(is_heard, "the creation of a job is heard", poll=0.1)
 
 
-def test_log_lines_are_whole_and_say_whose_they_are(host: Host) -> None:
+def test_log_lines_are_whole_and_name_their_process(host: Host) -> None:
     host.start()
     host.tocsin.create(
         [{"schedule": {"at": rfc3339(soon(1))}, "target": {"log": "x" * 2_000}} for _ in range(300)]
     )
-    wait_until(lambda: host.tocsin.rows().unfinished() == 0, "all have ended")
-    wait_until(
-        lambda: len(host.tocsin.rows().executions("state = 'succeeded'")) == 300, "all succeeded"
-    )
+    wait_all_ended(host.tocsin.rows())
+    assert len(host.tocsin.rows().executions("state = 'succeeded'")) == 300
     assert host.tocsin.terminate() == 0
     entries = [json.loads(line) for line in host.tocsin.log().splitlines()]
     assert {entry["process"] for entry in entries} == {"host", *NAMES}

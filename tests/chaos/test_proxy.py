@@ -10,9 +10,10 @@ from pathlib import Path
 import pytest
 
 from tests.chaos.conftest import NodeFactory
+from tests.support.cluster import LONG_LEASES
 from tests.support.process import Receiver, free_port, wait_until
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
 
 SECRET = "geh3im"
 LOGIN = "b3BzOmdlaDNpbQ=="  # ops:geh3im
@@ -97,7 +98,8 @@ def test_calls_leave_through_the_proxy_and_wait_for_it_where_it_is_down(
 ) -> None:
     url = f"http://ops:{SECRET}@127.0.0.1:{proxy.port}"
     behind = node(
-        env={"TOCSIN_PROXY": url, "TOCSIN_NO_PROXY": ""}, options=("--processes", str(processes))
+        env=LONG_LEASES | {"TOCSIN_PROXY": url, "TOCSIN_NO_PROXY": ""},
+        options=("--processes", str(processes)),
     ).start()
     behind.create(
         [

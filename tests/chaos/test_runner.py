@@ -18,6 +18,7 @@ from tempfile import TemporaryDirectory
 import httpx
 import pytest
 
+from tests.chaos.conftest import ON_POSTGRES, ON_REPLICAS
 from tests.support.network import NETWORK, hosts
 from tests.support.postgres import PostgresServer
 from tests.support.process import WAIT_TIMEOUT, Tocsin, free_port, now_ms, wait_until
@@ -25,10 +26,11 @@ from tests.support.proxy import Proxy
 from tests.support.replicas import STEADY, Replicas
 from tests.support.runner_host import AWAIT_GATE, STUBBORN, Host, fill, no_space, small_disk
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux", "python39")]
 
 SECRET = "correct-horse-battery"
-GIGABYTE = 10**9
+FLOOD_BYTES = {"sqlite": 10**8, "postgres": 10**9, "replicated": 10**8}
+"""Even the smallest is twice the memory that the supervisor may use."""
 DATABASE_MB = 1_024
 RAFT_PORT = 7381
 COMMANDS = {
@@ -38,9 +40,9 @@ COMMANDS = {
     "short": 'until [ -e "$HOST_FOLDER/end-$TOCSIN_JOB_NAME" ]; do sleep 0.05; done; echo ended',
     "pooled": 'mkdir "$HOST_FOLDER/../slot" && sleep 0.3 && rmdir "$HOST_FOLDER/../slot"',
     "flood": {
-        "script": f'echo "first $TOKEN"; yes "a line of output" | head -c {GIGABYTE}\n'
+        "script": 'echo "first $TOKEN"; yes "a line of output" | head -c "$BYTES"\n'
         'echo; echo "last $TOKEN"; grep VmHWM /proc/$PPID/status',
-        "allow_env": ["TOKEN"],
+        "allow_env": ["TOKEN", "BYTES"],
     },
 }
 
@@ -58,11 +60,9 @@ class Installation:
         env = {"TOCSIN_SECRET_KEY": "ab" * 32, "TOCSIN_LEASE_TTL": "6s"}
         env["TOCSIN_HEARTBEAT_INTERVAL"] = "500ms"
         if store == "replicated":
-            # Network namespaces need root.
-            self.network = stack.enter_context(hosts(3)) if os.geteuid() == 0 else {}
-            replicas = Replicas(home, env=STEADY, network=NETWORK if self.network else "")
-            self.nodes = stack.enter_context(replicas).nodes
-            for node in self.nodes if self.network else ():
+            self.network = stack.enter_context(hosts(3))
+            self.nodes = stack.enter_context(Replicas(home, env=STEADY, network=NETWORK)).nodes
+            for node in self.nodes:
                 node.host, node.network = node.address, self.network[node.address].file
             for node in self.nodes if disk else ():
                 (disk / node.name).mkdir()
@@ -198,7 +198,7 @@ class Installation:
         assert self.output(execution) == "ended\n", name
 
 
-@pytest.fixture(params=["sqlite", "postgres", "replicated"])
+@pytest.fixture
 def site(request, tmp_path):
     with ExitStack() as stack:
         site = Installation(request.param, tmp_path, stack)
@@ -253,7 +253,6 @@ def kill_nodes(site):
 
 
 def stop_database(site):
-    """SQLite is part of the node."""
     if site.store == "postgres":
         with (
             site.command_ends_during("database-stopped") as end,
@@ -261,7 +260,7 @@ def stop_database(site):
             stopped(site.postgres.children()),
         ):
             end()
-    elif site.store == "replicated":
+    else:
         with (
             site.command_ends_during("database-stopped") as end,
             stopped([node.etcd_pid for node in site.nodes]),
@@ -270,7 +269,6 @@ def stop_database(site):
 
 
 def kill_database(site):
-    """SQLite is part of the node."""
     if site.store == "postgres":
         with site.command_ends_during("database-killed") as end:
             site.postgres.kill()
@@ -278,7 +276,7 @@ def kill_database(site):
                 end()
             finally:
                 site.postgres.start()
-    elif site.store == "replicated":
+    else:
         with site.command_ends_during("database-killed") as end:
             for node in site.nodes:
                 os.kill(node.etcd_pid, signal.SIGKILL)
@@ -294,15 +292,13 @@ def cut_off_database(site):
         url = re.findall(r'runner.connected server="(.*?)"', site.b.log())[-1]
         (node,) = [one for one in site.nodes if url_of(one) == url]
         cut, mend = site.links[node].hold, site.links[node].release
-    elif site.store == "replicated" and site.network:
+    else:
         leader = wait_until(
             lambda: site.request("GET", "/cluster")["replication"]["leader"], "a node leads"
         )
         (node,) = [one for one in site.nodes if one.name == leader]
         mend = site.network[node.address].drop
         cut = partial(mend, f"tcp sport {RAFT_PORT}", f"tcp dport {RAFT_PORT}")
-    else:
-        return
     site.api = next(one for one in site.nodes if one is not node)
     with site.command_ends_during("database-cut-off") as end:
         cut()
@@ -334,7 +330,8 @@ def cancel_stubborn_command(site):
 
 def flood(site):
     site.request("PUT", "/secrets/TOKEN", {"value": SECRET})
-    execution = site.start("flood", "flood", "b", env={"TOKEN": "{{ secret.TOKEN }}"})
+    env = {"TOKEN": "{{ secret.TOKEN }}", "BYTES": str(FLOOD_BYTES[site.store])}
+    execution = site.start("flood", "flood", "b", env=env)
     # The time for a gigabyte depends on the machine.
     assert site.wait_for_end(execution, timeout=5 * WAIT_TIMEOUT)["state"] == "succeeded"
     output = site.output(execution)
@@ -344,22 +341,38 @@ def flood(site):
     assert int(re.search(r"VmHWM:\s*(\d+) kB", output)[1]) < 50_000
 
 
-FAULTS = (
-    stop_host,
-    kill_runner,
-    cut_network,
-    stop_nodes,
-    kill_nodes,
-    stop_database,
-    kill_database,
-    cut_off_database,
-    fill_disks,
-    cancel_stubborn_command,
-    flood,
+HOST_FAULTS = (stop_host, kill_runner, cut_network, stop_nodes, kill_nodes)
+DATABASE_FAULTS = (stop_database, kill_database, cut_off_database)
+OTHER_FAULTS = (fill_disks, cancel_stubborn_command, flood)
+ALL_FAULTS = HOST_FAULTS + DATABASE_FAULTS + OTHER_FAULTS
+
+
+@pytest.mark.parametrize(
+    ("site", "faults"),
+    [
+        pytest.param("sqlite", HOST_FAULTS + OTHER_FAULTS, id="sqlite"),
+        pytest.param(
+            "postgres",
+            (kill_database,),
+            id="postgres killed",
+            marks=[*ON_POSTGRES, pytest.mark.alone],
+        ),
+        pytest.param(
+            "postgres",
+            ALL_FAULTS,
+            id="postgres",
+            marks=[*ON_POSTGRES, pytest.mark.alone, pytest.mark.exhaustive],
+        ),
+        pytest.param(
+            "replicated",
+            ALL_FAULTS,
+            id="replicated",
+            marks=[*ON_REPLICAS, pytest.mark.needs("root", "nftables"), pytest.mark.exhaustive],
+        ),
+    ],
+    indirect=["site"],
 )
-
-
-def test_no_start_is_missing_or_doubled_and_no_process_remains(site, record_property):
+def test_no_start_is_missing_or_doubled_and_no_process_remains(site, faults, record_property):
     ticking = {"schedule": {"every": "1s"}, "misfire": {"policy": "all", "max": 500}}
     site.create("tick", "tick", "any", job=ticking)
     exclusive = {"schedule": {"every": "2s"}, "overlap": "skip"}
@@ -372,7 +385,7 @@ def test_no_start_is_missing_or_doubled_and_no_process_remains(site, record_prop
     for host in "ab":
         site.wait_for_start(f"pooled-{host}")
 
-    for fault in FAULTS:
+    for fault in faults:
         fault(site)
 
     recovered = now_ms()

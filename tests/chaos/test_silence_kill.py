@@ -1,4 +1,4 @@
-"""A thousand monitors fall silent while a node dies: the others tell of each of them, once."""
+"""A thousand monitors fall silent while a node dies: the other node reports each of them once."""
 
 import asyncio
 from collections import Counter
@@ -20,7 +20,7 @@ from tocsin.domain.monitors.state import Report, ReportStatus
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.postgres import PostgresStore
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, pytest.mark.alone]
 
 TEAMS, EACH = 40, 25
 OVER: Millis = 4 * SECOND
@@ -49,16 +49,16 @@ def test_a_node_dies_while_a_thousand_monitors_fall_silent(
         name = f"team-{team}"
         channel = {"kind": "webhook", "settings": {"url": receiver.url(f"/ok/{name}")}}
         them.any.client.put(f"/api/v1/channels/{name}", json=channel).raise_for_status()
-    start = now_ms() + 6 * SECOND
+    start = now_ms() + 3 * SECOND
     ends = [start + place * OVER // EACH for place in range(EACH)]
     watched = [falling(team, place, end) for team in range(TEAMS) for place, end in enumerate(ends)]
     asyncio.run(fill(PostgresStore(them.url), watched))
     sleep_until((start + OVER // 2) / 1_000)
     them.kill(them.living[0])
 
-    wait_until(lambda: them.rows.one(_DOWN) == TEAMS * EACH, "all are known to be down")
-    wait_until(lambda: them.rows.one(_BEHIND) == 0, "all is told", timeout=60)
-    record_property("counts", f"told {(now_ms() - ends[-1]) / 1_000:.1f} s after the last one")
+    wait_until(lambda: them.rows.one(_DOWN) == TEAMS * EACH, "all are down", poll=0.1)
+    wait_until(lambda: them.rows.one(_BEHIND) == 0, "all notifications are sent", poll=0.1)
+    record_property("counts", f"notified {(now_ms() - ends[-1]) / 1_000:.1f} s after the last one")
     them.stop()
 
     incidents = them.rows.query("SELECT incident_id::text, channel, told FROM notices")

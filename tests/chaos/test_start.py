@@ -110,5 +110,5 @@ def test_a_node_that_waits_for_its_database_ends_when_it_is_asked(node: NodeFact
     nowhere = f"postgresql://nobody@127.0.0.1:{REFUSED}/nothing"
     waiting = node(options=("--database", nowhere)).start(ready=False)  # the last one counts
     wait_until(lambda: list(waiting.events("store.waiting")), "it waits")
-    assert waiting.terminate(timeout=10) == 128 + signal.SIGTERM
+    assert waiting.terminate() == 128 + signal.SIGTERM
     assert list(waiting.events("stopped.at_once"))

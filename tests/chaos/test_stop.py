@@ -16,6 +16,7 @@ from tests.chaos.evidence import (
     delete_ticking,
     soon,
     wait_all_ended,
+    wait_one_shots_ended,
 )
 from tests.support.process import Receiver, wait_until
 
@@ -46,14 +47,12 @@ def test_sigterm_under_load(
 ) -> None:
     """It ends by itself with 0; nothing is lost, nothing is repeated, nothing counts as lost."""
     dice = random.Random(seed)
-    tocsin = node(env={"TOCSIN_SHUTDOWN_GRACE": "20s"}).start()
+    tocsin = node(env={"TOCSIN_SHUTDOWN_GRACE": "10m"}).start()
     jobs = _jobs(dice, receiver, slow_ms=1_500)
     tocsin.create([job.definition() for job in jobs])
     receiver.wait_for(dice.randrange(JOBS // 10, JOBS // 2))
 
-    began = time.monotonic()
-    assert tocsin.terminate(timeout=60) == 0
-    took = time.monotonic() - began
+    assert tocsin.terminate() == 0
     rows = tocsin.rows()
     assert rows.executions("state = 'claimed'") == [], "it left something in its hands"
     assert rows.query("SELECT count(*) FROM nodes") == [(0,)], "it did not leave"
@@ -64,7 +63,7 @@ def test_sigterm_under_load(
     ended = rows.executions()
     counts = check_one_shots(jobs, ended, receiver.arrivals())
     assert counts.repeats == counts.lost_attempts == counts.lost_for_good == 0
-    record_property("counts", f"{counts}, before the stop {len(before)}, it took {took:.1f} s")
+    record_property("counts", f"{counts}, before the stop {len(before)}")
 
 
 def test_second_sigterm(node: NodeFactory, receiver: Receiver) -> None:
@@ -113,16 +112,7 @@ def test_frozen_past_its_lease(
     tocsin.send(signal.SIGCONT)
 
     rows = tocsin.rows()
-    wait_until(
-        lambda: (
-            rows.query(
-                "SELECT count(*) FROM executions WHERE job_name LIKE 'once-%' "
-                "AND state IN ('succeeded', 'failed')"
-            )[0][0]
-            >= JOBS
-        ),
-        "every one-shot job has ended",
-    )
+    wait_one_shots_ended(rows)
     until = delete_ticking(tocsin, ticking)
     wait_until(tocsin.is_ready, "it is ready without help")
     assert tocsin.terminate() == 0

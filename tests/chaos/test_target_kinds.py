@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.chaos.conftest import ON_POSTGRES
+from tests.support.cluster import LONG_LEASES
 from tests.support.postgres import new_database
 from tests.support.process import Tocsin, now_ms, rfc3339, tocsin_command, wait_until
 
@@ -20,13 +22,13 @@ class PrinterNode(Tocsin):
         return [sys.executable, "-m", "tests.support.printer_target", *arguments]
 
 
-@pytest.fixture(params=["sqlite", "postgres"])
+@pytest.fixture(params=["sqlite", pytest.param("postgres", marks=ON_POSTGRES)])
 def nodes(request, tmp_path):
     options = ["--database", new_database()] if request.param == "postgres" else []
 
     def make(cls, name, **env):
         key = base64.b64encode(bytes(range(32))).decode()
-        env |= {"TOCSIN_NODE_NAME": name, "TOCSIN_SECRET_KEY": key}
+        env |= LONG_LEASES | {"TOCSIN_NODE_NAME": name, "TOCSIN_SECRET_KEY": key}
         return closing(cls(tmp_path, name=name, options=options, env=env))
 
     root = str(Path(__file__).parents[2])

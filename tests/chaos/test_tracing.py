@@ -5,11 +5,13 @@ from collections import Counter
 
 import pytest
 
+from tests.chaos.conftest import ON_POSTGRES, ON_REPLICAS
 from tests.chaos.test_api_metrics import total
+from tests.support.cluster import LONG_LEASES
 from tests.support.collector import collecting
 from tests.support.listener import listening
-from tests.support.process import KEY, now_ms, rfc3339, wait_until
-from tests.support.replicas import Replicas
+from tests.support.process import KEY, WAIT_TIMEOUT, now_ms, rfc3339, wait_until
+from tests.support.replicas import STEADY, Replicas
 
 pytestmark = pytest.mark.chaos
 
@@ -143,13 +145,19 @@ def test_a_trace_survives_a_crash_and_ends_once_when_cancelled(node, collector, 
     ]
 
 
-@pytest.mark.parametrize("store", ["postgres", "replicated"])
+@pytest.mark.parametrize(
+    "store",
+    [
+        pytest.param("postgres", marks=ON_POSTGRES),
+        pytest.param("replicated", marks=[*ON_REPLICAS, pytest.mark.exhaustive]),
+    ],
+)
 def test_a_cluster_reports_each_change_once(store, request, tmp_path, collector, target):
-    env = collector.env(store) | PROMPT
+    env = collector.env(store) | PROMPT | LONG_LEASES
     if store == "postgres":
         check_cluster(request.getfixturevalue("cluster")(env=env).start(2), collector, target)
     else:
-        with Replicas(tmp_path, env=env) as replicas:
+        with Replicas(tmp_path, env=STEADY | env) as replicas:
             check_cluster(replicas.start().nodes, collector, target)
 
 
@@ -189,7 +197,7 @@ def test_a_hanging_collector_blocks_neither_jobs_nor_shutdown(node, receiver):
         }
         server = node(env=env).start()
         server.get("/jobs")
-        hanging.settimeout(60)
+        hanging.settimeout(WAIT_TIMEOUT)
         with hanging.accept()[0]:
             job = {"schedule": {"at": rfc3339(now_ms())}, "target": {"url": receiver.url()}}
             server.create([job] * 50)

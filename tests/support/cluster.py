@@ -11,20 +11,24 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+import httpx
 import psycopg
 
 from tests.support.postgres import PostgresServer
-from tests.support.process import Row, Tocsin, wait_until
+from tests.support.process import WAIT_TIMEOUT, Row, Tocsin, wait_until
+from tests.support.stalls import PROBE_PATH, StallDetector
 
 SKEWED_CLOCK = Path(__file__).with_name("skewed_clock")
 """A directory for ``PYTHONPATH``: see the ``sitecustomize.py`` in it."""
 
 SHORT_LEASES = {"TOCSIN_LEASE_TTL": "4s", "TOCSIN_HEARTBEAT_INTERVAL": "500ms"}
-"""So that rescue comes soon, and a machine that is busy for some seconds still kills nobody.
-Everything else is as it is by default."""
+"""For tests that wait for a revocation. They are marked `alone`."""
 
-PATIENT_POLL = 0.1
-"""Seconds between two questions to the database: each of them costs the nodes some."""
+LONG_LEASES = {"TOCSIN_LEASE_TTL": "5m"}
+"""For tests in which no node is revoked, however busy the machine is."""
+
+DATABASE_POLL = 0.1
+"""Seconds between two queries of a wait. Each takes CPU time from the nodes."""
 
 _COLUMNS = (
     "id, job_id, job_name, fire_time, due, available_at, state, reason, owner, "
@@ -163,7 +167,7 @@ class Disturbance:
     node: str
     began_ns: int = field(default_factory=time.time_ns)
     over_ns: int = 0
-    """When it could do no more harm."""
+    """When the node had joined again; 0 for a node that was killed."""
     in_hands: Mapping[str, Row] = field(default_factory=dict)
     """What the node had claimed and not finished, by id, where the database could be asked."""
 
@@ -183,6 +187,7 @@ class Cluster:
         *,
         env: Mapping[str, str] | None = None,
         url: str | None = None,
+        detect_stalls: bool = False,
     ) -> None:
         self.home = home
         self.server = server
@@ -191,6 +196,12 @@ class Cluster:
         self.rows = PostgresRows(self.url)
         self.nodes: list[ClusterNode] = []
         self.disturbances: list[Disturbance] = []
+        self.detector = StallDetector()
+        self._probes = (
+            httpx.Client(timeout=WAIT_TIMEOUT, trust_env=False, verify=False)
+            if detect_stalls
+            else None
+        )
 
     # --- nodes
 
@@ -214,6 +225,13 @@ class Cluster:
         )
         self.nodes.append(node)
         node.start(ready=ready)
+        if probes := self._probes:
+
+            def probe() -> None:
+                if node.port and node.alive:
+                    probes.get(f"http://{node.host}:{node.port}{PROBE_PATH}")
+
+            self.detector.watch(node.name, probe)
         return node
 
     def start(self, count: int, **options: Any) -> list[ClusterNode]:
@@ -245,6 +263,9 @@ class Cluster:
             if node.alive:
                 node.send(signal.SIGCONT)
             node.close()
+        self.detector.close()
+        if self._probes:
+            self._probes.close()
         with contextlib.suppress(psycopg.Error):
             self.server.drop(self.url)
 
@@ -264,30 +285,23 @@ class Cluster:
         # What it had sent last may still be carried out.
         wait_until(lambda: self.rows.sessions(node.name) == 0, "its sessions have ended", poll=0.01)
         disturbance.in_hands = node.claimed()
-        # What it has sent is with the receiver soon, however busy that is.
-        disturbance.over_ns = time.time_ns() + 2_000_000_000
         return disturbance
-
-    def freeze(self, node: ClusterNode) -> Disturbance:
-        """SIGSTOP."""
-        disturbance = self._disturb("stopped", node)
-        node.send(signal.SIGSTOP)
-        return disturbance
-
-    def thaw(self, node: ClusterNode, disturbance: Disturbance) -> None:
-        """SIGCONT."""
-        node.send(signal.SIGCONT)
-        # Until it has heard that it was revoked, and what it had sent has arrived.
-        disturbance.over_ns = time.time_ns() + 2_000_000_000
 
     @contextlib.contextmanager
-    def disturbed(self, kind: str, node: ClusterNode, *, after: float = 2.0) -> Iterator[None]:
-        """Note that something happens to a node in this block (and ``after`` seconds longer)."""
+    def disturbed(self, kind: str, node: ClusterNode) -> Iterator[None]:
+        """Record that this block disturbs a node until it is revoked; wait until it joins again."""
         disturbance = self._disturb(kind, node)
-        try:
-            yield
-        finally:
-            disturbance.over_ns = time.time_ns() + round(after * 1e9)
+        yield
+        wait_until(lambda: not self.is_revoked(node), "it has joined again", poll=DATABASE_POLL)
+        disturbance.over_ns = time.time_ns()
+
+    def is_revoked(self, node: ClusterNode) -> bool:
+        """Whether every incarnation of the node has ended."""
+        return all(life.ended_ns for life in self.rows.lives() if life.node == node.name)
+
+    def wait_revoked(self, node: ClusterNode) -> None:
+        """Wait until another node has revoked it."""
+        wait_until(lambda: self.is_revoked(node), f"{node.name} is revoked", poll=DATABASE_POLL)
 
     def _disturb(self, kind: str, node: ClusterNode) -> Disturbance:
         self.disturbances.append(Disturbance(kind=kind, node=node.name))

@@ -45,7 +45,8 @@ class Member(Tocsin):
 
     def etcdctl(self, *words: str, given: bytes = b"") -> str:
         """What etcd's own client says to a command for its member, errors included."""
-        line = [*self.prefix, "etcdctl", f"--endpoints={self.etcd}", *words]
+        enter = ["nsenter", f"--net={self.network}"] if self.network else []
+        line = [*enter, *self.prefix, "etcdctl", f"--endpoints={self.etcd}", *words]
         env = {"PATH": os.environ["PATH"]}
         done = subprocess.run(line, input=given, capture_output=True, check=False, env=env)
         return (done.stdout + done.stderr).decode(errors="replace")

@@ -1,4 +1,4 @@
-"""Processes, network and disks fail, in a cluster that all scenarios share."""
+"""Processes, network and disks fail. Each scenario has its own cluster."""
 
 import contextlib
 import os
@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.replicated.disks import restore_snapshot, slow_syncs, take_snapshots
 from tests.chaos.replicated.scene import (
     SETTINGS,
@@ -25,35 +26,33 @@ from tests.chaos.replicated.users import BATCH
 from tests.support.network import HUB, NETWORK, Host, hosts
 from tests.support.process import Receiver, now_ms
 from tests.support.replicas import Member, Replicas
+from tests.support.scale import sampled
 
-pytestmark = [
-    pytest.mark.chaos,
-    pytest.mark.skipif(os.geteuid() != 0, reason="needs root; see docs/internals/reliability.md"),
-]
+pytestmark = [pytest.mark.chaos, *ON_REPLICAS]
 
 Hosts = dict[str, Host]
 NODES, RAFT, ETCD = 7380, 7381, 7382
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def network() -> Iterator[Hosts]:
     with hosts(3) as made:
         yield made
 
 
-@pytest.fixture(scope="module")
-def machines(network: Hosts, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Replicas]:
+@pytest.fixture
+def machines(network: Hosts, tmp_path: Path, request: Any) -> Iterator[Replicas]:
     """Each node has a network and a disk of its own."""
     env = SETTINGS | {"TOCSIN_EGRESS_ALLOW": f"{NETWORK}.0/24"}
-    home = tmp_path_factory.mktemp("machines")
-    with contextlib.ExitStack() as disks, Replicas(home, env=env, network=NETWORK) as cluster:
+    with contextlib.ExitStack() as disks, Replicas(tmp_path, env=env, network=NETWORK) as cluster:
         at_own_addresses(cluster)
         for node in cluster.nodes:
             disk = node.home / "disk"
             disk.mkdir()
             subprocess.run(["mount", "-t", "tmpfs", "-o", "size=512m", "tmpfs", disk], check=True)
             disks.callback(subprocess.run, ["umount", "--lazy", disk], check=True)
-            node.database, node.prefix = disk / "tocsin.db", network[node.address].prefix
+            node.database, node.network = disk / "tocsin.db", network[node.address].file
+        request.node.tocsin_nodes = cluster.nodes
         yield cluster.start()
 
 
@@ -84,28 +83,28 @@ def _refuses_writes(node: Member) -> None:
 # --- processes
 
 
-def leader_killed(scene: Scene, _: Hosts) -> None:
+def leader_killed(scene: Scene) -> None:
     scene.kill(node := scene.leader())
     scene.wait_working(scene.but(node))
     scene.wait_revoked(node)
 
 
-def follower_killed(scene: Scene, _: Hosts) -> None:
+def follower_killed(scene: Scene) -> None:
     scene.kill(node := scene.follower())
     scene.wait_working(scene.but(node))
 
 
-def member_killed(scene: Scene, _: Hosts) -> None:
+def member_killed(scene: Scene) -> None:
     node = until(lambda: next(filter(Member.leads_etcd, scene.nodes), None), "a member leads etcd")
     os.kill(node.etcd_pid, signal.SIGKILL)
     until(lambda: scene.events("etcd.started", node), "the node starts its member again")
 
 
-def all_killed(scene: Scene, _: Hosts) -> None:
+def all_killed(scene: Scene) -> None:
     scene.kill(*scene.nodes)
 
 
-def leader_paused(scene: Scene, _: Hosts) -> None:
+def leader_paused(scene: Scene) -> None:
     node = scene.leader()
     with contextlib.ExitStack() as paused:
         for pid in (node.pid, node.etcd_pid):
@@ -296,42 +295,57 @@ def damaged_while_down(scene: Scene, _: Hosts) -> None:
     _is_restored(scene, node)
 
 
+PROCESS_FAULTS = (leader_killed, follower_killed, member_killed, all_killed, leader_paused)
+NETWORK_FAULTS = (
+    leader_in_minority,
+    leader_in_majority,
+    no_majority,
+    one_direction,
+    cut_from_etcd,
+    cut_between_members,
+    cut_between_nodes,
+)
+DISK_FAULTS = (
+    damaged_while_leading,
+    damaged_while_down,
+    follower_rolled_back,
+    oversized_batch,
+    quota_full,
+    disk_full,
+)
+SLOW_DISKS = (slow_leader, slow_etcd_leader)
+
+
+@pytest.mark.parametrize("fault", sampled(PROCESS_FAULTS, leader_killed))
+def test_nothing_is_lost_when_a_process_fails(
+    fault: Callable[[Scene], None], replicas: Replicas, receiver: Receiver, record_property: Any
+) -> None:
+    with under_load(replicas.start(), receiver, receiver.url("")) as scene:
+        fault(scene)
+        record_property("counts", str(scene.check()))
+
+
+@pytest.mark.needs("root", "nftables")
 @pytest.mark.parametrize(
-    "harm",
+    "fault",
     [
-        leader_killed,
-        follower_killed,
-        member_killed,
-        all_killed,
-        leader_paused,
-        leader_in_minority,
-        leader_in_majority,
-        no_majority,
-        one_direction,
-        cut_from_etcd,
-        cut_between_members,
-        cut_between_nodes,
-        damaged_while_leading,
-        damaged_while_down,
-        slow_leader,
-        slow_etcd_leader,
-        follower_rolled_back,
-        oversized_batch,
-        quota_full,
-        disk_full,
+        *sampled(NETWORK_FAULTS + DISK_FAULTS, leader_in_minority),
+        *(
+            pytest.param(one, marks=[pytest.mark.exhaustive, pytest.mark.needs("strace")])
+            for one in SLOW_DISKS
+        ),
     ],
 )
-def test_nothing_is_lost(
-    harm: Callable[[Scene, Hosts], None],
+def test_nothing_is_lost_when_a_network_or_disk_fails(
+    fault: Callable[[Scene, Hosts], None],
     machines: Replicas,
     network: Hosts,
     tmp_path: Path,
-    request: Any,
+    record_property: Any,
 ) -> None:
-    request.node.tocsin_nodes = machines.nodes
     with (
         contextlib.closing(Receiver(tmp_path, host="0.0.0.0")) as receiver,
         under_load(machines, receiver, receiver.url("", host=HUB)) as scene,
     ):
-        harm(scene, network)
-        request.node.user_properties.append(("counts", str(scene.check())))
+        fault(scene, network)
+        record_property("counts", str(scene.check()))

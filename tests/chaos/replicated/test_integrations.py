@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.installations import replicated_cluster
 from tests.credentials.conftest import bearer, save
 from tests.queues.jobs import put, run
@@ -16,7 +17,7 @@ from tests.support.process import wait_until
 from tests.support.service import Answer, answering
 from tests.support.vault import running_vault
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, *ON_REPLICAS, pytest.mark.needs("oidc-provider", "vault")]
 
 
 @pytest.fixture(scope="module")

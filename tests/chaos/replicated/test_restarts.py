@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.evidence import check_once
 from tests.chaos.replicated.scene import (
     under_load,
@@ -17,7 +18,7 @@ from tests.support.cluster import SKEWED_CLOCK
 from tests.support.process import Receiver, now_ms, rfc3339
 from tests.support.replicas import Replicas
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, *ON_REPLICAS, pytest.mark.exhaustive]
 
 WEEK = 7 * 86_400
 

@@ -6,9 +6,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from tests.chaos.conftest import ON_REPLICAS
 from tests.support.process import wait_until
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, *ON_REPLICAS]
 
 
 def test_a_former_leader_does_not_hold_a_runner_until_its_poll_ends(replicas):

@@ -6,11 +6,12 @@ from pathlib import Path
 import httpx
 import pytest
 
+from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.replicated.disks import restore_snapshot, take_snapshots, wipe
 from tests.chaos.replicated.scene import under_load, until, write
 from tests.support.process import Rows
 
-pytestmark = pytest.mark.chaos
+pytestmark = [pytest.mark.chaos, *ON_REPLICAS, pytest.mark.exhaustive]
 
 
 def has_noticed(node):
