@@ -2,15 +2,22 @@
 
 Each folder is named after the newest migration of a release. It holds a SQLite file and a
 PostgreSQL dump with one resource of every kind, the API responses for them, the OpenAPI document,
-and the commands with their options. Never regenerate them with a later version.
+the commands with their options, and the features (see ``features.py``). From format 3 it also
+holds the library's signatures and the runner. Never regenerate them with a later version.
 """
 
 import gzip
 import json
+import subprocess
 from pathlib import Path
 
 HERE = Path(__file__).parent
+
+FORMATS = {"0005": 1, "0007": 2, "0016": 3}
+COMMITS = {"0005": "c8d41d9", "0007": "9aa2209", "0016": "6608ba22"}
+
 RELEASES = sorted(path.name for path in HERE.iterdir() if path.name.isdigit())
+LATEST = RELEASES[-1]
 
 
 def read(release, name):
@@ -19,3 +26,20 @@ def read(release, name):
 
 def read_json(release, name):
     return json.loads(read(release, f"{name}.json"))
+
+
+def releases_with(name):
+    return [release for release in RELEASES if (HERE / release / f"{name}.gz").exists()]
+
+
+def released_code(release, folder):
+    """Extract a release's source from Git, and return the variables with which a node runs it."""
+    archive = subprocess.run(
+        ["git", "archive", COMMITS[release], "src"],
+        cwd=HERE.parents[1],
+        capture_output=True,
+        check=False,
+    )
+    assert archive.returncode == 0, f"{archive.stderr}; in a shallow clone: git fetch --unshallow"
+    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
+    return {"PYTHONPATH": str(folder / "src")}

@@ -1,5 +1,6 @@
 """Programs written for a released API, command line or library keep working."""
 
+import inspect
 import subprocess
 import sys
 from contextlib import closing
@@ -7,17 +8,12 @@ from contextlib import closing
 import pytest
 import typer
 
-from tests.released.releases import HERE, RELEASES, read_json
+import tocsin
+import tocsin.client
+from tests.released.features import resolve
+from tests.released.releases import HERE, RELEASES, read_json, releases_with
 from tests.support.process import Tocsin, clean_environment
 from tocsin.cli.main import app
-
-
-def resolve(document, node):
-    while "$ref" in node:
-        reference, node = node["$ref"], document
-        for part in reference.split("/")[1:]:
-            node = node[part]
-    return node
 
 
 def properties(document, schema, depth=0):
@@ -95,6 +91,34 @@ def test_commands_and_options_remain(release):
     commands = read_json(release, "commands")
     options = {f"{path} {name}" for path in commands for name in commands[path] if name[0] == "-"}
     assert {*commands, *options} - set(usages(typer.main.get_command(app), "tocsin")) == set()
+
+
+def public_names():
+    """Yield the path of each public name of the library, with the object that it names."""
+    subjects = {
+        name: getattr(tocsin, name) for name in (*tocsin.client.__all__, "Node", "scheduled")
+    }
+    yield from subjects.items()
+    for kind in (tocsin.Client, tocsin.AsyncClient):
+        client = kind("http://127.0.0.1:1", key="unused")  # It sends no request.
+        for group in ("jobs", "executions", "monitors", "pools"):
+            subjects[f"{kind.__name__}.{group}"] = type(getattr(client, group))
+    for path, subject in subjects.items():
+        for name in dir(subject) if inspect.isclass(subject) else ():
+            yield f"{path}.{name}", inspect.getattr_static(subject, name, None)
+
+
+@pytest.mark.parametrize("release", releases_with("signatures.json"))
+def test_library_names_and_parameters_remain(release):
+    released, current = read_json(release, "signatures"), dict(public_names())
+    assert released.keys() - current.keys() == set()
+    removed = [
+        f"{path}({parameter})"
+        for path, parameters in released.items()
+        for parameter in parameters
+        if parameter not in inspect.signature(current[path]).parameters
+    ]
+    assert removed == []
 
 
 def test_a_program_written_for_the_released_library_runs():

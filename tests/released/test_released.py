@@ -2,15 +2,18 @@
 
 import subprocess
 from collections.abc import Iterator, Mapping
+from contextlib import closing
+from itertools import product
 from pathlib import Path
 from typing import Any
 
 import httpx
 import pytest
 
-from tests.released.releases import RELEASES, read, read_json
+from tests.released.releases import LATEST, RELEASES, read, read_json, releases_with
 from tests.support.postgres import shared_server
-from tests.support.process import Tocsin
+from tests.support.process import Tocsin, wait_until
+from tests.support.runner_host import Host
 from tocsin.cli.main import run
 from tocsin.node import databases
 
@@ -36,6 +39,8 @@ MOVES = {
     "last_delivery",
 }
 """What changes with time, or with being looked at."""
+
+UNPAGED_LISTS = ("channels", "rules", "silences", "pools", "credentials", "digests", "runners")
 
 
 def restored(kind: str, release: str, home: Path) -> str:
@@ -95,6 +100,8 @@ def drop_new_outcomes(responses):
             job.pop("failures_in_a_row", None)
     for channel in responses.get("channels", ()):
         del channel["error"]
+    for digest in responses.get("digests", ()):
+        del digest["error"]
 
 
 def moved(url: str, home: Path) -> str:
@@ -105,10 +112,20 @@ def moved(url: str, home: Path) -> str:
     return other
 
 
-@pytest.mark.parametrize("moves", [False, True], ids=["in place", "moved"])
-@pytest.mark.parametrize("release", RELEASES)
-@pytest.mark.parametrize("kind", ["sqlite", "postgres"])
-def test_everything_is_there_and_answered_as_it_was(
+def cases():
+    """Every release opens on SQLite; the latest also opens on PostgreSQL and moves between them."""
+    for kind, release, moves in product(("sqlite", "postgres"), RELEASES, (False, True)):
+        marks = []
+        if kind == "postgres" or moves:
+            marks.append(pytest.mark.needs("postgres"))
+            if release != LATEST:
+                marks.append(pytest.mark.exhaustive)
+        name = f"{kind}-{release}-{'moved' if moves else 'in place'}"
+        yield pytest.param(kind, release, moves, marks=marks, id=name)
+
+
+@pytest.mark.parametrize(("kind", "release", "moves"), list(cases()))
+def test_stored_data_is_returned_unchanged(
     kind: str, release: str, moves: bool, tmp_path: Path
 ) -> None:
     before = read_json(release, kind)
@@ -138,9 +155,34 @@ def test_everything_is_there_and_answered_as_it_was(
                 for name in before.get("reports", ())
             },
             "incidents": listed(client, "/api/v1/incidents"),
-            **{name: node.get(f"/{name}")["items"] for name in ("channels", "rules", "silences")},
+            **{name: node.get(f"/{name}")["items"] for name in UNPAGED_LISTS},
+            "output": {
+                execution: node.get(f"/executions/{execution}/output")
+                for execution in before.get("output", ())
+            },
         }
         assert list(changed(before, after, "responses")) == []
         assert node.terminate() == 0
     finally:
         node.close()
+
+
+@pytest.mark.needs("python39", "linux")
+@pytest.mark.parametrize("release", releases_with("tocsin.pyz"))
+def test_a_released_runner_runs_a_command(release: str, tmp_path: Path) -> None:
+    with (
+        closing(Tocsin(tmp_path)) as node,
+        closing(Host(tmp_path / "host", download=read(release, "tocsin.pyz"))) as host,
+    ):
+        node.start()
+        host.define(hello="echo hello")
+        key = node.post("/runners", {"name": "old"})["key"]
+        host.start([f"http://127.0.0.1:{node.port}"], key).wait_for_log("runner.connected")
+        target = {"command": "hello", "runner": ["old"]}
+        node.post(
+            "/jobs", {"name": "hello", "schedule": {"at": "2099-01-01T00:00:00Z"}, "target": target}
+        )
+        path = f"/executions/{node.post('/jobs/hello/trigger', expect=202)['id']}"
+        wait_until(lambda: node.get(path)["finished_at"], "the command has ended")
+        assert node.get(path)["state"] == "succeeded"
+        assert [chunk["text"] for chunk in node.get(f"{path}/output")["items"]] == ["hello\n"]

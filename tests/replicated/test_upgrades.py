@@ -1,11 +1,10 @@
 """Migrations through the log, from the file of a released version."""
 
-import gzip
 from contextlib import closing
-from pathlib import Path
 
 import pytest
 
+from tests.released.releases import RELEASES, read
 from tests.simulation.copies.acts import fact, facts, write
 from tests.simulation.copies.cluster import Cluster, scenario
 from tests.support.copies import IDENTITY, entries, quick_folder, rows_of
@@ -15,9 +14,7 @@ from tocsin.store.replicated.log import EntryKind, LogEntry
 from tocsin.store.replicated.replica_file import ReplicaFile
 
 OLD = "0005"
-RELEASED = gzip.decompress(
-    (Path(__file__).parents[1] / "released" / OLD / "sqlite.db.gz").read_bytes()
-)
+RELEASED = read(OLD, "sqlite.db")
 COUNT_FAILURES = "UPDATE health SET failures = failures + 1 RETURNING failures"
 """Changes a column that was added with a default, in rows that are older than the column."""
 
@@ -32,9 +29,10 @@ def old_copy(monkeypatch: pytest.MonkeyPatch) -> bytes:
         return copy.path.read_bytes()
 
 
+@pytest.mark.parametrize("release", RELEASES)
 @scenario
-async def test_a_released_file_becomes_the_first_copy(cluster: Cluster) -> None:
-    cluster.path("n1").write_bytes(RELEASED)
+async def test_a_released_file_becomes_the_first_copy(cluster: Cluster, release: str) -> None:
+    cluster.path("n1").write_bytes(read(release, "sqlite.db"))
     jobs = len(rows_of(cluster.path("n1"))["jobs"])
     for name in ("n1", "n2"):
         await cluster.start(name).opened
