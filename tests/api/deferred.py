@@ -66,7 +66,7 @@ class Lab:
     async def fire(self) -> int:
         """Claim and start what is due; return the number of executions."""
         store, now = self.api.store, self.now()
-        await store.register(build.node(now=now))
+        await store.register(build.current_node(now=now))
         request = build.claim_request(now, ahead=0, capabilities=frozenset({"deferred", "command"}))
         claims = (await store.claim(request, plan_fires)).claims
         for claim in claims:

@@ -115,7 +115,7 @@ class Api:
         """Claim what is due, as a node does."""
         at = self.clock.now if at is None else at
         if not any(node.incarnation == "inc-a" for node in await self.store.nodes()):
-            await self.store.register(build.node(now=at))
+            await self.store.register(build.current_node(now=at))
         claimed = await self.store.claim(build.claim_request(at, ahead=ahead), plan_fires)
         return claimed.claims
 

@@ -66,6 +66,7 @@ async def test_a_node_with_all_it_says(api: Api) -> None:
         "round_trip_ms": 0.5,
         "clock_set_back_ms": 0.0,
         "zone_rules": "2026f",
+        "format": 7,
         "capabilities": ["function:a", "function:b"],
     }
     (one,) = await join(api, a_node("inc-a", load={**load, **measured}))

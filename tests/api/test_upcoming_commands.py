@@ -24,7 +24,7 @@ async def second_before_the_minute(lab):
 
 
 async def claim_ahead(lab):
-    await lab.api.store.register(build.node(now=lab.now()))
+    await lab.api.store.register(build.current_node(now=lab.now()))
     request = build.claim_request(lab.now(), ahead=SECOND, capabilities=frozenset({"command"}))
     return (await lab.api.store.claim(request, plan_fires)).claims
 

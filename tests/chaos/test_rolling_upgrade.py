@@ -1,49 +1,48 @@
-"""Nodes of the previous release are replaced one by one, as the manual describes.
+"""Nodes of an earlier release are replaced one by one, as the manual describes.
 
 The old nodes run that release's source from the Git history. Work is started before each step and
-must finish after it: calls, retries, monitor runs, incidents and undelivered notifications.
+must finish after it: calls, retries, monitor runs, incidents, undelivered notifications, and
+commands on that release's runner.
 """
 
 import contextlib
 import itertools
-import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
 from tests.chaos.evidence import by_execution, check_gapless
 from tests.chaos.replicated.scene import check_copies, until
+from tests.released.releases import FORMATS, LATEST, RELEASES, read, released_code, releases_with
 from tests.support.cluster import ClusterNode, PostgresRows
-from tests.support.process import now_ms, rfc3339
+from tests.support.process import Tocsin, free_port, now_ms, rfc3339
 from tests.support.replicas import STEADY, Replicas, command
+from tests.support.runner_host import AWAIT_GATE, Host
+from tests.support.scale import sampled
 from tests.support.service import Answer, answering
+from tocsin.domain.formats import current_format
 from tocsin.store.migrations import HEAD
 
-pytestmark = pytest.mark.chaos
-
-RELEASE, RELEASE_SCHEMA = "9aa2209", "0007"
+pytestmark = [pytest.mark.chaos, pytest.mark.needs("git", "linux")]
 
 # With this lease, a busy machine cannot cause a repeated call.
 SETTINGS = {"TOCSIN_LEASE_TTL": "60s", "TOCSIN_SECRET_KEY": "ab" * 32}
 
-NEW_KIND = {"schedule": {"oncalendar": "2099-01-01"}, "target": {"log": "x"}}
+FORMAT_3_JOB = {"schedule": {"oncalendar": "2099-01-01"}, "target": {"log": "x"}}
 
 LISTS = ("jobs", "executions", "monitors", "incidents", "channels", "rules", "silences")
 
 
+@pytest.fixture(scope="module", params=sampled(RELEASES[1:], LATEST))
+def release(request):
+    """Format 1 is left out: it has neither monitors nor replication."""
+    return request.param
+
+
 @pytest.fixture(scope="module")
-def old_code(tmp_path_factory):
-    """The variables with which a node runs the previous release."""
-    folder = tmp_path_factory.mktemp("release")
-    archive = subprocess.run(
-        ["git", "archive", RELEASE, "src"],
-        cwd=Path(__file__).parents[2],
-        capture_output=True,
-        check=False,
-    )
-    assert archive.returncode == 0, f"{archive.stderr}; in a shallow clone: git fetch --unshallow"
-    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
-    return {"PYTHONPATH": str(folder / "src")}
+def old_code(release, tmp_path_factory):
+    return released_code(release, tmp_path_factory.mktemp("release"))
 
 
 def api(node, method, path, body=None, *, succeeds=True):
@@ -59,10 +58,12 @@ def api(node, method, path, body=None, *, succeeds=True):
 
 
 class Workload:
-    """Jobs, monitors and alerts, observed by a receiver and a webhook."""
+    """Jobs, monitors and alerts, observed by a receiver, a webhook and a runner's host."""
 
-    def __init__(self, receiver):
+    def __init__(self, receiver, host):
         self.receiver = receiver
+        self.host = host
+        self.commands = []
         self.nodes = []
         self.notified = set()
         self.webhook_is_up = True
@@ -85,6 +86,15 @@ class Workload:
         api(nodes[0], "PUT", "/channels/ops", channel)
         for delivery in ("at_least_once", "at_most_once"):
             self._put_job(nodes[0], delivery, "/slow?ms=1200", {"every": "1s"}, delivery=delivery)
+        if self.host:
+            self.host.define(gated=f"echo before; {AWAIT_GATE}; echo after")
+            key = api(nodes[0], "POST", "/runners", {"name": "old"})["key"]
+            self.host.start([f"http://127.0.0.1:{node.port}" for node in nodes], key)
+            api(nodes[0], "PUT", "/pools/commands", {"concurrency": 1})
+            target = {"command": "gated", "runner": ["old"]}
+            job = {"schedule": {"at": "2099-01-01T00:00:00Z"}, "target": target, "pool": "commands"}
+            api(nodes[0], "PUT", "/jobs/command", job)
+            self.host.wait_for_log("runner.connected")
 
     @contextlib.contextmanager
     def in_flight(self, incidents=1):
@@ -105,11 +115,10 @@ class Workload:
                 "message": "ERROR" * (name != run),
             }
             api(node, "POST", f"/monitors/{name}/reports", {**report, "run": "first"})
-        until(lambda: self._rejected, "a notification is waiting for its retry")
-
-        yield
-
-        self.webhook_is_up = True
+        with self._command_in_flight():
+            until(lambda: self._rejected, "a notification is waiting for its retry")
+            yield
+            self.webhook_is_up = True
         self._wait_notified("open", failing, *down)
         self._read_everything()
         node = self._running()[-1]
@@ -121,12 +130,31 @@ class Workload:
         self._wait_notified("closed", failing, *down)
         assert api(node, "GET", f"/monitors/{run}")["health"] == "up"
 
+    @contextlib.contextmanager
+    def _command_in_flight(self):
+        if not self.host:
+            yield
+            return
+        (self.host.folder / "gate").unlink(missing_ok=True)
+        execution = api(self._running()[0], "POST", "/jobs/command/trigger")["id"]
+        self.commands.append((execution, 1))
+        until(lambda: (execution, 1) in self.host.ledger(), "the command has started")
+        yield
+        self.host.open_gate()
+        node, path = self._running()[-1], f"/executions/{execution}"
+        until(lambda: api(node, "GET", path)["finished_at"], "the command has ended")
+        assert api(node, "GET", path)["state"] == "succeeded"
+        output = api(node, "GET", f"{path}/output")["items"]
+        assert "".join(chunk["text"] for chunk in output) == "before\nafter\n"
+
     def check(self, rows):
         """Every fire time ran, no call was repeated, and no node met data it could not read."""
         end = now_ms()
         until(lambda: not rows.query(f"SELECT 1 FROM timers WHERE fire_at <= {end}"), "all planned")
         until(lambda: not rows.executions(f"finished_at IS NULL AND fire_time <= {end}"), "all ran")
         executions = rows.executions(f"fire_time <= {end}")
+        executions = [row for row in executions if row.job_name != "command"]
+        assert not self.host or self.host.ledger() == self.commands
         calls = by_execution(self.receiver.arrivals())
         for name in ("at_least_once", "at_most_once"):
             check_gapless(
@@ -165,8 +193,12 @@ class Workload:
 
 
 @pytest.fixture
-def workload(receiver):
-    return Workload(receiver)
+def workload(receiver, release, tmp_path):
+    if release not in releases_with("tocsin.pyz"):
+        yield Workload(receiver, None)
+        return
+    with contextlib.closing(Host(tmp_path / "host", download=read(release, "tocsin.pyz"))) as host:
+        yield Workload(receiver, host)
 
 
 @pytest.fixture
@@ -181,23 +213,36 @@ def upgrade(node):
     node.start()
 
 
-def roll(workload):
+def pin_ports(nodes):
+    """Keep each node's address over restarts, because the runner has a fixed list of servers."""
+    for node in nodes:
+        node.options += ("--port", str(free_port()))
+
+
+def formats(node):
+    return {one["name"]: one["format"] for one in api(node, "GET", "/cluster")["nodes"]}
+
+
+def roll(workload, release):
     first, *others = workload.nodes
     with workload.in_flight():
         upgrade(first)
-    # The old nodes could not read this job.
-    rejection = api(first, "PUT", "/jobs/calendar", NEW_KIND, succeeds=False)
-    assert rejection["errors"][0]["code"] == "upgrade_in_progress"
+    expected = {first.name: current_format()} | {node.name: FORMATS[release] for node in others}
+    assert formats(first) == expected
+    is_supported = FORMATS[release] >= 3
+    response = api(first, "PUT", "/jobs/calendar", FORMAT_3_JOB, succeeds=is_supported)
+    assert is_supported or response["errors"][0]["code"] == "upgrade_in_progress"
     with workload.in_flight(incidents=12):
         # The old nodes alone must finish what the new one has stored, including a digest.
         assert first.terminate() == 0
     with workload.in_flight():
         for node in (first, *others):
             upgrade(node)
-    api(first, "PUT", "/jobs/calendar", NEW_KIND)
+    api(first, "PUT", "/jobs/calendar", FORMAT_3_JOB)
 
 
-def test_postgres(old_code, workload, webhook_url, postgres, tmp_path, request):
+@pytest.mark.needs("postgres", "python39")
+def test_postgres(release, old_code, workload, webhook_url, postgres, tmp_path, request):
     url = postgres.create()
     rows = PostgresRows(url)
     with contextlib.ExitStack() as stack:
@@ -205,25 +250,54 @@ def test_postgres(old_code, workload, webhook_url, postgres, tmp_path, request):
             ClusterNode(tmp_path, url=url, rows=rows, env=SETTINGS | old_code, name=name)
             for name in ("n1", "n2")
         ]
+        pin_ports(nodes)
         for node in nodes:
             stack.callback(node.close)
             node.start()
-        assert rows.query("SELECT * FROM alembic_version") == [(RELEASE_SCHEMA,)]
+        assert rows.query("SELECT * FROM alembic_version") == [(release,)]
         workload.start(nodes, webhook_url)
         with workload.in_flight():
             result = command(nodes[0], "migrate", "--database", url)
             assert result.returncode == 0, result.stdout
-        roll(workload)
+        roll(workload, release)
         workload.check(rows)
 
 
-def test_replicated(old_code, workload, webhook_url, tmp_path, request):
+@pytest.mark.exhaustive
+@pytest.mark.needs("etcd", "python39")
+def test_replicated(release, old_code, workload, webhook_url, tmp_path, request):
     with Replicas(tmp_path, env=STEADY | SETTINGS | old_code) as cluster:
         nodes = request.node.tocsin_nodes = cluster.nodes
+        pin_ports(nodes)
         cluster.start()
-        assert nodes[0].rows().query("SELECT * FROM alembic_version") == [(RELEASE_SCHEMA,)]
+        assert nodes[0].rows().query("SELECT * FROM alembic_version") == [(release,)]
         workload.start(nodes, webhook_url)
-        roll(workload)
+        roll(workload, release)
         cluster.wait_healthy()
         workload.check(nodes[0].rows())
         check_copies([node.rows() for node in nodes])
+
+
+class NextFormatNode(Tocsin):
+    """A node whose target kind ``printer`` belongs to a future format."""
+
+    def command(self):
+        return [sys.executable, "-m", "tests.support.printer_target", *super().command()[1:]]
+
+
+def test_a_newer_feature_is_rejected_until_the_released_node_stops(release, old_code, tmp_path):
+    newer = current_format() + 1
+    env = {"PYTHONPATH": str(Path(__file__).parents[2]), "PRINTER_FORMAT": str(newer)}
+    old = Tocsin(tmp_path, env=SETTINGS | old_code, name="old", options=("--node-name", "old"))
+    new = NextFormatNode(tmp_path, env=SETTINGS | env, name="new", options=("--node-name", "new"))
+    old.name, new.name = "old", "new"
+    job = {"schedule": {"at": "2099-01-01T00:00:00Z"}, "target": {"printer": "lobby"}}
+    with contextlib.closing(old), contextlib.closing(new):
+        old.start()
+        new.start()
+        assert formats(new) == {"old": FORMATS[release], "new": newer}
+        (error,) = api(new, "PUT", "/jobs/print", job, succeeds=False)["errors"]
+        assert (error["field"], error["code"]) == ("target.printer", "upgrade_in_progress")
+        assert error["message"].endswith(f"first upgrade or stop old (format {FORMATS[release]})")
+        assert old.terminate() == 0
+        api(new, "PUT", "/jobs/print", job)

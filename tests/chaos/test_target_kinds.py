@@ -103,7 +103,7 @@ def test_a_new_kind_is_rejected_while_a_node_of_0_1_0_is_alive(tmp_path):
             "INSERT INTO nodes (incarnation, name, address, version, started_at, heartbeat_at, "
             "lease_until, load) VALUES ('i', 'old-1', '', '0.1.0', 0, 0, ?, ?)",
             now_ms() + 600_000,
-            '{"held":0}',
+            '{"held":0,"zone_rules":"2026f"}',
         )
         job = {"schedule": {"every": "1d"}, "target": {"printer": "lobby"}}
         node.post("/jobs", {**job, "name": "old", "target": {"log": "x"}})

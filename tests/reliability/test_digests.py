@@ -123,4 +123,4 @@ async def test_a_digest_needs_a_suitable_channel_and_upgraded_nodes(site: Site) 
     assert await problems("pager") == [("channel", "unsuitable_channel")]
     assert await problems("nobody") == [("channel", "unknown_channel")]
     await site.world.join(released=True)
-    assert await problems("ops") == [("every", "upgrade_in_progress")]
+    assert await problems("ops") == [("name", "upgrade_in_progress")]

@@ -1,7 +1,6 @@
 """Jobs and monitors on a store, with the maintenance of two nodes and a clock moved by hand."""
 
 import asyncio
-from dataclasses import replace
 from typing import Any
 
 from tests.support import build
@@ -29,8 +28,8 @@ class World:
     async def join(self, *, released: bool = False) -> None:
         """Register the node that claims; ``released``: as version 0.1.0 does."""
         await self.store.leave("inc-a")
-        node = build.node(now=self.now, ttl=1_000 * DAY)
-        await self.store.register(node if released else replace(node, load={"capabilities": []}))
+        node = build.node if released else build.current_node
+        await self.store.register(node(now=self.now, ttl=1_000 * DAY))
 
     async def add(self, *jobs: Job) -> None:
         new = [build.new_job(job, after=self.now - 1) for job in jobs]

@@ -13,6 +13,7 @@ from tocsin.domain.execution import (
     TriggerKind,
     execution_id,
 )
+from tocsin.domain.formats import current_format
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.job import Job, JobSpec, JobStatus
 from tocsin.domain.planning import MAX_FIRES_PER_PLAN, ClaimWindow, Timer, first_timer
@@ -177,6 +178,11 @@ def node(incarnation: str = "inc-a", *, now: Millis = NOW, ttl: Millis = 5_000) 
         heartbeat_at=now,
         lease_until=now + ttl,
     )
+
+
+def current_node(incarnation: str = "inc-a", *, now: Millis = NOW, ttl: Millis = 5_000) -> Node:
+    """A node that publishes this version's format, and so blocks no feature."""
+    return replace(node(incarnation, now=now, ttl=ttl), load={"format": current_format()})
 
 
 def claim_request(

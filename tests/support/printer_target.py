@@ -1,6 +1,7 @@
 """A target kind that exists only in tests. ``python -m`` runs the CLI with it registered."""
 
 import asyncio
+import os
 import runpy
 from pathlib import Path
 from typing import ClassVar
@@ -10,6 +11,7 @@ from typing_extensions import TypedDict
 from tocsin.delivery.executors.base import Outcome
 from tocsin.delivery.executors.registry import EXECUTORS
 from tocsin.domain.execution import ErrorKind
+from tocsin.domain.formats import FEATURES, Feature, current_format
 from tocsin.domain.placeholder import Template
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.registry import TARGETS
@@ -68,6 +70,8 @@ class PrinterExecutor:
 
 
 if __name__ == "__main__":
+    printer_format = int(os.environ.get("PRINTER_FORMAT", current_format()))
+    FEATURES.append(Feature(printer_format, "job", "target.printer"))
     TARGETS.append(PrinterTarget)
     SCHEMAS.append(TargetSchema(kind="printer", request=Fields, response=Fields, read=read))
     EXECUTORS.append(PrinterExecutor())

@@ -26,10 +26,11 @@ def test_list_shows_who_lives_and_who_does_not(api: FakeApi, capsys: Captured) -
     captured = capsys.readouterr()
     header, alpha, beta = captured.out.splitlines()
     assert header.split() == [
-        *("NAME", "LEASE", "ENDS", "IN", "FLIGHT", "HELD", "CLOCK", "VERSION", "UPTIME", "ADDRESS"),
+        *("NAME", "LEASE", "ENDS", "IN", "FLIGHT", "HELD", "CLOCK"),
+        *("VERSION", "FORMAT", "UPTIME", "ADDRESS"),
     ]
     assert alpha.split() == [
-        *("alpha", "held", "in", "4.7s", "12/1,000", "431/20,000", "-1", "ms", "0.1.0"),
+        *("alpha", "held", "in", "4.7s", "12/1,000", "431/20,000", "-1", "ms", "0.3.0", "3"),
         *("2h", "30m", "http://10.0.0.11:8080"),
     ]
     assert beta.split()[:4] == ["beta", "lapsed", "3.2s", "ago"]

@@ -17,6 +17,7 @@ from tocsin.cluster.bus import (
 )
 from tocsin.domain.errors import StoreError, StoreUnavailable
 from tocsin.domain.execution import State
+from tocsin.domain.formats import current_format
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule.zones import active_rules
 from tocsin.domain.value import Json
@@ -415,6 +416,7 @@ class Engine:
                 "waiting_results": self.recorder.waiting,
                 "clock_set_back_ms": self.rewind.last_backward_jump,
                 "zone_rules": active_rules().version,
+                "format": current_format(),
                 "capabilities": [*sorted(self.dispatcher.capabilities)],
                 **self.clock_sync.heartbeat_fields,
                 **{name: value() for name, value in self.published.items()},

@@ -5278,6 +5278,11 @@ export interface components {
              */
             clock_set_back_ms: number | null;
             /**
+             * Format
+             * @description The newest format of stored data that it supports. A feature is rejected until every running node has its format.
+             */
+            format: number;
+            /**
              * Heartbeat At
              * Format: date-time
              * @example 2026-12-24T18:00:00Z
@@ -9976,7 +9981,8 @@ export interface operations {
                      *           "name": "alpha",
                      *           "this": true,
                      *           "address": "http://10.0.0.11:8080",
-                     *           "version": "0.1.0",
+                     *           "version": "0.3.0",
+                     *           "format": 3,
                      *           "started_at": "2026-11-21T09:30:00Z",
                      *           "uptime_ms": 9000250,
                      *           "heartbeat_at": "2026-11-21T11:59:59.900Z",
@@ -10003,7 +10009,8 @@ export interface operations {
                      *           "name": "beta",
                      *           "this": false,
                      *           "address": "http://10.0.0.12:8080",
-                     *           "version": "0.1.0",
+                     *           "version": "0.3.0",
+                     *           "format": 3,
                      *           "started_at": "2026-11-21T09:31:00Z",
                      *           "uptime_ms": 8932000,
                      *           "heartbeat_at": "2026-11-21T11:59:52Z",

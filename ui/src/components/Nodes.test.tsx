@@ -14,6 +14,7 @@ function node(name: string, more: Partial<NodeOut> = {}): NodeOut {
     this: false,
     address: `http://${name}:8080`,
     version: "0.1.0",
+    format: 3,
     started_at: "2026-11-27T10:00:00Z",
     uptime_ms: 60_000,
     heartbeat_at: "2026-11-27T10:01:00Z",

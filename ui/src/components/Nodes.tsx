@@ -102,7 +102,7 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
                   <RelTime at={node.heartbeat_at} />
                 </td>
                 <td data-label="Version" className="num">
-                  {node.version}
+                  {node.version} <span className="dim nowrap">format {node.format}</span>
                 </td>
                 <td data-label="Address" className="mono">
                   {node.address}

@@ -52,6 +52,13 @@ class NodeOut(TypedDict):
     this: Annotated[bool, Field(description="Whether it is the responding node.")]
     address: Annotated[str, Field(description="Where its own API listens.")]
     version: str
+    format: Annotated[
+        int,
+        Field(
+            description="The newest format of stored data that it supports. A feature is rejected "
+            "until every running node has its format."
+        ),
+    ]
     started_at: Instant
     uptime_ms: Annotated[
         int, Field(description="Until now; of a lapsed node until its last heartbeat.")
@@ -178,6 +185,7 @@ def _render_node(member: NodeStatus) -> NodeOut:
         "this": member.this,
         "address": node.address,
         "version": node.version,
+        "format": node.format,
         "started_at": format_instant(node.started_at),
         "uptime_ms": member.uptime,
         "heartbeat_at": format_instant(node.heartbeat_at),
@@ -211,7 +219,8 @@ _LIVE_NODE: dict[str, Any] = {
     "name": "alpha",
     "this": True,
     "address": "http://10.0.0.11:8080",
-    "version": "0.1.0",
+    "version": "0.3.0",
+    "format": 3,
     "started_at": "2026-11-21T09:30:00Z",
     "uptime_ms": 9_000_250,
     "heartbeat_at": "2026-11-21T11:59:59.900Z",

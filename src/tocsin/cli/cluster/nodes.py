@@ -22,10 +22,11 @@ def list_nodes(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None
         print_json_lines(nodes)
         return
     table = ListTable(
-        *("NAME", "LEASE", "ENDS", "IN FLIGHT", "HELD", "CLOCK", "VERSION", "UPTIME", "ADDRESS"),
+        *("NAME", "LEASE", "ENDS", "IN FLIGHT", "HELD", "CLOCK"),
+        *("VERSION", "FORMAT", "UPTIME", "ADDRESS"),
         flexible=("ADDRESS", "NAME"),
-        spare=("VERSION", "UPTIME", "CLOCK"),
-        right=("IN FLIGHT", "HELD", "CLOCK", "UPTIME"),
+        spare=("FORMAT", "VERSION", "UPTIME", "CLOCK"),
+        right=("IN FLIGHT", "HELD", "CLOCK", "FORMAT", "UPTIME"),
     )
     lapsed = 0
     for node in nodes:
@@ -40,6 +41,7 @@ def list_nodes(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None
             _format_load(load, "held"),
             _format_clock_offset(node.get("clock_offset_ms")),
             str(node.get("version") or ""),
+            str(node.get("format") or ""),
             format_time_span(node.get("uptime_ms") or 0),
             str(node.get("address") or ""),
         )

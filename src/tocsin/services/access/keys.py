@@ -22,7 +22,8 @@ from tocsin.services.access.random_secrets import new_key_secret
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.common.validation import validate_input
+from tocsin.services.common.upgrades import require_format
+from tocsin.services.common.validation import require_object, validate_input
 from tocsin.store.port import Store
 
 MAX_KEYS = 10_000
@@ -86,6 +87,7 @@ class KeyService(AuditedService):
             raise Forbidden("a key cannot grant more than it has: role, namespace, tags or actions")
         key = self._inherit_limits(key)
         self._require_within_caller_limits(key, "the new key")
+        await require_format(self._store, now, "key", require_object(data))
         count = await self._store.count_keys(now)
         if count.valid >= MAX_KEYS:
             raise CapacityExceeded(

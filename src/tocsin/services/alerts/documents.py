@@ -8,6 +8,7 @@ from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFound
 from tocsin.domain.job import Json
 from tocsin.services.common.scope import AuditedService
+from tocsin.services.common.upgrades import require_format
 from tocsin.services.common.validation import require_name, require_object
 from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.store.port.documents import Document, DocumentKind
@@ -91,6 +92,8 @@ class DocumentService(AuditedService, ABC):
                 )
             content = await self.validate(name, data, before)
             now = self._now()
+            previous = None if before is None else before.data
+            await require_format(self._store, now, self.kind, content.data, previous)
             after = Document(
                 kind=self.kind,
                 namespace=self._scope.namespace,

@@ -19,7 +19,6 @@ from tocsin.services.alerts.schemas import (
 )
 from tocsin.services.common.durations import read_duration, read_optional_duration
 from tocsin.services.common.instants import read_instant
-from tocsin.services.common.upgrades import require_schedule_support
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.store.port.documents import Document, DocumentKind
 
@@ -76,7 +75,6 @@ class SilenceService(DocumentService):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        await require_schedule_support(self._store, data, "recurring", self._now())
         fields = validate_input(SilenceIn, data, READ_ONLY)
         problems: list[FieldProblem] = []
         starts_at, ends_at = (

@@ -1,59 +1,56 @@
-"""Reject definitions that a node still running version 0.1.0 would misread."""
+"""The upgrade guard: a feature is rejected until every running node has its format."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any, Self
 
-from tocsin.domain.credentials import CAPABILITY
-from tocsin.domain.deferral import DEFERRED_CAPABILITY
-from tocsin.domain.errors import InvalidInput
+from tocsin.domain.errors import FieldProblem, InvalidInput
+from tocsin.domain.formats import Feature, added_features, current_format
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import JobSpec
-from tocsin.domain.schedule import KIND_NAMES
 from tocsin.store.port import Node, Store
 
-_NEW_SCHEDULES = frozenset(KIND_NAMES) - {"at", "cron", "every"}
-"""The kinds of schedule that version 0.1.0 cannot read."""
 
-_MONITOR_FILTERS = (
-    "success_codes",
-    "start_keywords",
-    "success_keywords",
-    "failure_keywords",
-    "unmatched",
-    "shortest_run",
-)
-"""Version 0.1.0 would ignore these, and drop them on an edit."""
+class UpgradeGuard:
+    """Checks definitions against the running nodes that have an older format than this one."""
 
+    def __init__(self, older_nodes: Sequence[Node]) -> None:
+        self.older_nodes = older_nodes
 
-def field_needing_upgrade(spec: JobSpec) -> str | None:
-    """Return the path of a field that version 0.1.0 cannot read, if there is one."""
-    if spec.pool is not None:
-        return "pool"
-    if (kind := spec.schedule.kind_name) in _NEW_SCHEDULES:
-        return f"schedule.{kind}"
-    if (capability := spec.target.required_capability) is not None:
-        is_option = capability in {CAPABILITY, DEFERRED_CAPABILITY}
-        return f"target.{capability if is_option else spec.target.kind}"
-    return "retry.on" if "exit" in spec.retry.on else None
+    @classmethod
+    async def load(cls, store: Store, now: Millis) -> Self:
+        """Create a guard for the nodes that hold a lease."""
+        own, nodes = current_format(), await store.nodes()
+        return cls([node for node in nodes if node.lease_until >= now and node.format < own])
+
+    def require(self, features: Sequence[Feature]) -> None:
+        """Raise ``InvalidInput`` if a running node lacks one of the features."""
+        problems = [
+            _build_problem(feature, nodes)
+            for feature in features
+            if (nodes := [node for node in self.older_nodes if node.format < feature.format])
+        ]
+        if problems:
+            raise InvalidInput(problems)
 
 
-def require_upgraded_nodes(nodes: Sequence[Node], field: str, now: Millis) -> None:
-    """Reject ``field`` with ``InvalidInput`` if a node of version 0.1.0 is still running."""
-    old = [node.name for node in nodes if node.capabilities is None and node.lease_until >= now]
-    if old:
-        message = f"is not supported by every running node; first upgrade or stop {', '.join(old)}"
-        raise InvalidInput.of(field, message, "upgrade_in_progress")
+async def require_format(
+    store: Store,
+    now: Millis,
+    resource: str,
+    definition: Mapping[str, Any],
+    previous: Mapping[str, Any] | None = None,
+) -> None:
+    """Raise ``InvalidInput`` if a definition adds a feature that a running node lacks."""
+    if features := added_features(resource, definition, previous):
+        (await UpgradeGuard.load(store, now)).require(features)
 
 
-async def require_monitor_support(store: Store, data: object, now: Millis) -> None:
-    """Reject a monitor definition with fields that a running 0.1.0 node does not support."""
-    await require_schedule_support(store, data, "schedule", now)
-    if isinstance(data, dict) and (field := next(filter(data.get, _MONITOR_FILTERS), None)):
-        require_upgraded_nodes(await store.nodes(), field, now)
-
-
-async def require_schedule_support(store: Store, data: object, field: str, now: Millis) -> None:
-    """Reject a new kind of schedule in ``field`` if a 0.1.0 node is still running."""
-    schedule = data.get(field) if isinstance(data, dict) else None
-    for kind in _NEW_SCHEDULES:
-        if isinstance(schedule, dict) and schedule.get(kind) is not None:
-            require_upgraded_nodes(await store.nodes(), f"{field}.{kind}", now)
+def _build_problem(feature: Feature, nodes: Sequence[Node]) -> FieldProblem:
+    value = feature.selector.partition("=")[2]
+    subject = f"{value!r} " if value else "" if feature.path else f"a {feature.resource} "
+    names = ", ".join(f"{node.name} (format {node.format})" for node in nodes)
+    return FieldProblem(
+        field=feature.path or "name",
+        message=f"{subject}needs format {feature.format} on every running node, because older "
+        f"nodes would misread or drop it; first upgrade or stop {names}",
+        code="upgrade_in_progress",
+    )

@@ -7,7 +7,9 @@ from typing import TypeAlias
 
 from tocsin.cluster.bus import Bus, JobsChanged
 from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.codec import spec_to_json
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput, NotFound
+from tocsin.domain.formats import added_features
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.domain.secrets import SIGNING
@@ -16,7 +18,7 @@ from tocsin.group_commit import GroupCommit
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.masking import masked_spec
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.upgrades import field_needing_upgrade, require_upgraded_nodes
+from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.common.validation import MAX_PROBLEMS
 from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.jobs.batches import BulkJobParser
@@ -29,7 +31,6 @@ from tocsin.store.port import (
     JobBatch,
     JobView,
     NewJob,
-    Node,
     StorageLimits,
     Store,
 )
@@ -39,6 +40,9 @@ MAX_JOBS_PER_COMMIT = 4_000
 
 EnsureSigning: TypeAlias = Callable[[str], Awaitable[None]]
 """Creates a namespace's signing key if it is missing."""
+
+EAGER_GUARD_SIZE = 20
+"""From this many jobs, listing the nodes costs less than searching each job for new features."""
 
 BATCH_SLICE = 200
 """Jobs validated before yielding to the event loop: about 2 ms."""
@@ -165,7 +169,9 @@ class JobCreator(ScopedService):
         """Validate up to ``BATCH_SLICE`` definitions; return a new job or an error for each."""
         checked: list[NewJob | InvalidInput | Forbidden] = []
         whole = self._scope.sees_all_jobs
-        nodes: Sequence[Node] = ()
+        guard = None
+        if len(items) >= EAGER_GUARD_SIZE:
+            guard = await UpgradeGuard.load(self._store, self._now())
         credentials = None
         pools: set[str] | None = None
         for item in items:
@@ -175,9 +181,10 @@ class JobCreator(ScopedService):
                 if not whole:
                     self._scope.require_tag(spec.tags)
                 self._scope.require_target(spec.target)
-                if field := field_needing_upgrade(spec):
-                    nodes = nodes or await self._store.nodes()
-                    require_upgraded_nodes(nodes, field, self._now())
+                may_reject = guard is None or guard.older_nodes
+                if may_reject and (features := added_features("job", spec_to_json(spec))):
+                    guard = guard or await UpgradeGuard.load(self._store, self._now())
+                    guard.require(features)
                 if use := spec.target.credential_use():
                     credentials = credentials or CredentialCatalog(self._store)
                     await credentials.require(self._scope.namespace, use)

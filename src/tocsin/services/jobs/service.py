@@ -16,7 +16,7 @@ from tocsin.domain.lifecycle import JobChange, JobDefinition
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.services.common.upgrades import field_needing_upgrade, require_upgraded_nodes
+from tocsin.services.common.upgrades import require_format
 from tocsin.services.common.validation import require_object
 from tocsin.services.common.versions import VersionCondition
 from tocsin.services.credentials.catalog import CredentialCatalog
@@ -362,10 +362,9 @@ class JobService(AuditedService):
             previous_target=job.spec.target,
             own_id=job.id,
         )
-        if (field := field_needing_upgrade(definition.spec)) and field != field_needing_upgrade(
-            job.spec
-        ):
-            require_upgraded_nodes(await self._store.nodes(), field, now)
+        await require_format(
+            self._store, now, "job", spec_to_json(definition.spec), spec_to_json(job.spec)
+        )
         if self._vault is not None and definition.spec.target != job.spec.target:
             await self._vault.require_secrets(job.namespace, definition.spec.target)
         use = definition.spec.target.credential_use()

@@ -9,6 +9,7 @@ from uuid import uuid4
 from tocsin.domain.access import Action
 from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound, StoreCorrupt
+from tocsin.domain.formats import Feature, added_features
 from tocsin.domain.instant import Millis
 from tocsin.domain.key import KeyStatus
 from tocsin.domain.monitors.change import apply_edit, cancel_runs, initial_state, pause, resume
@@ -18,7 +19,7 @@ from tocsin.domain.monitors.state import MonitorUpdate, Report, Transition
 from tocsin.services.common.ids import parse_id_or_name
 from tocsin.services.common.masking import masked_diff
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.common.upgrades import require_monitor_support
+from tocsin.services.common.upgrades import UpgradeGuard, require_format
 from tocsin.services.common.validation import require_object
 from tocsin.services.common.versions import VersionCondition, require_version
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
@@ -122,7 +123,6 @@ class MonitorService(AuditedService):
         monitor limit.
         """
         now = self._now()
-        await require_monitor_support(self._store, data, now)
         return await self._add_monitor(read_monitor(data, now=now), now, origin, scheduler_id)
 
     async def put(
@@ -134,7 +134,6 @@ class MonitorService(AuditedService):
         match: VersionCondition | None = None,
     ) -> SavedMonitor:
         """Create or replace a monitor. With ``dry_run``, return the result without storing it."""
-        await require_monitor_support(self._store, data, self._now())
         found = await self.find(ref)
         require_version(match, ref, None if found is None else found.monitor.version)
         if isinstance(data, dict) and "name" not in data:
@@ -151,6 +150,8 @@ class MonitorService(AuditedService):
         if dry_run:
             await self._check_new_slug(found, partial(self._plan_replacement, data))
             if decided := self._plan_replacement(data, found, self._now()):
+                guard = await UpgradeGuard.load(self._store, self._now())
+                guard.require(_added_features(found.monitor, decided[0]))
                 found = MonitorWithState(monitor=decided[0], state=decided[1].state)
             return SavedMonitor(view=found, created=False)
         after = await self._apply_change(
@@ -164,7 +165,6 @@ class MonitorService(AuditedService):
         Raises ``Conflict`` if the caller may only report and another key created the monitor. If
         the creating key is revoked or expired, the caller's key becomes the creator instead.
         """
-        await require_monitor_support(self._store, data, self._now())
         try:
             return await self._store_synced_definition(ref, data)
         except Conflict:
@@ -209,7 +209,6 @@ class MonitorService(AuditedService):
     ) -> MonitorWithState:
         """Change a part of a definition by a JSON merge patch."""
         patch = require_object(data)
-        await require_monitor_support(self._store, data, self._now())
 
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             monitor = current.monitor
@@ -309,6 +308,7 @@ class MonitorService(AuditedService):
             created_at=now,
             updated_at=now,
         )
+        await require_format(self._store, now, "monitor", monitor_spec_to_json(monitor.spec))
         await self._check_slug(monitor.slug)
         creator = self._scope.actor.name if origin is MonitorOrigin.REPORT else None
         state = replace(initial_state(monitor.spec, now), defined_by=creator)
@@ -346,6 +346,7 @@ class MonitorService(AuditedService):
     ) -> MonitorWithState:
         found = await self.get(ref)
         await self._check_new_slug(found, decide)
+        guard = await UpgradeGuard.load(self._store, self._now())
 
         def change(before: MonitorWithState) -> MonitorEdit | None:
             require_version(match, before.monitor.name, before.monitor.version)
@@ -354,6 +355,7 @@ class MonitorService(AuditedService):
             if decided is None:
                 return None
             monitor, step = decided
+            guard.require(_added_features(before.monitor, monitor))
             diff = masked_diff(
                 _audit_fields(before),
                 _audit_fields(MonitorWithState(monitor=monitor, state=step.state)),
@@ -379,6 +381,12 @@ class MonitorService(AuditedService):
         return monitor.namespace == self._scope.namespace and self._scope.grant.allows_tags(
             monitor.spec.tags
         )
+
+
+def _added_features(before: Monitor, after: Monitor) -> list[Feature]:
+    return added_features(
+        "monitor", monitor_spec_to_json(after.spec), monitor_spec_to_json(before.spec)
+    )
 
 
 def _audit_fields(current: MonitorWithState) -> dict[str, Any]:

@@ -10,7 +10,6 @@ from tocsin.domain.job import Json
 from tocsin.services.alerts.documents import DocumentContent, DocumentService
 from tocsin.services.alerts.schemas import READ_ONLY, NameField
 from tocsin.services.common.schemas import Tag
-from tocsin.services.common.upgrades import require_upgraded_nodes
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.store.port.documents import Document, DocumentKind
 
@@ -54,8 +53,6 @@ class DigestService(DocumentService):
             raise InvalidInput.of(
                 "channel", f"must be an existing channel; {available}", "unknown_channel"
             )
-        # Version 0.1.0 could not read a channel's history once it lists a digest.
-        require_upgraded_nodes(await self._store.nodes(), "every", self._now())
         content: dict[str, Json] = {
             "channel": channel,
             "title": fields.get("title") or DEFAULT_TITLE,

@@ -15,6 +15,7 @@ from tocsin.domain.key import secret_hash
 from tocsin.domain.runners import LABEL, LABEL_RULE, MAX_LABELS, Runner
 from tocsin.services.access.random_secrets import new_runner_key
 from tocsin.services.common.scope import AuditedService
+from tocsin.services.common.upgrades import require_format
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.store.port import Store
@@ -79,6 +80,7 @@ class RunnerService(AuditedService):
     async def add(self, data: object) -> RunnerWithKey:
         """Register a runner; raises ``InvalidInput``, or ``CapacityExceeded`` at the limit."""
         fields = validate_input(RunnerIn, data)
+        await require_format(self._store, self._now(), "runner", fields)
         key = new_runner_key()
         runner = Runner(
             namespace=self._scope.namespace,

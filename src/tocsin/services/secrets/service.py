@@ -16,7 +16,7 @@ from tocsin.domain.secret_sources import SecretSource
 from tocsin.domain.secrets import SIGNING, SIGNING_PREFIX, SecretUnavailable
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.common.upgrades import require_upgraded_nodes
+from tocsin.services.common.upgrades import require_format
 from tocsin.services.common.validation import validate_input
 from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.secrets.encryption import Cipher
@@ -111,6 +111,7 @@ class SecretService(AuditedService):
         """
         _check_name(name)
         fields = validate_input(SecretIn, data)
+        await require_format(self._store, self._now(), "secret", fields)
         overlap = _read_overlap(fields.get("overlap"), 0)
         if "source" in fields:
             if len(fields) > 1:
@@ -142,7 +143,6 @@ class SecretService(AuditedService):
         return self._build_view(after, uses.get(name, 0)), before is None
 
     async def _check_source(self, namespace: str, text: str) -> str:
-        require_upgraded_nodes(await self._store.nodes(), "source", self._now())
         try:
             with suppress(SourceOutage):  # An outage must not block a deployment.
                 await self._vault.external.read(namespace, SecretSource.parse(text))

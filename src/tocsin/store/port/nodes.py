@@ -24,7 +24,16 @@ class Node:
     heartbeat_at: Millis
     lease_until: Millis
     load: Json = None
-    """The node's self-reported state (held, in flight, clock offset), for display."""
+    """The node's self-reported state: its load, clock offset, capabilities and format."""
+
+    @property
+    def format(self) -> int:
+        """The newest format of stored data that the node supports."""
+        load = self.load if isinstance(self.load, dict) else {}
+        if isinstance(published := load.get("format"), int):
+            return published
+        # Releases before 0.3.0 publish no number, but each added a field.
+        return 3 if "capabilities" in load else 2 if "zone_rules" in load else 1
 
     @property
     def capabilities(self) -> frozenset[str] | None:

@@ -62,6 +62,9 @@ _HISTORY = (
     .limit(bindparam("limit"))
 )
 
+JOURNAL_FORMAT = 3
+"""Nodes of an older format write no journal."""
+
 
 class _Rollup(NamedTuple):
     """An update of the daily counts, valid only while the stored progress is ``before``."""
@@ -109,7 +112,7 @@ class SqlReliability(StoreBase, ReliabilityStore):
         def plan(conn: Connection) -> _Rollup | None:
             before = load_progress(conn)
             running = conn.execute(select(nodes).where(nodes.c.lease_until >= now)).mappings().all()
-            mixed = any(node_from_row(dict(one)).capabilities is None for one in running)
+            mixed = any(node_from_row(dict(one)).format < JOURNAL_FORMAT for one in running)
             if mixed or before.journal_since is not None:
                 return None
             if conn.scalar(select(executions.c.id).limit(1)) is None:

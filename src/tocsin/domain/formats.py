@@ -1,0 +1,114 @@
+"""Formats: which nodes can read a stored definition.
+
+Each node publishes the newest format that it supports. A node of an older format would fail on a
+newer feature, ignore it, or drop it in an edit.
+"""
+
+from collections.abc import Mapping
+from dataclasses import KW_ONLY, dataclass
+from typing import Any
+
+
+@dataclass(frozen=True)
+class Feature:
+    """A resource, field, kind or value, and the first format that has it."""
+
+    format: int
+    resource: str
+    selector: str = ""
+    """``path`` or ``path=value`` in the stored JSON; empty for the resource itself."""
+    _: KW_ONLY
+    default: object = None
+    """The stored value, besides null, of a field that is not in use."""
+    within: str = ""
+    """The selector of a target or channel kind, if the field is new for that kind only."""
+
+    @property
+    def path(self) -> str:
+        """The dotted path of the field."""
+        return self.selector.partition("=")[0]
+
+    def is_used(self, definition: Mapping[str, Any]) -> bool:
+        """Whether a definition, in its stored form, uses the feature."""
+        return _matches(definition, self.within, None) and _matches(
+            definition, self.selector, self.default
+        )
+
+
+FEATURES = [
+    Feature(2, "board"),
+    Feature(2, "channel"),
+    Feature(2, "key", "actions=acknowledge"),
+    Feature(2, "monitor"),
+    Feature(2, "rule"),
+    Feature(2, "silence"),
+    Feature(3, "channel", "settings.oauth_client_id", within="kind=email"),
+    Feature(3, "channel", "settings.oauth_client_secret", within="kind=email"),
+    Feature(3, "channel", "settings.oauth_refresh_token", within="kind=email"),
+    Feature(3, "channel", "settings.oauth_scope", within="kind=email"),
+    Feature(3, "channel", "settings.oauth_token_url", within="kind=email"),
+    Feature(3, "credential"),
+    Feature(3, "digest"),
+    Feature(3, "job", "pool"),
+    Feature(3, "job", "retry.on=exit"),
+    Feature(3, "job", "schedule.oncalendar"),
+    Feature(3, "job", "target.amqp"),
+    Feature(3, "job", "target.command"),
+    Feature(3, "job", "target.credential"),
+    Feature(3, "job", "target.deferred"),
+    Feature(3, "job", "target.function"),
+    Feature(3, "job", "target.sqs"),
+    Feature(3, "key", "actions=command"),
+    Feature(3, "monitor", "failure_keywords", default=[]),
+    Feature(3, "monitor", "ignore_keywords", default=False),
+    Feature(3, "monitor", "schedule.oncalendar"),
+    Feature(3, "monitor", "shortest_run"),
+    Feature(3, "monitor", "start_keywords", default=[]),
+    Feature(3, "monitor", "success_codes", default=[]),
+    Feature(3, "monitor", "success_keywords", default=[]),
+    Feature(3, "monitor", "unmatched"),
+    Feature(3, "pool"),
+    Feature(3, "runner"),
+    Feature(3, "secret", "source"),
+    Feature(3, "silence", "recurring.oncalendar"),
+]
+"""Everything added after format 1. An entry includes the fields that were released with it."""
+
+
+def current_format() -> int:
+    """Return the format that this version publishes."""
+    return max(feature.format for feature in FEATURES)
+
+
+def added_features(
+    resource: str, definition: Mapping[str, Any], previous: Mapping[str, Any] | None = None
+) -> list[Feature]:
+    """List the features that a definition uses and its previous version did not."""
+    return [
+        feature
+        for feature in FEATURES
+        if feature.resource == resource
+        and feature.is_used(definition)
+        and (previous is None or not feature.is_used(previous))
+    ]
+
+
+def _matches(definition: Mapping[str, Any], selector: str, default: object) -> bool:
+    if not selector:
+        return True
+    path, _, expected = selector.partition("=")
+    values: list[Any] = [definition]
+    for name in path.split("."):
+        values = [
+            parent[name]
+            for value in values
+            for parent in _as_list(value)
+            if isinstance(parent, dict) and name in parent
+        ]
+    if expected:
+        return any(expected in _as_list(value) for value in values)
+    return any(value is not None and value != default for value in values)
+
+
+def _as_list(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [value]
