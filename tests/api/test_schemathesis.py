@@ -35,7 +35,7 @@ from schemathesis.specs.openapi.checks import (
 from tests.api.access import ADMIN, make_guarded
 from tests.api.harness import EXECUTIONS, JOBS, KEYS
 from tests.api.test_incidents import fail
-from tests.support import build
+from tests.support import build, scale
 from tests.support.stores import InMemory
 from tocsin.api.http.openapi import openapi_document
 from tocsin.domain.secrets import SIGNING
@@ -67,27 +67,45 @@ CHECKS = [
 async def _new_ref(path: str) -> str:
     """The reference of something new that an operation with this path can succeed with."""
     if path.startswith(KEYS):
-        answer = await API.ask("POST", KEYS, status=201, json={"name": "k", "role": "viewer"})
+        answer = await SERVER.api.ask(
+            "POST", KEYS, status=201, json={"name": "k", "role": "viewer"}
+        )
         return str(answer.json()["id"])
-    job = await API.create()
+    job = await SERVER.api.create()
     ref: str = job["id"]
     if path.endswith("/resume"):
-        await API.ask("POST", f"{JOBS}/{ref}/pause")
+        await SERVER.api.ask("POST", f"{JOBS}/{ref}/pause")
     if path.startswith(EXECUTIONS):
-        answer = await API.ask("POST", f"{JOBS}/{ref}/trigger", status=202)
+        answer = await SERVER.api.ask("POST", f"{JOBS}/{ref}/trigger", status=202)
         ref = answer.json()["id"]
         if not path.endswith("/cancel"):
-            await API.run()
+            await SERVER.api.run()
     return ref
 
 
-GUARDED = make_guarded(InMemory(), demo=True, attempt=build.attempt())
-API = GUARDED.api
-APP = API.client._transport.app  # type: ignore[attr-defined]  # httpx keeps it there
+class Server:
+    """An ASGI application whose data can be reset, so that no test depends on another."""
+
+    def reset(self) -> None:
+        self.guarded = make_guarded(InMemory(), demo=True, attempt=build.attempt())
+        self.api = self.guarded.api
+        self.app = self.api.client._transport.app  # httpx keeps it there
+        asyncio.run(self.guarded.begin())
+
+    async def __call__(self, *request: Any) -> None:
+        await self.app(*request)
+
+
+@pytest.fixture(autouse=True)
+def _empty_server() -> None:
+    SERVER.reset()
+
+
+SERVER = Server()
+SERVER.reset()
+DOCUMENT = openapi_document(SERVER.app)
 REFUSED = [400, 401, 403, 404, 405, 409, 412, 413, 415, 422, 429]
 KEY = {"Authorization": f"Bearer {ADMIN}"}
-
-asyncio.run(GUARDED.begin())
 
 
 def _schema(*, coverage: bool) -> Any:
@@ -99,21 +117,21 @@ def _schema(*, coverage: bool) -> Any:
             "checks": {"negative_data_rejection": {"expected-statuses": REFUSED}},
         }
     )
-    found = copy.deepcopy(openapi_document(APP))
+    found = copy.deepcopy(DOCUMENT)
     # Of lines it can only make texts; what becomes of those is tested elsewhere.
     del found["paths"][f"{JOBS}:batch"]["post"]["requestBody"]["content"]["application/x-ndjson"]
     schema = schemathesis.openapi.from_dict(found, config=config)
-    schema.app, schema.location = APP, "/api/openapi.json"
+    schema.app, schema.location = SERVER, "/api/openapi.json"
     return schema.exclude(
         # One does not end, the other answers 503 where it is asked to; both are tested elsewhere.
         path=["/api/v1/events", "/api/v1/demo/echo"]
     )
 
 
-SCHEMA = _schema(coverage=True)
 FUZZED = _schema(coverage=False)
+SCHEMA = _schema(coverage=True) if scale.exhaustive else FUZZED
 FEW = settings(
-    max_examples=EXAMPLES,
+    max_examples=scale.scaled(EXAMPLES),
     deadline=None,
     derandomize=True,
     database=None,
@@ -156,19 +174,20 @@ def test_with_made_up_references(case: schemathesis.Case) -> None:
     case.validate_response(response, checks=checks, headers=KEY)
 
 
+@pytest.mark.exhaustive  # tests/api/test_roles.py sends one request to each operation.
 @each_operation(FUZZED)
 @settings(FEW, max_examples=2)
 def test_without_a_key(case: schemathesis.Case) -> None:
     """Whatever is sent, it is refused before anything of it is looked at."""
     if case.operation.definition.raw["security"]:
-        GUARDED.watch.now += 60  # or it would be taken for guessing
+        SERVER.guarded.watch.now += 60  # or it would be taken for guessing
         case.headers = {
             name: value
             for name, value in (case.headers or {}).items()
             if name.lower() not in {"authorization", "x-api-key", "cookie"}
         }
         case.cookies = {}
-        store: Any = API.store
+        store: Any = SERVER.api.store
         before = store.rows
         answer = case.call_and_validate(checks=[not_a_server_error, *CONFORM])
         # A reference with a slash in it leads nowhere, and a made-up method to no route.
@@ -208,10 +227,10 @@ def test_every_operation_succeeds_with_its_example() -> None:
         case.path_parameters.update(asyncio.run(_things(operation.path, examples)))
         is_named = operation.method == "post" or operation.path.startswith(f"{API_PATH}/monitors")
         if is_named and "name" in body.get("body", ()) and "/schedulers" not in operation.path:
-            # An earlier test may have taken the name of the example.
+            # An earlier operation may have taken the name of the example.
             case.body = {**case.body, "name": case.path_parameters.get("ref") or _new_name()}
         if operation.path.endswith("signing:reveal"):
-            asyncio.run(API.store.delete_secret("default", SIGNING))  # it is shown once only
+            asyncio.run(SERVER.api.store.delete_secret("default", SIGNING))  # it is shown once only
         answer = case.call_and_validate(checks=CHECKS, headers=KEY)
         assert answer.status_code < 300, f"{operation.label}: {answer.text}"
 
@@ -229,37 +248,41 @@ def _example(operation: Any) -> dict[str, Any]:
 async def _things(path: str, examples: Mapping[tuple[str, str], Any]) -> dict[str, str]:
     """What is there for an operation with this path to succeed with."""
     if "/boards" in path or "/digests" in path:
-        await API.client.put(f"{API_PATH}/channels/ops", json=SLACK)
+        await SERVER.api.client.put(f"{API_PATH}/channels/ops", json=SLACK)
     if "/credentials" in path:
-        await API.client.put(f"{API_PATH}/secrets/CLIENT_SECRET", json={"value": "made-up"})
+        await SERVER.api.client.put(f"{API_PATH}/secrets/CLIENT_SECRET", json={"value": "made-up"})
     if "/runners/{name}" in path:
         name = _new_name()
-        await API.ask("POST", f"{API_PATH}/runners", status=201, json={"name": name})
+        await SERVER.api.ask("POST", f"{API_PATH}/runners", status=201, json={"name": name})
         return {"name": name}
     if path.endswith("/silences/{name}/end"):
-        job = (await API.create(name=_new_name()))["id"]
-        made = await API.client.post(f"{API_PATH}/jobs/{job}/silence", json={"duration": "1h"})
+        job = (await SERVER.api.create(name=_new_name()))["id"]
+        made = await SERVER.api.client.post(
+            f"{API_PATH}/jobs/{job}/silence", json={"duration": "1h"}
+        )
         return {"name": made.json()["items"][0]["name"]}
     if "{name}" in path:
         name = "TOKEN" if "/secrets/" in path else "one"
         place = path[: path.index("{name}") + 6]
         url = place.replace("{name}", name)
-        await API.client.put(url, json=examples["put", place]["body"])
+        await SERVER.api.client.put(url, json=examples["put", place]["body"])
         return {"name": name}
     if "{scheduler_id}" in path:
         registration = examples["post", f"{API_PATH}/schedulers/register"]["body"]
-        await API.client.post(f"{API_PATH}/schedulers/register", json=registration)
+        await SERVER.api.client.post(f"{API_PATH}/schedulers/register", json=registration)
         return {"scheduler_id": registration["scheduler_id"]}
     if path.startswith(f"{API_PATH}/incidents/{{"):
-        await fail(API, _new_name())
-        return {"ref": (await API.get(f"{API_PATH}/incidents"))["items"][0]["id"]}
+        await fail(SERVER.api, _new_name())
+        return {"ref": (await SERVER.api.get(f"{API_PATH}/incidents"))["items"][0]["id"]}
     if path.startswith(f"{API_PATH}/monitors/{{"):
         name = _new_name()
-        await API.ask("POST", f"{API_PATH}/monitors", status=201, json={"name": name})
+        await SERVER.api.ask("POST", f"{API_PATH}/monitors", status=201, json={"name": name})
         reports = f"{API_PATH}/monitors/{name}/reports"
-        await API.ask("POST", reports, status=202, json={"status": "failed", "message": "no"})
-        report = (await API.get(reports))["items"][0]["id"]
-        await API.ask("POST", reports, status=202, json={"status": "started"})
+        await SERVER.api.ask(
+            "POST", reports, status=202, json={"status": "failed", "message": "no"}
+        )
+        report = (await SERVER.api.get(reports))["items"][0]["id"]
+        await SERVER.api.ask("POST", reports, status=202, json={"status": "started"})
         return {"ref": name, "report": report} if "{report}" in path else {"ref": name}
     return {"ref": await _new_ref(path)} if "{ref}" in path else {}
 

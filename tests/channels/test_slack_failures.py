@@ -5,6 +5,7 @@ import random
 import pytest
 
 from tests.support.alerts import incident, notice, subject
+from tests.support.scale import seeds
 from tests.support.slack import TOKEN, FakeSlack
 from tests.support.slack_outbox import DOWN, Outbox, failing, made, recovered
 from tocsin.channels.port import Channel, NotificationError, Transport
@@ -45,7 +46,7 @@ async def test_where_a_message_cannot_be_edited_its_thread_goes_on(
     assert len(slack.ops.posts) == 3
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", seeds(8))
 async def test_whatever_fails_on_the_way_nothing_is_lost_and_nothing_comes_twice(
     slack: FakeSlack, outbox: Outbox, seed: int
 ) -> None:

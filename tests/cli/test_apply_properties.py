@@ -11,6 +11,7 @@ import pytest
 
 from tests.support.process import KEY, Tocsin
 from tests.support.refused import REFUSED
+from tests.support.scale import seeds
 from tocsin.cli.main import run
 
 KINDS = ("channels", "rules", "silences", "boards", "monitors", "jobs")
@@ -120,7 +121,7 @@ def referenced(state):
     return {key for key in found if key[1] is not None}
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", seeds(3))
 def test_the_same_file_gives_the_same_state_after_any_history(server, seed):
     rng, used = random.Random(seed), Namespace(server)
     for _ in range(4):
@@ -141,7 +142,7 @@ def test_the_same_file_gives_the_same_state_after_any_history(server, seed):
         used.request("DELETE", "/".join(rng.choice(sorted(keys(file)))))
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", seeds(3))
 def test_owners_change_only_their_own_resources_and_break_no_reference(server, seed):
     rng, namespace = random.Random(seed), Namespace(server)
     owners, before = {}, {}
@@ -164,7 +165,7 @@ def test_owners_change_only_their_own_resources_and_break_no_reference(server, s
         before = after
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", seeds(4))
 def test_prune_rejects_exactly_the_deletions_that_would_break_a_reference(server, seed):
     file, namespace = random_file(random.Random(seed)), Namespace(server)
     for kind in ("channels", "monitors"):

@@ -39,7 +39,7 @@ from tests.support.drive import (
     trigger,
     view,
 )
-from tests.support.scale import SCALE
+from tests.support.scale import scaled
 from tests.support.stores import make_store
 from tests.support.strategies import specs
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
@@ -93,7 +93,7 @@ async def test_namespaces_do_not_see_each_other(store: Store) -> None:
 
 @given(definitions=st.lists(specs, min_size=1, max_size=10))
 @settings(
-    max_examples=round(10 * SCALE),
+    max_examples=scaled(10),
     deadline=None,
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )

@@ -30,7 +30,7 @@ from tests.support.build import attempt as good_attempt
 from tests.support.build import job as make_job
 from tests.support.drive import by_overlap, executions, jobs
 from tests.support.memory_store import MemoryStore
-from tests.support.scale import SCALE
+from tests.support.scale import SCALE, scaled
 from tests.support.stores import STORES, make_store
 from tocsin.domain.counters import count_outcomes
 from tocsin.domain.errors import InvalidInput, TocsinError
@@ -885,9 +885,7 @@ def test_random_calls_keep_the_promises_and_agree_with_the_model(
         machine,
         settings=settings(
             # Each step looks at everything: on a server that is a second per example.
-            max_examples=max(
-                1, round((10 if store_kind in {"postgres", "replicated"} else 50) * SCALE)
-            ),
+            max_examples=scaled(10 if store_kind in {"postgres", "replicated"} else 50),
             stateful_step_count=40,
             deadline=None,
             suppress_health_check=list(HealthCheck),

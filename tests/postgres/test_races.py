@@ -34,6 +34,7 @@ from tests.support.build import (
 )
 from tests.support.drive import add, claim, claim_all, executions, join, record, rescue_all, trigger
 from tests.support.postgres import shared_server
+from tests.support.scale import seeds
 from tocsin.domain.counters import ExecutionCounters
 from tocsin.domain.errors import CapacityExceeded, StoreUnavailable
 from tocsin.domain.execution import Execution, Reason, State
@@ -422,7 +423,7 @@ async def test_changes_at_once_stay_within_the_limit(stores: list[PostgresStore]
 # --- everything at once -------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", seeds(2))
 async def test_everything_at_once_leaves_the_books_in_order(
     stores: list[PostgresStore], sql: Sql, seed: int, deadlocks: Callable[[], int]
 ) -> None:

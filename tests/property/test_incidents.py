@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, cron, every
-from tests.support.scale import SCALE
+from tests.support.scale import seeds
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.policy import SubjectSelector
@@ -19,7 +19,7 @@ ALARMING = {NotificationType.OPENED, NotificationType.REOPENED}
 NAMES = ("a", "b", "c", "d")
 
 
-@pytest.fixture(params=range(round(6 * SCALE)))
+@pytest.fixture(params=seeds(6))
 def chance(request: pytest.FixtureRequest) -> random.Random:
     return random.Random(request.param)
 
@@ -46,7 +46,7 @@ def believed(desk: AlertDesk) -> set[str]:
     return {subject.name for incident in last.values() for subject in incident.down}
 
 
-@pytest.mark.parametrize("seed", range(round(8 * SCALE)))
+@pytest.mark.parametrize("seed", seeds(8))
 async def test_the_last_message_is_true_and_silences_hold(seed: int) -> None:
     chance, store = random.Random(seed), InMemory()
     desk = await AlertDesk(store).open()

@@ -8,6 +8,7 @@ import pytest
 
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, cron
+from tests.support.scale import seeds
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.notification import Notification, NotificationType
@@ -159,7 +160,7 @@ async def test_a_clock_that_jumps_ahead_and_back_leaves_nothing_behind(
     assert desk.news() == ["ops opened import"], "the next night is missed as ever"
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", seeds(6))
 async def test_what_is_told_is_true_and_what_is_true_is_told(seed: int) -> None:
     """Ten nights of five programs that now and then do not run, and of a Tocsin that sleeps."""
     chance = random.Random(seed)

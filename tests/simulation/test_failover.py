@@ -8,7 +8,7 @@ from tests.simulation.faults import Fate
 from tests.simulation.receiver import OK, Behaviour
 from tests.simulation.test_scenarios import URL
 from tests.simulation.world import World
-from tests.support.scale import SCALE
+from tests.support.scale import scaled
 from tests.support.virtual_loop import Process
 from tocsin.domain.execution import State
 from tocsin.domain.instant import format_instant
@@ -16,7 +16,7 @@ from tocsin.domain.instant import format_instant
 AT_MOST = 6.0
 """Seconds, with the usual lease of 5 s and heartbeat of 1 s."""
 
-SEEDS = round(60 * SCALE)
+SEEDS = scaled(60)
 
 
 def failover(

@@ -8,16 +8,16 @@ import pytest
 
 from tests.simulation.chance import Chance, build
 from tests.simulation.world import World
-from tests.support.scale import SCALE
+from tests.support.scale import seeds
 
-SEEDS = round(300 * SCALE)
+SEEDS = 300
 CHUNK = 20
 
 
-@pytest.mark.parametrize("first", range(0, SEEDS, CHUNK))
+@pytest.mark.parametrize("first", seeds(SEEDS, step=CHUNK))
 def test_every_promise_is_kept_in_worlds_by_chance(first: int) -> None:
     broken = []
-    for seed in range(first, min(first + CHUNK, SEEDS)):
+    for seed in range(first, first + CHUNK):
         world = build(seed)
         try:
             world.run(Chance(world).story)
@@ -28,7 +28,7 @@ def test_every_promise_is_kept_in_worlds_by_chance(first: int) -> None:
     assert not broken, "\n\n".join(broken)
 
 
-@pytest.mark.parametrize("seed", range(round(10 * SCALE)))
+@pytest.mark.parametrize("seed", seeds(10))
 def test_every_promise_is_kept_on_the_real_sql_store(seed):
     """Replay with ``python -m tests.simulation SEED --sql --trace``."""
     world = build(seed, sql=True)

@@ -10,6 +10,7 @@ import httpx
 import pytest
 
 from tests.suite import needs
+from tests.support import scale
 from tests.support.process import WaitTimeout
 
 TIMEOUTS = (WaitTimeout, TimeoutError, subprocess.TimeoutExpired, httpx.TimeoutException)
@@ -25,6 +26,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     needs.extend_path()
+    scale.exhaustive = config.getoption("exhaustive")
     if only := config.getoption("only"):
         config.pluginmanager.register(Only(config.rootpath, json.loads(only.read_text())))
     if (results := config.getoption("results")) and not hasattr(config, "workerinput"):

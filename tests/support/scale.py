@@ -1,4 +1,7 @@
-"""How long the randomised tests search: ``TOCSIN_TEST_SCALE`` multiplies their examples."""
+"""How far the tests search. `make test` takes a sample of what `make test-all` runs.
+
+``TOCSIN_TEST_SCALE`` multiplies the examples and seeds of both.
+"""
 
 import os
 from collections.abc import Iterable
@@ -9,15 +12,29 @@ from hypothesis import HealthCheck, settings
 
 SCALE = float(os.environ.get("TOCSIN_TEST_SCALE", "1"))
 
+exhaustive = False
+"""Whether pytest was given ``--exhaustive``; set before any test module is imported."""
+
+
+def scaled(count: int) -> int:
+    """How many random cases one test tries: ``count`` in `make test-all`, otherwise a third."""
+    return max(1, round(count * SCALE / (1 if exhaustive else 3)))
+
 
 def examples(count: int, **others: object) -> settings:
-    """Settings for ``count`` examples, times the scale; time is bounded by their number alone."""
+    """Settings for ``scaled(count)`` examples; time is bounded by their number alone."""
     return settings(
-        max_examples=max(1, round(count * SCALE)),
+        max_examples=scaled(count),
         deadline=None,
         suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
         **others,  # type: ignore[arg-type]
     )
+
+
+def seeds(count: int, *, first: int = 0, step: int = 1) -> list[Any]:
+    """Return ``count`` seeds as parameters, of which `make test` runs the first quarter."""
+    every = range(first, first + max(1, round(count * SCALE)), step)
+    return sampled(every, *every[: max(1, len(every) // 4)])
 
 
 def sampled(values: Iterable[Any], *default: Any) -> list[Any]:

@@ -7,10 +7,10 @@ import pytest
 from tests.simulation.alerts.deferred import DeferredJob, DeferredScenario
 from tests.simulation.alerts.runners import CommandJob, RunnerScenario
 from tests.simulation.alerts.world import World
-from tests.support.scale import SCALE
+from tests.support.scale import seeds
 
 
-@pytest.mark.parametrize("seed", range(round(3 * SCALE)))
+@pytest.mark.parametrize("seed", seeds(3))
 @pytest.mark.parametrize("scenario", [DeferredScenario, RunnerScenario])
 def test_the_guarantee_holds(scenario, seed):
     world = World(seed, lower_caps=True)

@@ -7,7 +7,7 @@ import pytest
 
 from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.world import World
-from tests.support.scale import SCALE
+from tests.support.scale import seeds
 
 
 def simulate(seed, store="sqlite"):
@@ -16,18 +16,19 @@ def simulate(seed, store="sqlite"):
     return world
 
 
-@pytest.mark.parametrize("seed", range(10, 10 + round(12 * SCALE)))
+@pytest.mark.parametrize("seed", seeds(12, first=10))
 def test_the_guarantee_holds_on_sqlite(seed):
     assert simulate(seed).oracle.violations == {}
 
 
-@pytest.mark.parametrize("seed", range(14, 14 + round(2 * SCALE)))
+@pytest.mark.parametrize("seed", seeds(2, first=14))
 @pytest.mark.parametrize("store", ["postgres", "replicated"])
 def test_the_guarantee_holds_on(store, seed):
     oracle = simulate(seed, store).oracle
     assert oracle.violations == {}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", [226, 255])
 def test_the_oracle_times_a_message_from_when_it_became_due(seed):
     """226 routes to a channel that awaited an escalation. In 255, a counted storm keeps growing."""

@@ -7,12 +7,12 @@ import pytest
 
 from tests.simulation.copies.chance import WITH_ENGINES, build, story
 from tests.support.consensus import MemoryConsensus
-from tests.support.scale import SCALE
+from tests.support.scale import seeds
 from tocsin.store.replicated.log import LOG
 from tocsin.store.replicated.session import ReplicaUnusable
 
 
-@pytest.mark.parametrize("seed", range(round(16 * SCALE)))
+@pytest.mark.parametrize("seed", seeds(16))
 def test_every_promise_is_kept_in_a_cluster_by_chance(seed: int) -> None:
     build(seed).run(story)
 
