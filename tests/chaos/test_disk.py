@@ -5,6 +5,7 @@ import os
 import resource
 import shutil
 import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Protocol
@@ -19,6 +20,12 @@ pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
 
 SIZE = 128 * 1_048_576  # The jobs write 1 MB a second for as long as the test takes.
 JOBS = 200
+
+WITH_FILE_LIMIT = """
+import os, resource, sys
+resource.setrlimit(resource.RLIMIT_FSIZE, (16_384, 16_384))
+os.execv(sys.argv[1], sys.argv[1:])
+"""
 
 
 class SmallDisk(Protocol):
@@ -174,11 +181,10 @@ def test_full_disk_and_recovery(
     )
 
 
-@pytest.mark.needs("prlimit")
 def test_started_on_a_full_disk(disk: SmallDisk, node: NodeFactory, receiver: Receiver) -> None:
     """Neither a new database nor an old one ends in a traceback; the old one loses nothing."""
     # Where nothing was mounted: enough for the log, too little for the tables.
-    prefix = ["prlimit", "--fsize=16384", "--"] if isinstance(disk, FileLimit) else []
+    prefix = [sys.executable, "-c", WITH_FILE_LIMIT] if isinstance(disk, FileLimit) else []
     tocsin = node(database=disk.path / "tocsin.db").start()
     tocsin.create(_ticking(receiver))
     receiver.wait_for(JOBS)
