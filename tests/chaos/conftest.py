@@ -18,7 +18,6 @@ ClusterFactory = Callable[..., Cluster]
 FULL = SCALE >= 3
 """Whether the scenarios on PostgreSQL run at their full size, not only at that of CI."""
 
-ON_POSTGRES = (pytest.mark.needs("postgres"),)
 ON_REPLICAS = (pytest.mark.alone, pytest.mark.needs("etcd", "linux"))
 """The marks of a test, or of a parameter, that starts a replicated cluster."""
 

@@ -6,6 +6,7 @@ import httpx
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from tests.support.cluster import LONG_LEASES
 from tests.support.process import free_port, wait_until
 
 pytestmark = pytest.mark.chaos
@@ -64,9 +65,12 @@ def test_requests_are_counted_by_route_on_every_endpoint(node):
     assert server.terminate() == 0
 
 
+@pytest.mark.exhaustive
 def test_processes_share_the_metrics_port(node):
     port = free_port()
-    server = node(env={}, options=["--processes", "2", "--metrics-port", str(port)]).start()
+    server = node(
+        env=LONG_LEASES, options=["--processes", "2", "--metrics-port", str(port)]
+    ).start()
     wait_until(lambda: total(get_without_key(port), "tocsin_build_info") == 2, "both", poll=0.2)
     assert server.terminate() == 0
 

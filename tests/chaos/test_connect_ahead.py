@@ -16,9 +16,10 @@ from typing import Any
 import pytest
 import trustme
 
-from tests.chaos.conftest import ON_POSTGRES, ClusterFactory, NodeFactory
+from tests.chaos.conftest import ClusterFactory, NodeFactory
 from tests.support.cluster import LONG_LEASES
 from tests.support.process import Tocsin, now_ms, rfc3339, wait_until
+from tests.support.scale import sampled
 
 
 @dataclass
@@ -78,9 +79,7 @@ def succeeded(node: Tocsin) -> list[Any]:
     return list(node.get("/executions", state="succeeded")["items"])
 
 
-@pytest.mark.parametrize(
-    "database", ["sqlite", pytest.param("postgres", marks=[*ON_POSTGRES, pytest.mark.exhaustive])]
-)
+@pytest.mark.parametrize("database", sampled(["sqlite", "postgres"], "sqlite"))
 def test_each_kind_of_job_connects_early_and_sends_on_time(
     database: str, target: Target, node: NodeFactory, request: pytest.FixtureRequest
 ) -> None:

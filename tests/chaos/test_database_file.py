@@ -21,6 +21,7 @@ import pytest
 from tests.chaos.conftest import NodeFactory, seeds
 from tests.chaos.evidence import check_gapless, check_once, delete_ticking
 from tests.support.process import Ended, Receiver, Tocsin, wait_until
+from tests.support.scale import sampled
 
 pytestmark = pytest.mark.chaos
 
@@ -103,7 +104,10 @@ def _assert_refused(ended: Ended, path: Path, *words: str) -> None:
 # --- damaged ------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("damage", ["garbage header", "not a database", "cut in half"])
+@pytest.mark.parametrize(
+    "damage",
+    sampled(["garbage header", "not a database", "cut in half"], "garbage header", "cut in half"),
+)
 def test_damaged_file(damage: str, node: NodeFactory, filled: Path) -> None:
     """A file that is no database any more is refused and left as it is."""
     tocsin = node()
@@ -131,7 +135,9 @@ def test_damaged_file(damage: str, node: NodeFactory, filled: Path) -> None:
 
 
 @seeds(2)
-@pytest.mark.parametrize("what", ["executions", "timers", "jobs", "anywhere"])
+@pytest.mark.parametrize(
+    "what", sampled(["executions", "timers", "jobs", "anywhere"], "executions", "anywhere")
+)
 def test_damaged_pages(what: str, seed: int, node: NodeFactory, filled: Path) -> None:
     """Pages in the middle are overwritten: it refuses to start, or says what it cannot read."""
     dice = random.Random(seed)
@@ -288,7 +294,9 @@ def test_path_is_a_directory(node: NodeFactory, tmp_path: Path) -> None:
     _assert_refused(node(database=path).run_to_end(), path, "director")
 
 
-@pytest.mark.parametrize("directory_too", [False, True], ids=["file", "file and directory"])
+@pytest.mark.parametrize(
+    "directory_too", sampled([False, True], False), ids=["file", "file and directory"]
+)
 def test_read_only_file(
     directory_too: bool, node: NodeFactory, filled: Path, tmp_path: Path
 ) -> None:

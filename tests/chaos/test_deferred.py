@@ -8,7 +8,7 @@ from contextlib import closing, contextmanager
 
 import pytest
 
-from tests.chaos.conftest import ON_POSTGRES, ON_REPLICAS
+from tests.chaos.conftest import ON_REPLICAS
 from tests.support.listener import listening
 from tests.support.process import (
     KEY,
@@ -36,7 +36,7 @@ def single_node(home, *options):
 @pytest.fixture(
     params=[
         "sqlite",
-        pytest.param("postgres", marks=[*ON_POSTGRES, pytest.mark.exhaustive]),
+        pytest.param("postgres", marks=pytest.mark.exhaustive),
         pytest.param("replicated", marks=[*ON_REPLICAS, pytest.mark.exhaustive]),
     ]
 )

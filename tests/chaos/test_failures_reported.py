@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.chaos.conftest import ON_POSTGRES, ON_REPLICAS
+from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.installations import replicated_cluster, single_node, smtp_server, text_of
 from tests.support.process import KEY, WAIT_TIMEOUT, tocsin_command, wait_until
 
@@ -24,9 +24,7 @@ SHORT_DEADLINES = {"PYTHONPATH": str(Path(__file__).parents[1] / "support/short_
     [
         pytest.param("sqlite", SHORT_DEADLINES, id="sqlite"),
         pytest.param("sqlite", {}, id="real deadline", marks=pytest.mark.exhaustive),
-        pytest.param(
-            "postgres", SHORT_DEADLINES, id="postgres", marks=[*ON_POSTGRES, pytest.mark.exhaustive]
-        ),
+        pytest.param("postgres", SHORT_DEADLINES, id="postgres", marks=pytest.mark.exhaustive),
         pytest.param(
             "replicated",
             SHORT_DEADLINES,

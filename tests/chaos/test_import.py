@@ -86,7 +86,8 @@ def test_a_line_is_answered_before_the_next_is_written(server: Tocsin) -> None:
     assert process.returncode == 0
 
 
-def test_answers_that_are_larger_than_any_buffer_hold_nothing_up(server: Tocsin) -> None:
+@pytest.mark.exhaustive
+def test_responses_larger_than_any_buffer_do_not_block_the_import(server: Tocsin) -> None:
     lines = (line("x" * 200, schedule={"every": "never"}) for _ in range(MANY))
     code, out, _ = imported(server, "-", sent="".join(lines))
     assert code == 2

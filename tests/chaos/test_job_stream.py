@@ -88,6 +88,7 @@ def memory(node: Tocsin, what: str) -> float:
 
 @pytest.mark.usefixtures("cold_start")
 @pytest.mark.needs("linux")
+@pytest.mark.exhaustive
 def test_a_long_stream_takes_the_memory_of_a_short_one(node: NodeFactory) -> None:
     started = node().start()
     with Stream(started) as short:

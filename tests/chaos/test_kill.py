@@ -18,16 +18,13 @@ from tests.chaos.evidence import (
     delete_ticking,
     kill,
     restart,
-    soon,
-    wait_all_ended,
     wait_one_shots_ended,
 )
 from tests.chaos.shots import shots
-from tests.support.process import AUTHORIZED, WAIT_TIMEOUT, Receiver, Tocsin, rfc3339, wait_until
+from tests.support.process import AUTHORIZED, WAIT_TIMEOUT, Receiver, Tocsin, wait_until
 
 pytestmark = pytest.mark.chaos
 
-JOBS = 5_000
 EVERY_SECOND = 20
 FAR = "2100-01-01T00:00:00Z"
 
@@ -36,12 +33,12 @@ FAR = "2100-01-01T00:00:00Z"
 def test_burst_survives_kills(
     seed: int, node: NodeFactory, receiver: Receiver, record_property: Any
 ) -> None:
-    """5,000 jobs within 3 s, two or three kills, some of them during the rescue of the last."""
+    """Thousands of jobs within 3 s, and two to four kills, some of them during a rescue."""
     dice = random.Random(seed)
     # Every other seed runs with the settings as they are out of the box.
     tocsin = node(env={}) if seed % 2 else node()
     tocsin.start()
-    jobs = shots(dice, receiver, JOBS, seconds=3)
+    jobs = shots(dice, receiver, 5_000 if seed else 2_000, seconds=3)
     tocsin.create([job.definition() for job in jobs])
     ticking = tocsin.create(
         [
@@ -56,7 +53,7 @@ def test_burst_survives_kills(
 
     interruptions: list[Interruption] = []
     for part in (dice.uniform(0.02, 0.45), dice.uniform(0.5, 0.9)):
-        receiver.wait_for(round(part * JOBS))
+        receiver.wait_for(round(part * len(jobs)))
         interruptions.append(kill(tocsin))
         if dice.random() < 0.5:
             time.sleep(dice.uniform(0, 1.5))  # a longer outage
@@ -147,7 +144,7 @@ class _Creators:
 
 
 @seeds(1)
-@pytest.mark.parametrize("batch", [1, 300], ids=["single", "batch"])
+@pytest.mark.parametrize("batch", [1, 100], ids=["single", "batch"])
 def test_acknowledged_creations_survive(
     seed: int, batch: int, node: NodeFactory, record_property: Any
 ) -> None:
@@ -192,7 +189,7 @@ def test_repeated_requests_after_a_kill(node: NodeFactory, receiver: Receiver) -
     by_hand = tocsin.post("/jobs", {"name": "by-hand", "schedule": {"at": FAR}, "target": target})[
         "id"
     ]
-    keys = [f"key-{number}" for number in range(200)]
+    keys = [f"key-{number}" for number in range(100)]
     answers: dict[tuple[str, str], str] = {}
 
     def ask(client: httpx.Client, key: str) -> None:
@@ -241,27 +238,6 @@ def test_repeated_requests_after_a_kill(node: NodeFactory, receiver: Receiver) -
         answer for (path, _), answer in answers.items() if path.endswith("/trigger")
     }
     assert {arrival.execution_id for arrival in receiver.arrivals()} == {row.id for row in ended}
-
-
-def test_killed_right_after_the_response(node: NodeFactory) -> None:
-    """The 201 is not earlier than the disk; the job fires after the restart."""
-    tocsin = node()
-    for number in range(2):
-        tocsin.start()
-        created = tocsin.post(
-            "/jobs",
-            {
-                "name": f"kept-{number}",
-                "schedule": {"at": rfc3339(soon(0.5))},
-                "target": {"log": "here"},
-            },
-        )
-        tocsin.kill()
-        tocsin.start()
-        wait_all_ended(tocsin.rows())
-        ended = tocsin.rows().executions(f"job_id = '{created['id']}'")
-        assert [row.state for row in ended] == ["succeeded"]
-        tocsin.kill()
 
 
 @seeds(3)

@@ -89,6 +89,7 @@ def test_a_node_runs_named_commands_if_its_operator_turns_that_on(tmp_path):
 
 @pytest.mark.alone
 @pytest.mark.needs("etcd")
+@pytest.mark.exhaustive
 def test_followers_register_their_runners_too(tmp_path):
     with Replicas(tmp_path, env=STEADY | {"TOCSIN_RUNNER_FILE": runner_file(tmp_path)}) as cluster:
         for node in cluster.nodes:

@@ -1,4 +1,7 @@
-"""Several processes behind one address and on one SQLite file: killed, stopped, orphaned."""
+"""Several processes behind one address and on one SQLite file: killed, stopped, orphaned.
+
+Each process imports Tocsin anew, so what other tests show for one process is exhaustive here.
+"""
 
 import contextlib
 import json
@@ -214,7 +217,8 @@ def _wait_until_each_process_calls(host: Host, receiver: Receiver) -> None:
     wait_until(each_has_called, "each process makes calls, the new one too", poll=0.1)
 
 
-def test_sigterm_under_load(host: Host, receiver: Receiver) -> None:
+@pytest.mark.exhaustive
+def test_sigterm_under_load(host: Host, node: NodeFactory, receiver: Receiver) -> None:
     """All end by themselves, with 0; nothing is retried and nothing stays behind."""
     host.start()
     start = soon(2)
@@ -237,13 +241,14 @@ def test_sigterm_under_load(host: Host, receiver: Receiver) -> None:
     rows = host.tocsin.rows()
     assert rows.executions("state = 'claimed'") == []
     assert rows.query("SELECT count(*) FROM nodes") == [(0,)]
-    host.start()
+    successor = node(env=ENV).start()
     wait_all_ended(rows)
     counts = check_one_shots(jobs, rows.executions(), receiver.arrivals())
     assert counts.repeats == counts.lost_attempts == 0
-    assert host.tocsin.terminate() == 0
+    assert successor.terminate() == 0
 
 
+@pytest.mark.exhaustive
 def test_second_signal_stops_at_once(host: Host, receiver: Receiver) -> None:
     """The second signal waits for nobody."""
     host.tocsin.env = {**ENV, "TOCSIN_SHUTDOWN_GRACE": "1h"}
@@ -285,6 +290,7 @@ def test_children_do_not_outlive_their_supervisor(host: Host, receiver: Receiver
     assert len(list(host.tocsin.events("supervisor.gone"))) == len(NUMBERS)
 
 
+@pytest.mark.exhaustive
 def test_a_start_that_cannot_work_is_not_repeated(node: NodeFactory, tmp_path: Path) -> None:
     """A log file in the way of one child: all end with its exit code."""
     (tmp_path / "tocsin-2.log").mkdir()
@@ -296,6 +302,7 @@ def test_a_start_that_cannot_work_is_not_repeated(node: NodeFactory, tmp_path: P
     assert "process.ended" not in ended.output
 
 
+@pytest.mark.exhaustive
 def test_port_in_use(host: Host, node: NodeFactory) -> None:
     host.start()
     second = node(env=ENV, options=("--processes", "2", "--port", str(host.tocsin.port)))
@@ -403,6 +410,7 @@ def _ended(host: Host, jobs: Sequence[str]) -> bool:
     return states.isdisjoint({"pending", "claimed"})
 
 
+@pytest.mark.exhaustive
 def test_events_of_all(host: Host) -> None:
     """A reader at one process sees what happens through and in the others."""
     host.start()
@@ -484,6 +492,7 @@ def _tell_until_heard(client: httpx.Client, heard: Sequence[tuple[str, dict[str,
     wait_until(is_heard, "the creation of a job is heard", poll=0.1)
 
 
+@pytest.mark.exhaustive
 def test_log_lines_are_whole_and_name_their_process(host: Host) -> None:
     host.start()
     host.tocsin.create(

@@ -12,6 +12,7 @@ import pytest
 from tests.chaos.conftest import NodeFactory
 from tests.support.cluster import LONG_LEASES
 from tests.support.process import Receiver, free_port, wait_until
+from tests.support.scale import sampled
 
 pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
 
@@ -91,7 +92,7 @@ def proxy() -> Iterator[Proxy]:
     one.stop()
 
 
-@pytest.mark.parametrize("processes", [1, 2])
+@pytest.mark.parametrize("processes", sampled([1, 2], 1))
 @pytest.mark.usefixtures("cold_start")
 def test_calls_leave_through_the_proxy_and_wait_for_it_where_it_is_down(
     processes: int, node: NodeFactory, receiver: Receiver, proxy: Proxy

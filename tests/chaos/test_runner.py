@@ -18,7 +18,7 @@ from tempfile import TemporaryDirectory
 import httpx
 import pytest
 
-from tests.chaos.conftest import ON_POSTGRES, ON_REPLICAS
+from tests.chaos.conftest import ON_REPLICAS
 from tests.support.network import NETWORK, hosts
 from tests.support.postgres import PostgresServer
 from tests.support.process import WAIT_TIMEOUT, Tocsin, free_port, now_ms, wait_until
@@ -355,13 +355,13 @@ ALL_FAULTS = HOST_FAULTS + DATABASE_FAULTS + OTHER_FAULTS
             "postgres",
             (kill_database,),
             id="postgres killed",
-            marks=[*ON_POSTGRES, pytest.mark.alone],
+            marks=pytest.mark.alone,
         ),
         pytest.param(
             "postgres",
             ALL_FAULTS,
             id="postgres",
-            marks=[*ON_POSTGRES, pytest.mark.alone, pytest.mark.exhaustive],
+            marks=[pytest.mark.alone, pytest.mark.exhaustive],
         ),
         pytest.param(
             "replicated",

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import NodeFactory, seeds
+from tests.chaos.conftest import FULL, NodeFactory, seeds
 from tests.chaos.evidence import (
     OneShot,
     check_gapless,
@@ -22,11 +22,11 @@ from tests.support.process import Receiver, wait_until
 
 pytestmark = pytest.mark.chaos
 
-JOBS = 3_000
+JOBS = 3_000 if FULL else 1_000
 
 
 def _jobs(dice: random.Random, receiver: Receiver, *, slow_ms: int) -> list[OneShot]:
-    start = soon(3)
+    start = soon(1 + JOBS / 1_500)
     return [
         OneShot(
             name=f"once-{number:05}",

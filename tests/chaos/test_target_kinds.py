@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.chaos.conftest import ON_POSTGRES
 from tests.support.cluster import LONG_LEASES
 from tests.support.postgres import new_database
 from tests.support.process import Tocsin, now_ms, rfc3339, tocsin_command, wait_until
+from tests.support.scale import sampled
 
 TARGET = {"printer": "lobby", "page": "PIN {{ secret.PIN }}"}
 
@@ -22,7 +22,7 @@ class PrinterNode(Tocsin):
         return [sys.executable, "-m", "tests.support.printer_target", *arguments]
 
 
-@pytest.fixture(params=["sqlite", pytest.param("postgres", marks=ON_POSTGRES)])
+@pytest.fixture(params=sampled(["sqlite", "postgres"], "sqlite"))
 def nodes(request, tmp_path):
     options = ["--database", new_database()] if request.param == "postgres" else []
 

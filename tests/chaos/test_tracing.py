@@ -5,13 +5,14 @@ from collections import Counter
 
 import pytest
 
-from tests.chaos.conftest import ON_POSTGRES, ON_REPLICAS
+from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.test_api_metrics import total
 from tests.support.cluster import LONG_LEASES
 from tests.support.collector import collecting
 from tests.support.listener import listening
 from tests.support.process import KEY, WAIT_TIMEOUT, now_ms, rfc3339, wait_until
 from tests.support.replicas import STEADY, Replicas
+from tests.support.scale import sampled
 
 pytestmark = pytest.mark.chaos
 
@@ -43,7 +44,7 @@ def traceparents(spans):
     return [f"00-{span.trace}-{span.id}-01" for span in spans]
 
 
-@pytest.mark.parametrize("protocol", ["http/protobuf", "grpc"])
+@pytest.mark.parametrize("protocol", sampled(["http/protobuf", "grpc"], "http/protobuf"))
 def test_a_failing_job_is_traced_from_request_to_notification(
     node, collector, target, receiver, protocol
 ):
@@ -148,7 +149,7 @@ def test_a_trace_survives_a_crash_and_ends_once_when_cancelled(node, collector, 
 @pytest.mark.parametrize(
     "store",
     [
-        pytest.param("postgres", marks=ON_POSTGRES),
+        "postgres",
         pytest.param("replicated", marks=[*ON_REPLICAS, pytest.mark.exhaustive]),
     ],
 )

@@ -136,7 +136,10 @@ def small_disk(path, megabytes=8):
     """Mount a small file system, or yield ``None`` without the right to."""
     path.mkdir()
     mount = ["mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "tmpfs", path]
-    if subprocess.run(mount, capture_output=True, check=False).returncode:
+    if (
+        not shutil.which("mount")
+        or subprocess.run(mount, capture_output=True, check=False).returncode
+    ):
         yield None
         return
     try:

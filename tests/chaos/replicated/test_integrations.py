@@ -17,7 +17,12 @@ from tests.support.process import wait_until
 from tests.support.service import Answer, answering
 from tests.support.vault import running_vault
 
-pytestmark = [pytest.mark.chaos, *ON_REPLICAS, pytest.mark.needs("oidc-provider", "vault")]
+pytestmark = [
+    pytest.mark.chaos,
+    *ON_REPLICAS,
+    pytest.mark.exhaustive,
+    pytest.mark.needs("oidc-provider", "vault"),
+]
 
 
 @pytest.fixture(scope="module")
