@@ -14,7 +14,10 @@ FLAGS = [
     "--disable-gpu",
     "--disable-software-rasterizer",
     "--js-flags=--no-opt --no-maglev",  # no page lives long enough to gain by optimising
+    # Fewer processes: a new context costs a quarter less.
     "--in-process-gpu",
+    "--enable-features=NetworkServiceInProcess2",
+    "--disable-site-isolation-trials",
     "--disable-quic",
     "--no-first-run",
     "--disable-background-networking",

@@ -1,8 +1,14 @@
-"""A real server with real jobs, and Chromium on its pages."""
+"""A real server with real jobs, and Chromium on its pages.
+
+Each test has its own node. A module may override `node` with `shared_node` if each of its tests
+changes only what it has created, and does not depend on what the others create.
+"""
 
 import os
 import re
+import shutil
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -20,6 +26,7 @@ from playwright.sync_api import (
 
 from tests.e2e.browser import chromium
 from tests.support.process import KEY, WAIT_TIMEOUT, Receiver, Tocsin
+from tocsin.node import databases
 
 ROOT = Path(__file__).parents[2]
 STATIC = ROOT / "src/tocsin/ui/static"
@@ -49,6 +56,20 @@ LAG_SCRIPT = """lag => {
     later(() => post.apply(this, message), lag / 2);
   };
 }"""
+
+
+KEEP_TOASTS = """new MutationObserver(changes => {
+  for (const change of changes) for (const added of change.addedNodes) {
+    if (added.nodeType !== Node.ELEMENT_NODE) continue;
+    for (const one of [added, ...added.querySelectorAll('.toasts [role=alert]')]) {
+      if (one.matches('.toasts [role=alert]'))
+        one.dispatchEvent(new MouseEvent('mouseover', {bubbles: true}));
+    }
+  }
+}).observe(document, {subtree: true, childList: true})"""
+"""Hovers over each new toast, which stops the timer that would close it before a test sees it."""
+
+_STOP_TIME = "{ const now = Date.now(); Date.now = () => now; window.setInterval = () => 0; }"
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -88,14 +109,55 @@ def receiver(home: Path) -> Iterator[Receiver]:
     started.close()
 
 
+@pytest.fixture(scope="session")
+def empty_database(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A migrated database. Copying it is cheaper than migrating one for each node."""
+    path = tmp_path_factory.mktemp("empty") / "tocsin.db"
+    databases.migrate(f"sqlite:///{path}")
+    return path
+
+
+@contextmanager
+def running(node: Tocsin) -> Iterator[Tocsin]:
+    """Run a node, which must not log a traceback."""
+    try:
+        yield node.start()
+    finally:
+        node.close()
+    assert "Traceback" not in node.whole_log()
+
+
+NodeFactory = Callable[..., Tocsin]
+
+
+@pytest.fixture
+def start_node(
+    tmp_path_factory: pytest.TempPathFactory, empty_database: Path
+) -> Iterator[NodeFactory]:
+    """Starts nodes without jobs; takes the options of `Tocsin`."""
+    with ExitStack() as stack:
+
+        def start(**options: Any) -> Tocsin:
+            node = Tocsin(tmp_path_factory.mktemp("node"), **options)
+            shutil.copyfile(empty_database, node.database)
+            return stack.enter_context(running(node))
+
+        yield start
+
+
+@pytest.fixture
+def node(start_node: NodeFactory) -> Tocsin:
+    """The test's own node."""
+    return start_node()
+
+
 @pytest.fixture(scope="module")
-def node(home: Path) -> Iterator[Tocsin]:
-    """A server without jobs."""
-    env = {"TOCSIN_EGRESS_ALLOW": "127.0.0.0/8", "TOCSIN_SECRET_SOURCES": f"*=file:{home}/secrets"}
-    started = Tocsin(home, env=env).start()
-    yield started
-    started.close()
-    assert "Traceback" not in started.whole_log()
+def shared_node(home: Path, empty_database: Path) -> Iterator[Tocsin]:
+    """One node for all tests of a module."""
+    node = Tocsin(home, env={"TOCSIN_SECRET_SOURCES": f"*=file:{home}/secrets"})
+    shutil.copyfile(empty_database, node.database)
+    with running(node):
+        yield node
 
 
 @dataclass
@@ -113,6 +175,29 @@ class Visit:
         self.page.goto(self.base + path)
         self.page.locator("h1").first.wait_for()
         return self.page
+
+    def navigate(self, path: str) -> Page:
+        """Go to a page of the default namespace without loading the scripts again."""
+        if self.page.url == "about:blank":
+            self.open("/no-such-page")
+        # By way of a known page, so that the previous page is not taken for the next.
+        self._push("/no-such-page")
+        heading = self.page.locator("h1").first
+        expect(heading).to_have_text("Page not found")
+        self._push(path)
+        expect(heading).not_to_have_text("Page not found")
+        return self.page
+
+    def _push(self, path: str) -> None:
+        self.page.evaluate(
+            """path => { history.pushState({idx: history.state.idx + 1}, '', path);
+              dispatchEvent(new PopStateEvent('popstate', {state: history.state})); }""",
+            f"/ns/default{path}",
+        )
+
+    def stop_time(self) -> None:
+        """Keep responses from going stale and queries from polling. Timeouts still run."""
+        self.page.add_init_script(_STOP_TIME)
 
     def settle(self) -> None:
         """Wait until the page has its heading and nothing is a placeholder any more."""
@@ -164,14 +249,15 @@ VisitFactory = Callable[..., Visit]
 
 
 @pytest.fixture
-def visit(browser: Browser, node: Tocsin) -> Iterator[VisitFactory]:
+def visit(browser: Browser, request: pytest.FixtureRequest) -> Iterator[VisitFactory]:
     """Opens contexts, signed in unless the key is `None`; none of them may have a problem."""
     visits: list[Visit] = []
 
     def make(*, at: Tocsin | None = None, key: str | None = KEY, **options: Any) -> Visit:
-        base = f"http://127.0.0.1:{(at or node).port}"
+        base = f"http://127.0.0.1:{(at or request.getfixturevalue('node')).port}"
         context = browser.new_context(**DESKTOP | options)
         context.set_default_timeout(WAIT_TIMEOUT_MS)
+        context.add_init_script(KEEP_TOASTS)
         if LAG_MS:
             context.add_init_script(f"({LAG_SCRIPT})({LAG_MS})")
         if key is not None:
@@ -186,9 +272,9 @@ def visit(browser: Browser, node: Tocsin) -> Iterator[VisitFactory]:
             if message.type == "error" and not expected:
                 made.problems.append(message.text)
 
-        def on_request(request: Request) -> None:
-            if not request.url.startswith((base, "data:", "blob:")):
-                made.problems.append(f"asks another host: {request.url}")
+        def on_request(sent: Request) -> None:
+            if not sent.url.startswith((base, "data:", "blob:")):
+                made.problems.append(f"asks another host: {sent.url}")
 
         page.on("console", on_console)
         page.on("pageerror", lambda error: made.problems.append(str(error)))

@@ -1,13 +1,16 @@
 """What every page must satisfy, checked in one visit: loading a page costs more than a check."""
 
 from collections.abc import Iterable
+from typing import Literal
 
 import pytest
 from playwright.sync_api import Page, expect
 
 from tests.e2e.conftest import Visit
+from tests.support.scale import sampled
 
-_BETWEEN = "/no-such-page"
+light_or_all = pytest.mark.parametrize("variants", sampled(["light", "all"], "light"))
+"""The variants of a page to check: see `assert_all_usable`."""
 
 CUT_OFF = """() => {
   // What has text or can be used, and lies partly outside of its panel, or of a box that does not
@@ -41,30 +44,31 @@ def resize(look: Visit, width: int, height: int = 800) -> None:
     look.settle()
 
 
-def assert_all_usable(look: Visit, paths: Iterable[str], subtests: pytest.Subtests) -> None:
-    """Check pages one after the other in one tab, where the scripts and axe stay loaded."""
-    page = look.open(_BETWEEN)
+def assert_all_usable(
+    look: Visit, paths: Iterable[str], subtests: pytest.Subtests, variants: str
+) -> None:
+    """Check pages one after the other in one tab, where the scripts and axe stay loaded.
+
+    "light" runs axe in the light theme on a desktop; "all" adds the dark theme and other widths.
+    """
+    page = look.page
     for path in paths:
         with subtests.test(path):
-            # By way of a known page, so that the last one is not taken for the next.
-            _follow(page, _BETWEEN)
-            between = page.get_by_role("link", name="Go to overview")
-            expect(between).to_be_visible()
-            heading = page.locator("h1").inner_text()
-            page.emulate_media(color_scheme="light")
-            expect(page.locator("html")).to_have_attribute("data-mantine-color-scheme", "light")
+            look.navigate(path)
+            look.settle()
+            wait_for_transitions(page)
+            assert look.violations() == [], "light"
+            assert page.evaluate(CUT_OFF) == []
+            if variants == "all":
+                _assert_usable_in_dark_and_narrow(look)
+        if variants == "all":
+            _set_theme(page, "light")
             resize(look, 1280)
-            _follow(page, path)
-            expect(page.locator("h1").first).not_to_have_text(heading)
-            assert_usable(look)
 
 
-def _follow(page: Page, path: str) -> None:
-    page.evaluate(
-        """path => { history.pushState({idx: history.state.idx + 1}, '', path);
-          dispatchEvent(new PopStateEvent('popstate', {state: history.state})); }""",
-        f"/ns/default{path}",
-    )
+def _set_theme(page: Page, theme: Literal["light", "dark"]) -> None:
+    page.emulate_media(color_scheme=theme)
+    expect(page.locator("html")).to_have_attribute("data-mantine-color-scheme", theme)
 
 
 def wait_for_transitions(page: Page) -> None:
@@ -75,14 +79,10 @@ def wait_for_transitions(page: Page) -> None:
     )
 
 
-def assert_usable(look: Visit) -> None:
-    """Axe finds nothing in light, in dark and on a phone; nothing is cut off at any width."""
+def _assert_usable_in_dark_and_narrow(look: Visit) -> None:
+    """Axe finds nothing in the dark theme and on a phone; nothing is cut off at any width."""
     page = look.page
-    look.settle()
-    wait_for_transitions(page)
-    assert look.violations() == [], "light"
-    page.emulate_media(color_scheme="dark")
-    expect(page.locator("html")).to_have_attribute("data-mantine-color-scheme", "dark")
+    _set_theme(page, "dark")
     wait_for_transitions(page)
     assert look.violations(rules=["color-contrast", "link-in-text-block"]) == [], "dark"
     for width in (1280, 1024, 768, 640, 360):

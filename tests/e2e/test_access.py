@@ -3,20 +3,17 @@
 import os
 import re
 import subprocess
-from collections import defaultdict
-from itertools import pairwise
+import sys
+from collections import Counter
 
 import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
-from tests.support.process import KEY, Receiver, Tocsin
-
-ASKED_EVERY_MS = 10_000
-"""How often the overview asks for its figures again."""
+from tests.support.process import KEY, WAIT_TIMEOUT, Receiver, Tocsin
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def names(node: Tocsin, receiver: Receiver) -> list[str]:
     """Jobs that fire once a day, one that hangs, and an execution."""
     made = ["first", "hangs", "second", "third"]
@@ -76,7 +73,6 @@ def test_a_job_is_deleted_by_keys_and_the_focus_comes_back(
     page.keyboard.press("Enter")
     dialog.get_by_role("button", name="Delete").focus()
     page.keyboard.press("Enter")
-    # It is said for a moment only.
     expect(page.get_by_text("third deleted")).to_be_visible()
     expect(page.locator("[data-job=third]")).to_have_count(0)
 
@@ -125,12 +121,12 @@ def test_what_changes_is_said(visit: VisitFactory, names: list[str]) -> None:
     expect(row.get_by_role("cell")).to_have_count(9)
 
 
-def test_exact_times_are_a_hover_away_in_the_zone_of_ones_choice(
+def test_a_tooltip_shows_the_exact_time_in_the_selected_zone(
     visit: VisitFactory, names: list[str]
 ) -> None:
     look = visit()
     for path in ("/", "/jobs", "/executions", "/jobs/first", "/cluster", "/audit"):
-        page = look.open(path)
+        page = look.navigate(path)
         look.settle()
         times = page.locator("main time")
         expect(times.first).to_be_visible()
@@ -145,27 +141,32 @@ def test_exact_times_are_a_hover_away_in_the_zone_of_ones_choice(
     expect(page.get_by_role("tooltip")).to_contain_text(re.compile(r"UTC\n"))
 
 
-def test_the_hint_can_be_pointed_at_and_sent_away(visit: VisitFactory, names: list[str]) -> None:
+def test_a_tooltip_stays_while_hovered_and_escape_closes_it(
+    visit: VisitFactory, names: list[str]
+) -> None:
     look = visit()
+    look.page.clock.install()
     page = look.open("/cluster")
     look.settle()
     page.locator("main time").first.hover()
     hint = page.get_by_role("tooltip")
     expect(hint).to_be_visible()
     hint.hover()
-    page.wait_for_timeout(400)
+    page.clock.run_for(400)
     expect(hint).to_be_visible()
     assert look.violations() == []
     page.keyboard.press("Escape")
     expect(hint).to_have_count(0)
 
 
-def test_a_copied_command_does_what_it_says(
+@pytest.mark.needs("curl")
+@pytest.mark.exhaustive
+def test_a_copied_command_creates_the_same_job(
     visit: VisitFactory, node: Tocsin, names: list[str]
 ) -> None:
     look = visit(permissions=["clipboard-read", "clipboard-write"])
     page = look.open("/jobs/second")
-    for form, program in (("curl", ["bash", "-c"]), ("Python", ["python3", "-c"])):
+    for form, program in (("curl", ["bash", "-c"]), ("Python", [sys.executable, "-c"])):
         page.get_by_role("button", name="More").click()
         page.get_by_role("menuitem", name=form).click()
         expect(page.get_by_text(f"Copied as {form}")).to_be_visible()
@@ -175,7 +176,7 @@ def test_a_copied_command_does_what_it_says(
             [*program, text.replace("/jobs/second", f"/jobs/by-{form.lower()}")],
             check=True,
             capture_output=True,
-            timeout=60,
+            timeout=WAIT_TIMEOUT,
             env={"PATH": os.environ["PATH"], "TOCSIN_KEY": KEY},
         )
         assert done.stdout
@@ -183,6 +184,7 @@ def test_a_copied_command_does_what_it_says(
         assert copy["target"] == node.get("/jobs/second")["target"]
 
 
+@pytest.mark.exhaustive
 def test_copying_works_where_the_browser_has_no_clipboard(
     visit: VisitFactory, names: list[str]
 ) -> None:
@@ -215,29 +217,18 @@ def test_a_page_whose_file_is_gone_leaves_the_frame_standing(
     expect(page.locator("[data-job=first]")).to_be_visible()
 
 
-def test_the_first_view_asks_for_each_thing_once(visit: VisitFactory, tmp_path: object) -> None:
-    idle = Tocsin(tmp_path).start()  # type: ignore[arg-type]
-    try:
-        idle.create([{"name": "rests", "schedule": {"every": "1d"}, "target": {"log": "x"}}])
-        look = visit(at=idle)
-        page = look.open("/")
-        expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
-        expect(page.get_by_text("No missed runs")).to_be_visible()
-        asked: dict[str, list[float]] = defaultdict(list)
-        for url, began in page.evaluate(
-            "performance.getEntriesByType('resource').map(one => [one.name, one.startTime])"
-        ):
-            asked[url.removeprefix(look.base)].append(began)
-        # What `early.js` asks for is what the page wants, word for word: it is not asked again
-        # before it may have changed.
-        again = {
-            path: times
-            for path, times in asked.items()
-            if any(later - earlier < ASKED_EVERY_MS / 2 for earlier, later in pairwise(times))
-        }
-        assert again == {}
-        data = [path for path in asked if path.startswith(("/api/", "/healthz", "/readyz"))]
-        assert 3 <= len(data) <= 11, data
-        assert page.evaluate("Object.keys(window.tocsinEarly.answers)") == []
-    finally:
-        idle.close()
+@pytest.mark.exhaustive
+def test_the_overview_requests_each_url_once(visit: VisitFactory, node: Tocsin) -> None:
+    node.create([{"name": "rests", "schedule": {"every": "1d"}, "target": {"log": "x"}}])
+    look = visit()
+    look.stop_time()
+    page = look.open("/")
+    expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
+    expect(page.get_by_text("No missed runs")).to_be_visible()
+    urls = page.evaluate("performance.getEntriesByType('resource').map(one => one.name)")
+    requests = Counter(url.removeprefix(look.base) for url in urls)
+    # A URL of `early.js` that differed from the page's would remain in `answers`.
+    assert {path: count for path, count in requests.items() if count > 1} == {}
+    data = [path for path in requests if path.startswith(("/api/", "/healthz", "/readyz"))]
+    assert 3 <= len(data) <= 11, data
+    assert page.evaluate("Object.keys(window.tocsinEarly.answers)") == []

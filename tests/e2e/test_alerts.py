@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
-from tests.e2e.layout import assert_all_usable
+from tests.e2e.layout import assert_all_usable, light_or_all
 from tests.support.process import Receiver, Tocsin, wait_until
 
 PAGES = {
@@ -30,15 +30,11 @@ def put(node: Tocsin, path: str, body: dict[str, Any]) -> None:
     node.client.put(f"/api/v1{path}", json=body).raise_for_status()
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def alarmed(node: Tocsin, receiver: Receiver) -> None:
-    """A channel that was told of a job that fails, and some rules and silences."""
+    """A channel that was notified of a failing job."""
     hook = {"url": receiver.url("/ok?channel"), "headers": {"X-Token": "hush"}}
     put(node, "/channels/ops", {"kind": "webhook", "settings": hook})
-    put(node, "/rules/payments", {"when": {"tags": ["pay"]}, "remind": "1h", "severity": "warning"})
-    put(node, "/rules/flaky", {"when": {"tags": ["flaky"]}, "failures": 3, "position": 1})
-    nights = {"recurring": {"cron": "0 22 * * *"}, "duration": "8h", "when": {"tags": ["x"]}}
-    put(node, "/silences/nights", nights)
     call = {"url": receiver.url("/status?code=500")}
     job = {"name": "breaks", "schedule": {"every": "1d"}, "target": call, "tags": ["often"]}
     node.create([{**job, "retry": {"max_attempts": 1}}])
@@ -50,15 +46,25 @@ def alarmed(node: Tocsin, receiver: Receiver) -> None:
     wait_until(lambda: node.get("/channels/ops")["last_delivery"], "the channel was told")
 
 
+@pytest.fixture
+def two_rules(node: Tocsin) -> None:
+    put(node, "/rules/payments", {"when": {"tags": ["pay"]}, "remind": "1h", "severity": "warning"})
+    put(node, "/rules/flaky", {"when": {"tags": ["flaky"]}, "failures": 3, "position": 1})
+
+
 def failed_in_a_row(node: Tocsin) -> int:
     subjects = [one["subjects"] for one in node.get("/incidents")["items"]]
     return int(subjects[0][0]["count"]) if subjects else 0
 
 
-def test_pages_are_usable_in_light_in_dark_and_on_a_phone(
-    visit: VisitFactory, alarmed: None, subtests: pytest.Subtests
+@light_or_all
+@pytest.mark.usefixtures("alarmed", "two_rules")
+def test_pages_are_usable(
+    visit: VisitFactory, node: Tocsin, subtests: pytest.Subtests, variants: str
 ) -> None:
-    assert_all_usable(visit(), PAGES.values(), subtests)
+    nights = {"recurring": {"cron": "0 22 * * *"}, "duration": "8h", "when": {"tags": ["x"]}}
+    put(node, "/silences/nights", nights)
+    assert_all_usable(visit(), PAGES.values(), subtests, variants)
 
 
 def test_an_incident_says_what_is_down_and_is_taken_care_of(
@@ -82,33 +88,25 @@ def test_an_incident_says_what_is_down_and_is_taken_care_of(
 def test_a_silence_takes_two_clicks_and_one_to_undo_it(
     visit: VisitFactory, alarmed: None, node: Tocsin
 ) -> None:
-    page = visit().open("/incidents/1")
-    for _ in range(2):
+    look = visit()
+    page = look.open("/incidents/1")
+    toast = page.get_by_role("alert").filter(has_text="Alerts are silenced for breaks until")
+
+    def silence() -> None:
         page.get_by_role("button", name="Silence").click()
         page.get_by_role("menuitem", name="For 1 hour").click()
-        said = page.get_by_role("alert").filter(has_text="Alerts are silenced for breaks until")
-        if _ == 0:
-            said.get_by_role("button", name="Undo").click()
-            wait_until(
-                lambda: (
-                    not any(
-                        one["active"]
-                        for one in node.get("/silences")["items"]
-                        if not one["recurring"]
-                    )
-                ),
-                "it has ended",
-            )
-        else:
-            expect(said).to_be_visible()
-    page.goto(page.url.replace("/incidents/1", "/silences"))
-    now = page.get_by_role("region", name="Active")
-    expect(now).to_contain_text("Jobs breaks")
-    now.get_by_role("button", name="End now").click()
-    over = page.get_by_role("region", name="Ended or disabled")
-    expect(over).to_contain_text("Ended")
-    # The history still tells of it.
-    page.goto(page.url.replace("/silences", "/jobs/breaks?tab=history"))
+        expect(toast).to_be_visible()
+
+    silence()
+    toast.get_by_role("button", name="Undo").click()
+    wait_until(lambda: not any(one["active"] for one in node.get("/silences")["items"]), "it ends")
+    expect(toast).to_have_count(0)
+    silence()
+    active = look.open("/silences").get_by_role("region", name="Active")
+    expect(active).to_contain_text("Jobs breaks")
+    active.get_by_role("button", name="End now").click()
+    expect(page.get_by_role("region", name="Ended or disabled")).to_contain_text("Ended")
+    look.navigate("/jobs/breaks?tab=history")
     expect(page.locator("[data-band=silence]").first).to_contain_text("Silenced")
     expect(page.locator("[data-band=pause]")).to_contain_text("Paused by first-admin")
 
@@ -149,8 +147,8 @@ def test_a_channel_is_made_tried_and_keeps_what_is_secret(
     assert settings == {"url": receiver.url("/ok"), "headers": "***"}
 
 
-def test_rules_stand_in_the_order_in_which_they_decide(
-    visit: VisitFactory, alarmed: None, node: Tocsin
+def test_rules_are_listed_in_evaluation_order(
+    visit: VisitFactory, two_rules: None, node: Tocsin
 ) -> None:
     page = visit().open("/rules")
     rules = page.locator("[data-rule]")
@@ -169,28 +167,3 @@ def test_rules_stand_in_the_order_in_which_they_decide(
     expect(rules.last).to_contain_text("Notifies nobody.")
     positions = {one["name"]: one["position"] for one in node.get("/rules")["items"]}
     assert positions["flaky"] < positions["payments"] < positions["nobody"]
-
-
-def test_what_failed_is_run_again_together(
-    visit: VisitFactory, alarmed: None, node: Tocsin, receiver: Receiver
-) -> None:
-    call = {"url": receiver.url("/status?code=502")}
-    job = {"name": "outage", "schedule": {"every": "1d"}, "target": call}
-    node.create([{**job, "retry": {"max_attempts": 1}}])
-    for _ in range(3):
-        node.post("/jobs/outage/trigger", expect=202)
-    failed = {"state": "failed", "job": "outage"}
-    wait_until(lambda: len(node.get("/executions", **failed)["items"]) == 3, "all have failed")
-    node.client.patch(
-        "/api/v1/jobs/outage", json={"target": {"url": receiver.url("/ok")}}
-    ).raise_for_status()
-    page = visit().open("/executions?job=outage&state=failed")
-    page.get_by_role("button", name="Retry failed").click()
-    question = page.get_by_role("dialog")
-    expect(question).to_contain_text("3 executions of 1 job failed")
-    question.get_by_role("button", name="Retry").click()
-    expect(page.get_by_text("3 retries scheduled")).to_be_visible()
-    done = {"state": "succeeded", "job": "outage"}
-    wait_until(lambda: len(node.get("/executions", **done)["items"]) == 3, "all have succeeded")
-    page.get_by_role("button", name="Retry failed").click()
-    expect(page.get_by_text("No failures to retry")).to_be_visible()

@@ -9,10 +9,11 @@ from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
 from tests.support.process import Tocsin, wait_until
+from tests.support.scale import sampled
 from tests.support.service import Answer, answering
 
 
-@pytest.mark.parametrize("button", ["Retry failed", "Retry all"])
+@pytest.mark.parametrize("button", sampled(["Retry failed", "Retry all"], "Retry failed"))
 def test_retries_are_paced_and_skip_a_run_that_was_retried_singly(
     visit: VisitFactory, node: Tocsin, button: str
 ) -> None:
@@ -33,11 +34,12 @@ def test_retries_are_paced_and_skip_a_run_that_was_retried_singly(
         finish(f"{failed[1]}/retry")
 
         paths = {
-            "Retry failed": f"/executions?job={name}",
+            "Retry failed": f"/executions?job={name}&state=failed",
             "Retry all": f"/incidents/{incident['number']}",
         }
         page = visit().open(paths[button])
         page.get_by_role("button", name=button).click()
+        expect(page.get_by_role("dialog")).to_contain_text("3 executions of 1 job failed")
         page.get_by_label("Pace").select_option(label="10 per second")
         page.get_by_role("button", name="Retry every failure (3)").click()
         expect(page.get_by_text("3 retries scheduled")).to_be_visible()

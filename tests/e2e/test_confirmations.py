@@ -1,6 +1,7 @@
 """What the pages say of a failure, and that they ask before a call that may do harm."""
 
 import re
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -11,7 +12,7 @@ from tests.support.process import Receiver, Tocsin, now_ms, rfc3339, wait_until
 from tocsin.domain.instant import DAY
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def payout(node: Tocsin, receiver: Receiver) -> str:
     """The id of an execution that failed, of a job that is delivered at most once."""
     failing = {"url": receiver.url("/status?code=500")}
@@ -61,10 +62,10 @@ def press_test_call(page: Page) -> None:
     ("path", "press"),
     [
         ("/jobs/payout", press_trigger),
-        ("/jobs/payout", press_t),
-        ("/jobs?text=payout", press_in_the_list),
-        ("/executions/{payout}", press_run_again),
-        ("/jobs/payout/edit", press_test_call),
+        pytest.param("/jobs/payout", press_t, marks=pytest.mark.exhaustive),
+        pytest.param("/jobs?text=payout", press_in_the_list, marks=pytest.mark.exhaustive),
+        pytest.param("/executions/{payout}", press_run_again, marks=pytest.mark.exhaustive),
+        pytest.param("/jobs/payout/edit", press_test_call, marks=pytest.mark.exhaustive),
     ],
 )
 def test_a_call_that_may_do_harm_is_asked_for_first(
@@ -92,7 +93,7 @@ def test_it_is_said_whether_a_failure_is_tried_again(
     expect(main).to_contain_text("No more retries are scheduled")
     expect(main).not_to_contain_text(re.compile("A retry is"))
     waits = node.post("/jobs/tried-again/trigger", expect=202)["id"]
-    look.open(f"/executions/{waits}")
+    look.navigate(f"/executions/{waits}")
     expect(main).to_contain_text("A retry is")
 
 
@@ -117,7 +118,8 @@ def test_all_that_fail_are_those_that_the_headline_counts(
 def test_days_without_history_are_no_days_without_fires(
     visit: VisitFactory, node: Tocsin, payout: str
 ) -> None:
-    look = visit()
+    # A zone in which it is about noon, so that neither midnight nor a clock change moves a day.
+    look = visit(timezone_id=f"Etc/GMT{datetime.now(UTC).hour - 12:+}")
 
     def older(route: Route) -> None:
         answer = route.fetch().json()

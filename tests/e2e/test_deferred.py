@@ -10,7 +10,7 @@ from tests.support.process import wait_until
 def test_live_output_and_cancellation(visit, node):
     with listening() as target:
         job = {"url": target.url("/accept"), "deferred": {"heartbeat_timeout": "10m"}}
-        node.post("/jobs", {"name": "export", "schedule": {"cron": "0 0 1 1 *"}, "target": job})
+        node.post("/jobs", {"name": "export", "schedule": {"every": "1d"}, "target": job})
         execution = node.post("/jobs/export/trigger", expect=202)["id"]
         url = wait_until(lambda: target.seen, "the call")[0].headers["tocsin-report-url"]
 
@@ -41,7 +41,7 @@ def test_live_output_and_cancellation(visit, node):
 
 
 def test_the_editor_turns_deferral_on_and_off(visit, node):
-    job = {"name": "edited", "schedule": {"cron": "0 0 1 1 *"}}
+    job = {"name": "edited", "schedule": {"every": "1d"}}
     node.post("/jobs", job | {"target": {"url": "https://example.com/"}})
     look = visit()
     for deferred in ({"deadline": "1h", "heartbeat_timeout": None, "on_silence": "fail"}, None):

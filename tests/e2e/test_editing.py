@@ -5,6 +5,7 @@ import os
 import re
 import sqlite3
 import subprocess
+import sys
 from collections.abc import Iterator, Mapping
 from contextlib import closing
 from typing import Any
@@ -13,7 +14,8 @@ import pytest
 from playwright.sync_api import Page, Route, expect
 
 from tests.e2e.conftest import VisitFactory
-from tests.support.process import KEY, Receiver, Tocsin, tocsin_command, wait_until
+from tests.support.process import KEY, WAIT_TIMEOUT, Receiver, Tocsin, tocsin_command, wait_until
+from tests.support.scale import sampled
 
 BIG = 1234567890123456789
 """More digits than a number of JavaScript holds."""
@@ -128,6 +130,12 @@ JOBS: Mapping[str, Mapping[str, Any]] = {
 Fields = dict[str, Any]
 
 
+@pytest.fixture(scope="module")
+def node(shared_node: Tocsin) -> Tocsin:
+    """Tests only read the jobs of the `jobs` fixture, and create those that they change."""
+    return shared_node
+
+
 def fields_of(value: object, known: set[str], path: str = "") -> Iterator[tuple[str, Any]]:
     """The values of a definition by their places, as deep as the places are known."""
     if isinstance(value, dict):
@@ -196,8 +204,8 @@ def describe(page: Page, text: str) -> None:
     page.get_by_label("Description", exact=True).fill(text)
 
 
-@pytest.mark.parametrize("name", JOBS)
-def test_a_duplicate_is_one(
+@pytest.mark.parametrize("name", sampled(JOBS, "by-cron"))
+def test_a_duplicate_has_the_same_definition(
     visit: VisitFactory, node: Tocsin, jobs: Mapping[str, Fields], name: str
 ) -> None:
     page = visit().open(f"/jobs/new?from={name}")
@@ -220,7 +228,7 @@ def test_a_duplicate_is_one(
                 "Body": f"[{BIG}]",
             },
         ),
-        (
+        pytest.param(
             "to-rabbitmq",
             "RabbitMQ",
             {
@@ -230,6 +238,7 @@ def test_a_duplicate_is_one(
                 "Exchange": "e",
                 "Routing key": "k",
             },
+            marks=pytest.mark.exhaustive,
         ),
     ],
 )
@@ -244,7 +253,8 @@ def test_a_queue_target_is_entered_in_the_editor(visit, node, jobs, name, kind, 
     assert node.get(f"/jobs/{job['name']}")["target"] == jobs[name]["target"]
 
 
-def test_a_test_call_is_that_of_the_job(
+@pytest.mark.exhaustive
+def test_a_test_call_sends_the_exact_target(
     visit: VisitFactory, node: Tocsin, receiver: Receiver, jobs: Mapping[str, Fields]
 ) -> None:
     target = {**JOBS["by-cron"]["target"], "url": receiver.url(), "method": "POST"}
@@ -259,10 +269,13 @@ def test_a_test_call_is_that_of_the_job(
     expect(sent).to_contain_text('"price": 1.0')
 
 
-@pytest.mark.parametrize("name", JOBS)
-def test_a_copied_definition_is_the_one_that_the_job_has(
+@pytest.mark.needs("curl")
+@pytest.mark.parametrize("name", sampled(JOBS, "by-cron"))
+def test_a_copied_definition_restores_the_job(
     visit: VisitFactory, node: Tocsin, jobs: Mapping[str, Fields], name: str
 ) -> None:
+    (original,) = node.create([{"name": f"copied-{name}", **COMMON, **JOBS[name]}])
+    name = original["name"]
     look = visit(permissions=["clipboard-read", "clipboard-write"])
     page = look.open(f"/jobs/{name}?tab=definition")
     texts: dict[str, str] = {}
@@ -273,7 +286,7 @@ def test_a_copied_definition_is_the_one_that_the_job_has(
         texts[form] = wait_until(lambda: page.evaluate("navigator.clipboard.readText()"), "copied")
     environment = {"PATH": os.environ["PATH"], "TOCSIN_KEY": KEY, "TOCSIN_SERVER": look.base}
     for form, text in texts.items():
-        program = {"curl": ["bash"], "Python": ["python3"]}.get(
+        program = {"curl": ["bash"], "Python": [sys.executable]}.get(
             form, [*tocsin_command(), "jobs", "apply", "-f", "-"]
         )
         # In the place of another one, so that it has to say everything.
@@ -286,14 +299,15 @@ def test_a_copied_definition_is_the_one_that_the_job_has(
             input=text,
             capture_output=True,
             text=True,
-            timeout=60,
+            timeout=WAIT_TIMEOUT,
             env=environment,
         )
         assert done.returncode == 0, done.stderr
-        assert text_of(definition(node.get(f"/jobs/{name}"))) == text_of(jobs[name]), form
+        assert text_of(definition(node.get(f"/jobs/{name}"))) == text_of(definition(original)), form
 
 
-def test_what_a_newer_server_knows_stays(
+@pytest.mark.exhaustive
+def test_fields_from_a_newer_server_are_preserved(
     visit: VisitFactory, node: Tocsin, jobs: Mapping[str, Fields]
 ) -> None:
     look = visit()
@@ -327,8 +341,9 @@ def test_a_body_is_replaced_by_what_was_typed(
 ) -> None:
     target = {"url": "http://127.0.0.1:1/", "body": {"old": 1, "kept": BIG}}
     node.create([{"name": "typed", "schedule": {"every": "1d"}, "target": target}])
+    look = visit()
     for number, body in enumerate(({"kept": BIG, "x": {"y": [None]}}, {"kept": None, "z": 1.0})):
-        page = visit().open("/jobs/typed/edit")
+        page = look.open("/jobs/typed/edit")
         page.get_by_label("Body", exact=True).fill(json.dumps(body))
         # Of another field, so that it is no reason to refuse the change, nor lost by it.
         node.client.patch("/api/v1/jobs/typed", json={"tags": [f"t{number}"]}).raise_for_status()
@@ -339,6 +354,7 @@ def test_a_body_is_replaced_by_what_was_typed(
         assert job["tags"] == [f"t{number}"]
 
 
+@pytest.mark.exhaustive
 def test_a_draft_keeps_what_others_changed_meanwhile(
     visit: VisitFactory, node: Tocsin, jobs: Mapping[str, Fields]
 ) -> None:
@@ -364,7 +380,7 @@ def test_an_unknown_target_kind_is_displayed_and_preserved(
     wait_until(lambda: node.get("/jobs/newer/status")["last_succeeded"], "it ran")
     target = {"printer": "lobby", "tray": BIG, "duplex": None}
     details = {"exception": "KeyError", "traceback": "Traceback:\n  rows[key]\nKeyError: 'a'\n"}
-    with closing(sqlite3.connect(node.database, timeout=60)) as database, database:
+    with closing(sqlite3.connect(node.database, timeout=WAIT_TIMEOUT)) as database, database:
         database.execute(
             "UPDATE jobs SET version = 2, spec = json_set(spec, '$.target', json(?)) "
             "WHERE name = ?",

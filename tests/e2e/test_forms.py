@@ -9,15 +9,17 @@ import trustme
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import ROOT
-from tests.e2e.layout import assert_all_usable
+from tests.e2e.layout import assert_all_usable, light_or_all
 from tests.e2e.test_editing import COMMON, JOBS, jobs, known_fields, text_of
-from tests.support.process import KEY
+from tests.support.process import KEY, Tocsin
+from tests.support.scale import sampled
 from tocsin.domain.instant import DAY, parse_instant
 
 __all__ = ["jobs"]
 
 PILLS = "[role=dialog] .mantine-Pill-root"
 ORIGIN = "http://127.0.0.1:1"
+SLACK = {"token": "xoxb-1", "channel": "#ops", "api_url": ORIGIN}
 SECRET = "{{ secret.API_TOKEN }}"
 SCOPE = {"kinds": ["monitor", "job"], "names": ["b*", "a"], "tags": ["b", "a"]}
 BOUNDS = {"starts_at": "2098-01-01T00:00:07.123Z", "ends_at": "2099-01-01T00:00:07.456Z"}
@@ -61,6 +63,12 @@ MONITOR = {
 }
 
 
+@pytest.fixture(scope="module")
+def node(shared_node: Tocsin) -> Tocsin:
+    """Tests only read the `referenced` resources, and create those that they change."""
+    return shared_node
+
+
 @dataclass(frozen=True)
 class Case:
     """A kind of resource."""
@@ -99,7 +107,7 @@ CASES = {
         [
             {
                 "kind": "slack",
-                "settings": {"token": "xoxb-1", "channel": "#ops", "api_url": ORIGIN},
+                "settings": SLACK,
                 "default": True,
                 "enabled": False,
             }
@@ -211,8 +219,7 @@ def case_of(home):
 @pytest.fixture(scope="module", autouse=True)
 def referenced(node, jobs):
     """The resources that the cases refer to."""
-    settings = {"token": "xoxb-1", "channel": "#ops", "api_url": ORIGIN}
-    node.post("/channels", {"name": "chat", "kind": "slack", "settings": settings})
+    node.post("/channels", {"name": "chat", "kind": "slack", "settings": SLACK})
     node.post("/monitors", {"name": "parent"})
     leaf = trustme.CA().issue_cert("a.test", key_type=trustme.KeyType.RSA)
     key, certificate = (
@@ -306,12 +313,14 @@ def test_the_cases_set_every_field_of_the_api(node, kind):
     )
 
 
-@pytest.mark.parametrize(
-    ("kind", "index"), [(kind, i) for kind, case in CASES.items() for i in range(len(case.bodies))]
-)
-def test_changing_one_field_keeps_all_others(visit, node, case_of, kind, index):
-    case, name = case_of[kind], f"full-{index}"
-    create(node, kind, name, case.bodies[index])
+BODIES = [f"{kind}-{index}" for kind, case in CASES.items() for index in range(len(case.bodies))]
+
+
+@pytest.mark.parametrize("name", sampled(BODIES, "jobs-0", "silences-0", "digests-0"))
+def test_changing_one_field_keeps_all_others(visit, node, case_of, name):
+    kind, index = name.split("-")
+    case = case_of[kind]
+    create(node, kind, name, case.bodies[int(index)])
     expected = with_value(stored(node, kind, name), case.field, case.values[0])
     page = visit().open(case.page.format(name))
     enter(page, case, case.values[0])
@@ -319,7 +328,7 @@ def test_changing_one_field_keeps_all_others(visit, node, case_of, kind, index):
     assert text_of(stored(node, kind, name)) == text_of(expected)
 
 
-@pytest.mark.parametrize("kind", CASES)
+@pytest.mark.parametrize("kind", sampled(CASES, "monitors"))
 def test_concurrent_edits_are_merged_and_a_draft_survives_the_session(visit, node, case_of, kind):
     case, name = case_of[kind], "shared"
     first, mine, theirs = case.values
@@ -379,6 +388,7 @@ def test_a_secret_is_neither_drafted_nor_merged_with_a_foreign_address(visit, no
     assert node.get("/channels/guarded")["settings"] == moved["settings"] | {"token": "***"}
 
 
+@pytest.mark.exhaustive
 def test_two_new_values_of_a_secret_conflict_and_neither_is_drafted(visit, node):
     def put(character):
         create(node, "secrets", "ROTATED", {"value": "whsec_" + character * 32})
@@ -409,6 +419,7 @@ def test_two_new_values_of_a_secret_conflict_and_neither_is_drafted(visit, node)
         assert bool(stored(node, "secrets", "ROTATED")["previous_until"]) == (writes == 2)
 
 
+@pytest.mark.exhaustive
 def test_saving_does_not_recreate_what_was_deleted_meanwhile(visit, node):
     node.post("/rules", {"name": "gone"})
     page = visit().open("/rules/gone")
@@ -437,8 +448,11 @@ def test_an_error_opens_its_collapsed_section_and_a_name_is_suggested(visit, nod
     assert node.get("/jobs/nightly-report")["retry"]["max_attempts"] == 2
 
 
-def test_a_board_is_created_and_deleted(visit, node, subtests):
-    page = visit().open("/channels")
+@light_or_all
+def test_a_board_is_created_and_deleted(visit, start_node, subtests, variants):
+    node = start_node()
+    node.post("/channels", {"name": "chat", "kind": "slack", "settings": SLACK})
+    page = visit(at=node).open("/channels")
     page.get_by_role("link", name="Slack boards").click()
     page.get_by_role("link", name="New board").click()
     expect(page.get_by_role("navigation").locator("[aria-current=page]")).to_have_text("Channels")
@@ -449,7 +463,7 @@ def test_a_board_is_created_and_deleted(visit, node, subtests):
     save(page, "Create board", "night created")
     board = node.get("/boards/night")
     assert (board["channel"], board["timezone"], len(board["days"])) == ("chat", "Europe/Berlin", 6)
-    assert_all_usable(visit(), ["/boards", "/boards/night"], subtests)
+    assert_all_usable(visit(at=node), ["/boards", "/boards/night"], subtests, variants)
     page.locator("[data-board=night]").get_by_role("link").click()
     page.get_by_role("button", name="Delete").click()
     page.get_by_role("dialog").get_by_role("button", name="Delete").click()
@@ -485,9 +499,9 @@ def test_a_key_is_created_with_every_field_and_listed_with_its_limits(visit, nod
     assert node.client.get("/api/v1/jobs", headers=headers).status_code == 403
 
 
-def test_the_signing_key_is_revealed_once_and_rotated(visit, node):
-    look = visit()
-    page = look.open("/secrets")
+def test_the_signing_key_is_revealed_once_and_rotated(visit, start_node):
+    node = start_node()
+    page = visit(at=node).open("/secrets")
     value = page.get_by_role("region", name="Key value")
     page.get_by_role("button", name="Reveal key").click()
     expect(value).to_contain_text("whsec_")

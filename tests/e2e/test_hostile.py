@@ -4,16 +4,16 @@ import re
 import threading
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, HTTPServer
-from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
 import pytest
 from playwright.sync_api import Request, Route, expect
 
-from tests.e2e.conftest import STATIC, VisitFactory
+from tests.e2e.conftest import STATIC, NodeFactory, VisitFactory
 from tests.e2e.test_size import FIRST_PAGE
 from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339, wait_until
+from tests.support.scale import sampled
 from tocsin.domain.instant import HOUR, MINUTE
 
 EVIL = '<img src=x onerror="window.pwned=1"><script>window.pwned=1</script>'
@@ -77,14 +77,14 @@ def test_markup_in_whatever_is_shown_stays_text(
         ("/jobs/<img src=x onerror=pwned=1>", "Job not found"),
         ("/audit", "evil"),
     ):
-        look.open(path)
+        look.navigate(path)
         look.settle()
         expect(page.locator("main")).to_contain_text(shown)
         assert page.locator("img[src=x], main script, main b:text-is('x')").count() == 0, path
         assert page.evaluate("window.pwned") is None, path
 
 
-@pytest.mark.parametrize("hours", [-5, 5])
+@pytest.mark.parametrize("hours", sampled([-5, 5], 5))
 def test_fires_are_counted_down_by_the_clock_of_the_server(
     visit: VisitFactory, node: Tocsin, hours: int
 ) -> None:
@@ -100,7 +100,8 @@ def test_fires_are_counted_down_by_the_clock_of_the_server(
     )
 
 
-def test_a_time_years_ahead_is_said_in_years(visit: VisitFactory, node: Tocsin) -> None:
+@pytest.mark.exhaustive
+def test_a_distant_time_is_shown_in_years(visit: VisitFactory, node: Tocsin) -> None:
     node.client.put(
         "/api/v1/jobs/far-away",
         json={"schedule": {"at": rfc3339(now_ms() + 1_494 * 24 * HOUR)}, "target": {"log": "x"}},
@@ -112,6 +113,7 @@ def test_a_time_years_ahead_is_said_in_years(visit: VisitFactory, node: Tocsin) 
     expect(page.get_by_role("tooltip")).to_contain_text(re.compile(r"20\d\d-\d\d-\d\d \d\d:\d\d"))
 
 
+@pytest.mark.exhaustive
 def test_a_session_that_ends_while_somebody_types_loses_nothing(
     visit: VisitFactory, node: Tocsin
 ) -> None:
@@ -141,8 +143,8 @@ def test_a_session_that_ends_while_somebody_types_loses_nothing(
     assert node.get("/jobs/typed-before")["target"]["log"] == "said"
 
 
-@pytest.mark.parametrize("path", ["/keys", "/secrets", "/audit", "/executions"])
-def test_a_session_that_has_ended_leads_to_the_door_from_every_page(
+@pytest.mark.parametrize("path", sampled(["/keys", "/secrets", "/audit", "/executions"], "/keys"))
+def test_an_ended_session_leads_to_the_sign_in_page(
     visit: VisitFactory, node: Tocsin, path: str
 ) -> None:
     look = visit()
@@ -191,39 +193,35 @@ def test_back_and_forward_find_what_was_chosen(visit: VisitFactory, node: Tocsin
     expect(page.get_by_role("heading", name="kept-1")).to_be_visible()
 
 
-def test_a_limit_that_is_reached_is_said_and_nothing_is_lost(
-    visit: VisitFactory, tmp_path: Path
+def test_a_rate_limit_is_reported_and_reading_continues(
+    visit: VisitFactory, start_node: NodeFactory
 ) -> None:
-    own = Tocsin(tmp_path, env={"TOCSIN_RATE_LIMIT": "6/day"}).start()
-    try:
-        own.create([{"name": "often", "schedule": {"every": "1d"}, "target": {"log": "x"}}])
-        look = visit(at=own)
-        page = look.open("/jobs/often")
-        csrf = look.context.request.get(look.base + "/api/v1/session").json()["csrf_token"]
-        status = 0
-        while status < 400:
-            answer = look.context.request.post(
-                look.base + "/api/v1/jobs/often/resume", headers={"Tocsin-CSRF": csrf}
-            )
-            status = answer.status
-        assert status == 429
-        page.get_by_role("button", name="Pause").click()
-        # By the day: windows are those of the clock, and the end of a minute is never far.
-        expect(page.get_by_role("alert").first).to_contain_text(
-            re.compile("more than 6 writes in .*; try again in")
+    own = start_node(env={"TOCSIN_RATE_LIMIT": "6/day"})
+    own.create([{"name": "often", "schedule": {"every": "1d"}, "target": {"log": "x"}}])
+    look = visit(at=own)
+    page = look.open("/jobs/often")
+    csrf = look.context.request.get(look.base + "/api/v1/session").json()["csrf_token"]
+    status = 0
+    while status < 400:
+        answer = look.context.request.post(
+            look.base + "/api/v1/jobs/often/resume", headers={"Tocsin-CSRF": csrf}
         )
-        expect(page.locator("[data-status=active]").first).to_be_visible()
-        # Reading goes on.
-        page.get_by_role("navigation").get_by_role("link", name="Jobs").click()
-        expect(page.locator("[data-job=often]")).to_be_visible()
-    finally:
-        own.close()
+        status = answer.status
+    assert status == 429
+    page.get_by_role("button", name="Pause").click()
+    # By the day: windows are those of the clock, and the end of a minute is never far.
+    expect(page.get_by_role("alert").first).to_contain_text(
+        re.compile("more than 6 writes in .*; try again in")
+    )
+    expect(page.locator("[data-status=active]").first).to_be_visible()
+    # Reading goes on.
+    page.get_by_role("navigation").get_by_role("link", name="Jobs").click()
+    expect(page.locator("[data-job=often]")).to_be_visible()
 
 
-def test_a_store_that_does_not_answer_is_said_and_asked_again(
-    visit: VisitFactory, node: Tocsin
-) -> None:
+def test_an_unavailable_store_is_reported_and_retried(visit: VisitFactory, node: Tocsin) -> None:
     look = visit()
+    look.stop_time()  # A poll would remove the error before the click.
     page = look.open("/cluster")
     down = {"on": True}
 
@@ -247,7 +245,8 @@ def test_a_store_that_does_not_answer_is_said_and_asked_again(
     expect(page.get_by_role("table", name="Executions")).to_be_visible()
 
 
-def test_on_a_slow_network_the_place_of_everything_is_there_first(
+@pytest.mark.exhaustive
+def test_the_layout_does_not_shift_when_a_slow_response_arrives(
     visit: VisitFactory, node: Tocsin
 ) -> None:
     node.client.put(
@@ -278,115 +277,110 @@ def test_on_a_slow_network_the_place_of_everything_is_there_first(
     assert abs(after["y"] - before["y"]) < 2
 
 
-def test_the_first_view_fetches_little_and_nothing_waits_in_a_row(
-    visit: VisitFactory, tmp_path: Path
-) -> None:
-    idle = Tocsin(tmp_path).start()
-    try:
-        idle.create([{"name": "rests", "schedule": {"every": "1d"}, "target": {"log": "x"}}])
-        look = visit(at=idle)
-        page = look.page
-        asked: list[Request] = []
-        page.on("request", lambda one: asked.append(one))  # noqa: PLW0108  # Playwright marks it
-        script: list[Route] = []
+def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: Tocsin) -> None:
+    node.create([{"name": "rests", "schedule": {"every": "1d"}, "target": {"log": "x"}}])
+    look = visit()
+    look.stop_time()
+    page = look.page
+    asked: list[Request] = []
+    page.on("request", lambda one: asked.append(one))  # noqa: PLW0108  # Playwright marks it
+    script: list[Route] = []
 
-        def hold(route: Route) -> None:
-            script.append(route)
+    def hold(route: Route) -> None:
+        script.append(route)
 
-        page.route(re.compile(r"/assets/first-.*\.js"), hold)
-        of_data = "session|stats|cluster|jobs|executions|incidents|alerting|monitors"
-        wanted = re.compile(rf"/api/v1/({of_data})|/healthz|/readyz")
+    page.route(re.compile(r"/assets/first-.*\.js"), hold)
+    of_data = "session|stats|cluster|jobs|executions|incidents|alerting|monitors"
+    wanted = re.compile(rf"/api/v1/({of_data})|/healthz|/readyz")
 
-        def answered() -> set[str]:
-            return {
-                urlsplit(one.url).path
-                for one in asked
-                if wanted.search(one.url) and one.response() is not None
-            }
-
-        # While the script is held back, the data comes: it does not wait for the script.
-        page.goto(look.base + "/", wait_until="commit")
-        all_of_it = {
-            "/api/v1/session",
-            "/api/v1/stats",
-            "/api/v1/cluster",
-            "/api/v1/jobs",
-            "/api/v1/executions",
-            "/api/v1/incidents",
-            "/api/v1/alerting",
-            "/api/v1/monitors:count",
-            "/healthz",
-            "/readyz",
-        }
-        while answered() != all_of_it:
-            page.wait_for_event("response", lambda one: wanted.search(one.url) is not None)
-        while not script:
-            page.wait_for_timeout(20)  # until the route has been told of it
-        before = len(asked)
-        script[0].continue_()
-        expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
-        expect(page.get_by_role("region", name="Next runs")).to_contain_text("rests")
-        # When the script is there, nothing more is asked for before all is shown.
-        late = {urlsplit(one.url).path for one in asked[before:]}
-        assert {path for path in late if not path.startswith("/assets/")} <= {
-            "/api/v1/events",
-            "/favicon.svg",
-        }
-        assert not {path for path in late if path.endswith((".js", ".css"))}, late
-        # Whatever is fetched is named in the page itself, fonts in its style.
-        index = (STATIC / "index.html").read_text()
-        files = [
+    def answered() -> set[str]:
+        return {
             urlsplit(one.url).path
             for one in asked
-            if not wanted.search(one.url) and "/api/" not in one.url
-        ]
-        unnamed = [name for name in files if name != "/" and name not in index]
-        assert all(name.endswith(".woff2") for name in unnamed), unnamed
-        assert len(files) == len(set(files))
-        assert len(files) <= 9, files
-        sent = {
-            urlsplit(one.url).path: one.sizes()["responseBodySize"]
-            for one in asked
-            if one.url.endswith((".js", ".css", ".woff2"))
+            if wanted.search(one.url) and one.response() is not None
         }
-        scripts = sum(size for name, size in sent.items() if name.endswith(".js"))
-        assert 100_000 < scripts < FIRST_PAGE, sent
-        assert sum(sent.values()) < FIRST_PAGE + 120_000, sent
-    finally:
-        idle.close()
+
+    # While the script is held back, the data comes: it does not wait for the script.
+    page.goto(look.base + "/", wait_until="commit")
+    all_of_it = {
+        "/api/v1/session",
+        "/api/v1/stats",
+        "/api/v1/cluster",
+        "/api/v1/jobs",
+        "/api/v1/executions",
+        "/api/v1/incidents",
+        "/api/v1/alerting",
+        "/api/v1/monitors:count",
+        "/healthz",
+        "/readyz",
+    }
+
+    def only_the_script_is_missing() -> bool:
+        page.evaluate("0")  # Playwright delivers events only during a call.
+        return bool(script) and answered() == all_of_it
+
+    wait_until(only_the_script_is_missing, "the data arrives")
+    before = len(asked)
+    script[0].continue_()
+    expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
+    expect(page.get_by_role("region", name="Next runs")).to_contain_text("rests")
+    # When the script is there, nothing more is asked for before all is shown.
+    late = {urlsplit(one.url).path for one in asked[before:]}
+    assert {path for path in late if not path.startswith("/assets/")} <= {
+        "/api/v1/events",
+        "/favicon.svg",
+    }
+    assert not {path for path in late if path.endswith((".js", ".css"))}, late
+    # Whatever is fetched is named in the page itself, fonts in its style.
+    index = (STATIC / "index.html").read_text()
+    files = [
+        urlsplit(one.url).path
+        for one in asked
+        if not wanted.search(one.url) and "/api/" not in one.url
+    ]
+    unnamed = [name for name in files if name != "/" and name not in index]
+    assert all(name.endswith(".woff2") for name in unnamed), unnamed
+    assert len(files) == len(set(files))
+    assert len(files) <= 9, files
+    sent = {
+        urlsplit(one.url).path: one.sizes()["responseBodySize"]
+        for one in asked
+        if one.url.endswith((".js", ".css", ".woff2"))
+    }
+    scripts = sum(size for name, size in sent.items() if name.endswith(".js"))
+    assert 100_000 < scripts < FIRST_PAGE, sent
+    assert sum(sent.values()) < FIRST_PAGE + 120_000, sent
 
 
-def test_a_schedule_that_the_server_takes_for_too_often_is_refused_while_it_is_typed(
-    visit: VisitFactory, tmp_path: Path, receiver: Receiver
+@pytest.mark.exhaustive
+def test_a_schedule_below_the_minimum_interval_is_rejected_while_it_is_typed(
+    visit: VisitFactory, start_node: NodeFactory, receiver: Receiver
 ) -> None:
-    own = Tocsin(tmp_path, env={"TOCSIN_MIN_INTERVAL": "1m"}).start()
-    try:
-        look = visit(at=own)
-        page = look.open("/jobs/new")
-        page.get_by_role("textbox", name="Name", exact=True).fill("seldom")
-        page.get_by_role("textbox", name="URL").fill(receiver.url())
-        page.get_by_text("Cron", exact=True).click()
-        cron = page.get_by_label("Cron expression")
-        cron.fill("*/20 * * * * *")
-        # What it says is shown all the same, and that it will not be taken.
-        expect(page.get_by_test_id("words")).to_contain_text("20 seconds")
-        refused = page.get_by_test_id("refused")
-        expect(refused).to_contain_text("Cannot be saved: the schedule runs as often as every 20s")
-        expect(cron).to_have_attribute("aria-invalid", "true")
-        assert look.violations() == []
-        page.get_by_role("button", name="Create job").click()
-        expect(page.get_by_text("Not saved. Fix 1 error.")).to_be_visible()
-        expect(cron).to_be_focused()
-        assert own.get("/jobs")["items"] == []
-        page.get_by_text("Interval", exact=True).click()
-        every = page.get_by_role("textbox", name="Every")
-        every.fill("59s")
-        expect(refused).to_contain_text("as often as every 59s")
-        every.fill("1m")
-        expect(refused).to_have_count(0)
-        page.get_by_role("button", name="Create job").click()
-        expect(page).to_have_url(re.compile("/jobs/seldom$"))
-        # A job that has such a schedule from before keeps it.
-        assert own.get("/jobs/seldom")["schedule"]["every"] == "1m"
-    finally:
-        own.close()
+    own = start_node(env={"TOCSIN_MIN_INTERVAL": "1m"})
+    look = visit(at=own)
+    page = look.open("/jobs/new")
+    page.get_by_role("textbox", name="Name", exact=True).fill("seldom")
+    page.get_by_role("textbox", name="URL").fill(receiver.url())
+    page.get_by_text("Cron", exact=True).click()
+    cron = page.get_by_label("Cron expression")
+    cron.fill("*/20 * * * * *")
+    # What it says is shown all the same, and that it will not be taken.
+    expect(page.get_by_test_id("words")).to_contain_text("20 seconds")
+    refused = page.get_by_test_id("refused")
+    expect(refused).to_contain_text("Cannot be saved: the schedule runs as often as every 20s")
+    expect(cron).to_have_attribute("aria-invalid", "true")
+    assert look.violations() == []
+    page.get_by_role("button", name="Create job").click()
+    expect(page.get_by_text("Not saved. Fix 1 error.")).to_be_visible()
+    expect(cron).to_be_focused()
+    assert own.get("/jobs")["items"] == []
+    page.get_by_text("Interval", exact=True).click()
+    every = page.get_by_role("textbox", name="Every")
+    every.fill("59s")
+    expect(refused).to_contain_text("as often as every 59s")
+    every.fill("1m")
+    expect(refused).to_have_count(0)
+    page.get_by_role("button", name="Create job").click()
+    expect(page).to_have_url(re.compile("/jobs/seldom$"))
+    # A job that has such a schedule from before keeps it.
+    assert own.get("/jobs/seldom")["schedule"]["every"] == "1m"

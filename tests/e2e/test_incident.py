@@ -17,7 +17,7 @@ PHONE = {"viewport": {"width": 390, "height": 844}, "has_touch": True}
 JOBS = ("bill-eu", "bill-us")
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def service() -> Iterator[Service]:
     """Succeeds, except for the responses queued in `first`."""
     with answering(lambda _: Answer(200, "ok")) as started:
@@ -82,7 +82,7 @@ def test_an_operator_finishes_an_incident_on_a_phone(
         "/incidents": "[data-incident='1']",
         "/": "[data-incident='1']",
     }.items():
-        expect(look.open(path).locator(mark)).to_contain_text("Silenced")
+        expect(look.navigate(path).locator(mark)).to_contain_text("Silenced")
 
     look.open("/incidents/1")
     tap(page, button("Retry all"), button("Retry the latest of each job (2)"))
@@ -119,8 +119,8 @@ def test_a_monitor_shows_its_output_and_why_nobody_was_notified(
     expect(page.get_by_test_id("silence")).to_contain_text("Replacing disks")
     page.get_by_role("button", name="Silence").tap(force=True)
     expect(page.get_by_role("tooltip")).to_have_text("Requires the operator role")
-    expect(look.open("/monitors").locator("[data-monitor=backup]")).to_contain_text("Silenced")
-    expect(look.open("/monitors/backup").get_by_test_id("silence")).to_be_visible()
+    expect(look.navigate("/monitors").locator("[data-monitor=backup]")).to_contain_text("Silenced")
+    expect(look.navigate("/monitors/backup").get_by_test_id("silence")).to_be_visible()
     for name in ("Pause", "Silence"):
         button = page.get_by_role("button", name=name, exact=True)
         assert button.evaluate("one => one.offsetHeight") >= 42

@@ -18,7 +18,6 @@ def test_the_first_step_is_shown_and_taken(visit: VisitFactory, node: Tocsin) ->
     expect(page).to_have_url(re.compile(r"/jobs/hello$"))
     expect(page.get_by_role("heading", name="hello")).to_be_visible()
     assert node.get("/jobs/hello")["schedule"]["every"] == "10s"
-    node.client.delete("/api/v1/jobs/hello").raise_for_status()
 
 
 def test_create_with_a_wrong_cron_at_first(
@@ -106,8 +105,6 @@ def test_trigger_watch_it_live_and_retry_what_failed(
     page = look.open("/jobs/by-hand")
     expect(page.get_by_test_id("live").first).to_contain_text("Live")
     page.get_by_role("button", name="Trigger now").click()
-    # Who points at it keeps it from going away.
-    page.get_by_role("link", name="View execution").hover()
     # Nobody reloads: the event does it.
     expect(page.get_by_role("region", name="Recent executions")).to_contain_text("503")
     page.get_by_role("link", name="View execution").click()
@@ -147,7 +144,7 @@ def test_watch_one_that_takes_its_time_and_cancel_it(
     expect(page.get_by_text("requested by a user")).to_be_visible()
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def many(node: Tocsin, receiver: Receiver) -> list[str]:
     """Jobs to choose from."""
     names = [f"many-{number:03}" for number in range(120)]
@@ -186,7 +183,6 @@ def test_bulk_pause_and_its_undo(visit: VisitFactory, node: Tocsin, many: list[s
     expect(page.locator("[data-job]")).to_have_count(10)
     page.get_by_label("Select all loaded jobs").check()
     page.get_by_role("button", name="Pause", exact=True).click()
-    page.get_by_role("button", name="Undo").hover()  # so that it stays
     expect(page.get_by_text("10 jobs paused")).to_be_visible()
     assert len(node.get("/jobs", status="paused", text="many-00")["items"]) == 10
     page.get_by_role("button", name="Undo").click()
@@ -214,17 +210,19 @@ def test_bulk_delete_asks_first(visit: VisitFactory, node: Tocsin, many: list[st
     assert len(node.get("/jobs", text="many-11")["items"]) == 8
 
 
+@pytest.mark.exhaustive
 def test_a_long_list_holds_few_rows_and_reaches_its_end(
     visit: VisitFactory, many: list[str]
 ) -> None:
     look = visit()
     page = look.open("/jobs?tag=many")
     page.locator("[data-job]").first.wait_for()
-    for _ in range(40):
+
+    def scroll() -> int:
         page.mouse.wheel(0, 1_500)
-        if page.locator("[data-job=many-119]").count():
-            break
-        page.wait_for_timeout(50)
+        return page.locator("[data-job=many-119]").count()
+
+    wait_until(scroll, "the last row is rendered")
     expect(page.locator("[data-job=many-119]")).to_be_visible()
     assert page.locator("[data-job]").count() < 60
 

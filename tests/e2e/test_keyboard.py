@@ -9,6 +9,7 @@ from playwright.sync_api import Locator, Page, expect
 from tests.e2e.conftest import Visit, VisitFactory
 from tests.e2e.layout import resize
 from tests.support.process import Receiver, Tocsin, wait_until
+from tests.support.scale import sampled
 
 LONG = "the-longest-name-that-a-job-can-have-" + "x" * 63
 """A hundred letters."""
@@ -66,7 +67,7 @@ STOP = """() => {
 """What is wrong with the place that the focus has come to (WCAG 2.4.7 and 2.4.11)."""
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def failed(node: Tocsin, receiver: Receiver) -> str:
     """A job and a monitor with everything long, and an execution that failed."""
     error = "/a/path/without/a/space" * 20
@@ -227,7 +228,7 @@ def assert_time_is_not_spoken(page: Page) -> None:
         assert not re.search(r"\bin \d|\d[smhd] ago", text), text
 
 
-@pytest.mark.parametrize("name", PAGES)
+@pytest.mark.parametrize("name", sampled(PAGES, "job"))
 def test_a_page_works_with_a_screen_reader_and_at_a_high_zoom(
     visit: VisitFactory, failed: str, name: str
 ) -> None:
@@ -246,21 +247,25 @@ def test_a_page_works_with_a_screen_reader_and_at_a_high_zoom(
     assert_reachable_at(look, 320, 256)
 
 
-def test_a_toast_does_not_cover_the_focus(visit: VisitFactory, failed: str) -> None:
+WINDOWS = ("1280x800", "1280x600", "800x600", "390x700", "320x256")
+
+
+@pytest.mark.parametrize("window", sampled(WINDOWS, "800x600"))
+def test_a_toast_does_not_cover_the_focus(visit: VisitFactory, failed: str, window: str) -> None:
     look = visit()
     page = look.open(PAGES["job"])
     look.settle()
     page.get_by_role("button", name="Trigger now").press("Enter")
     toast = page.get_by_role("alert").filter(has_text="triggered")
-    toast.dispatch_event("mouseover")  # stops the timer that would close it
-    for width, height in ((1280, 800), (1280, 600), (800, 600), (390, 700), (320, 256)):
-        resize(look, width, height)
-        assert focus_problems(page) == [], f"{width} by {height} pixels"
-        expect(toast).to_be_in_viewport(ratio=1)
+    expect(toast).to_be_visible()
+    resize(look, *map(int, window.split("x")))
+    assert focus_problems(page) == []
+    expect(toast).to_be_in_viewport(ratio=1)
 
 
+@pytest.mark.parametrize("height", sampled([600, 400], 400))
 def test_the_bulk_actions_do_not_cover_the_focus(
-    visit: VisitFactory, node: Tocsin, receiver: Receiver
+    visit: VisitFactory, node: Tocsin, receiver: Receiver, height: int
 ) -> None:
     job = {"schedule": {"every": "1d"}, "target": {"url": receiver.url("/")}}
     node.create([job | {"name": f"selectable-{number:02}"} for number in range(30)])
@@ -268,6 +273,5 @@ def test_the_bulk_actions_do_not_cover_the_focus(
     page = look.open("/jobs?text=selectable")
     page.get_by_label("Select selectable-").first.press("Space")
     expect(page.get_by_role("region", name="Bulk actions")).to_be_visible()
-    for height in (600, 400):
-        resize(look, 900, height)
-        assert focus_problems(page, stops=80) == [], f"{height} pixels"
+    resize(look, 900, height)
+    assert focus_problems(page, stops=80) == []

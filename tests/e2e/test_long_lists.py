@@ -18,9 +18,10 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 from playwright.sync_api import Page, Response, expect
 
-from tests.e2e.conftest import Visit, VisitFactory, type_at_once
+from tests.e2e.conftest import Visit, VisitFactory, running, type_at_once
 from tests.support.masses import FEW, fill
 from tests.support.process import Tocsin, now_ms
+from tests.support.scale import sampled
 from tocsin.domain.job import Job
 
 MANY = 20_000
@@ -60,21 +61,31 @@ class Stock:
 
 
 @pytest.fixture(scope="module")
-def stocks(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[int, Stock]]:
-    """The same service, large and small."""
-    made = {size: _stock(tmp_path_factory.mktemp(f"of-{size}"), size) for size in (MANY, SOME)}
-    yield made
-    for stock in made.values():
-        stock.node.close()
+def large(home: Path) -> Iterator[Stock]:
+    """A large store, shared by the tests, which must not change it."""
+    yield from _stock(home, MANY)
 
 
-def _stock(home: Path, size: int) -> Stock:
+@pytest.fixture
+def small(tmp_path: Path) -> Iterator[Stock]:
+    """The test's own small store."""
+    yield from _stock(tmp_path, SOME)
+
+
+@pytest.fixture(params=sampled(["small", "large"], "small"))
+def stock(request: pytest.FixtureRequest) -> Stock:
+    either: Stock = request.getfixturevalue(request.param)
+    return either
+
+
+def _stock(home: Path, size: int) -> Iterator[Stock]:
     node = Tocsin(home)
     # In a thread of its own: the browser's library keeps a loop running in this one.
     with ThreadPoolExecutor(1) as aside:
         filling = aside.submit(fill, node.database_url(), now=now_ms(), jobs=size, history=size)
         jobs = filling.result()
-    return Stock(node=node.start(), jobs=jobs)
+    with running(node):
+        yield Stock(node=node, jobs=jobs)
 
 
 @dataclass
@@ -133,6 +144,7 @@ def scroll_to(page: Page, index: int, height: int) -> None:
 def opened(visit: VisitFactory, stock: Stock, path: str) -> tuple[Visit, Page, Traffic]:
     look = visit(at=stock.node)
     look.page.add_init_script(WATCH)
+    look.page.add_init_script("window.setInterval = () => 0")  # Polls would be counted.
     traffic = Traffic(look.page, f"/api/v1{path}")
     page = look.open(path)
     row_of(page, 0).wait_for()
@@ -142,11 +154,12 @@ def opened(visit: VisitFactory, stock: Stock, path: str) -> tuple[Visit, Page, T
 @pytest.mark.parametrize(
     ("path", "height", "named"), [("/jobs", 46, "data-job"), ("/executions", 32, "data-execution")]
 )
+@pytest.mark.exhaustive
 def test_scrolling_costs_the_same_among_many(
-    visit: VisitFactory, stocks: dict[int, Stock], path: str, height: int, named: str
+    visit: VisitFactory, large: Stock, small: Stock, path: str, height: int, named: str
 ) -> None:
     costs = {}
-    for size, stock in stocks.items():
+    for size, stock in ((MANY, large), (SOME, small)):
         _, page, traffic = opened(visit, stock, path)
         names = _names(stock, path)
         for index in range(25, 900, 25):
@@ -177,10 +190,9 @@ def _names(stock: Stock, path: str) -> list[str]:
 
 
 @pytest.mark.parametrize("path", ["/jobs", "/executions"])
-def test_a_fling_ends_at_rows_that_are_there(
-    visit: VisitFactory, stocks: dict[int, Stock], path: str
-) -> None:
-    _, page, traffic = opened(visit, stocks[MANY], path)
+@pytest.mark.exhaustive
+def test_a_fling_ends_at_rows_that_are_there(visit: VisitFactory, large: Stock, path: str) -> None:
+    _, page, traffic = opened(visit, large, path)
     page.mouse.move(640, 500)
     for _ in range(60):
         page.mouse.wheel(0, 1_200)
@@ -191,12 +203,10 @@ def test_a_fling_ends_at_rows_that_are_there(
     assert len(traffic.asked) <= 30
 
 
-def test_filters_and_orders_read_one_part_each(
-    visit: VisitFactory, stocks: dict[int, Stock]
-) -> None:
-    _, page, traffic = opened(visit, stocks[MANY], "/jobs")
+def test_filters_and_orders_read_one_part_each(visit: VisitFactory, stock: Stock) -> None:
+    _, page, traffic = opened(visit, stock, "/jobs")
     rows = page.locator("[data-job]")
-    failing = {job.name for job in stocks[MANY].owners[::10]}
+    failing = {job.name for job in stock.owners[::10]}
 
     @contextmanager
     def costs_little(asked: int = 2) -> Iterator[None]:
@@ -234,9 +244,9 @@ def test_filters_and_orders_read_one_part_each(
         "aria-sort", "ascending"
     )
     for order, first in (
-        ("Name (Z-A)", f"job-{MANY - 1:06}"),
+        ("Name (Z-A)", stock.jobs[-1].name),
         ("Oldest first", "job-000000"),
-        ("Newest first", f"job-{MANY - 1:06}"),
+        ("Newest first", stock.jobs[-1].name),
     ):
         with costs_little():
             page.get_by_role("combobox", name="Sort by").click()
@@ -245,16 +255,15 @@ def test_filters_and_orders_read_one_part_each(
 
 
 def test_what_happens_far_down_a_list_reads_what_is_in_sight(
-    visit: VisitFactory, stocks: dict[int, Stock]
+    visit: VisitFactory, small: Stock
 ) -> None:
-    stock = stocks[SOME]
-    _, page, traffic = opened(visit, stock, "/jobs")
+    _, page, traffic = opened(visit, small, "/jobs")
     for index in range(50, 801, 50):
         scroll_to(page, index, 46)
-        expect(row_of(page, index)).to_have_attribute("data-job", stock.jobs[index].name)
+        expect(row_of(page, index)).to_have_attribute("data-job", small.jobs[index].name)
     traffic.forget()
-    job = stock.jobs[803]
-    stock.node.client.patch(
+    job = small.jobs[803]
+    small.node.client.patch(
         f"/api/v1/jobs/{job.name}", json={"description": "changed meanwhile"}
     ).raise_for_status()
     expect(page.locator(f"[data-job={job.name}]")).to_contain_text("changed meanwhile")
@@ -263,33 +272,28 @@ def test_what_happens_far_down_a_list_reads_what_is_in_sight(
     assert len({query["cursor"][0] for query in traffic.asked}) <= 2
 
 
-def test_executions_stand_still_while_somebody_reads(
-    visit: VisitFactory, stocks: dict[int, Stock]
-) -> None:
-    stock = stocks[SOME]
-    _, page, traffic = opened(visit, stock, "/executions")
+def test_executions_stand_still_while_somebody_reads(visit: VisitFactory, small: Stock) -> None:
+    _, page, traffic = opened(visit, small, "/executions")
     for index in range(50, 301, 50):
         scroll_to(page, index, 32)
         # Not the place of one that is still to come.
         expect(row_of(page, index)).to_have_attribute("data-execution", re.compile("."))
     there = row_of(page, 300).get_attribute("data-execution")
     traffic.forget()
-    stock.node.post(f"/jobs/{stock.jobs[3].name}/pause", expect=200)
-    stock.node.client.patch(
-        f"/api/v1/jobs/{stock.jobs[3].name}", json={"target": {"log": "line"}}
+    small.node.post(f"/jobs/{small.jobs[3].name}/pause", expect=200)
+    small.node.client.patch(
+        f"/api/v1/jobs/{small.jobs[3].name}", json={"target": {"log": "line"}}
     ).raise_for_status()
-    stock.node.post(f"/jobs/{stock.jobs[3].name}/trigger", expect=202)
+    small.node.post(f"/jobs/{small.jobs[3].name}/trigger", expect=202)
     expect(page.get_by_role("button", name="1 new execution")).to_be_visible()
     expect(row_of(page, 300)).to_have_attribute("data-execution", there or "")
     assert traffic.asked == []
     page.get_by_role("button", name="1 new execution").click()
-    expect(row_of(page, 0)).to_contain_text(stock.jobs[3].name)
+    expect(row_of(page, 0)).to_contain_text(small.jobs[3].name)
 
 
-def test_filters_of_executions_find_nothing_quickly(
-    visit: VisitFactory, stocks: dict[int, Stock]
-) -> None:
-    _, page, traffic = opened(visit, stocks[MANY], "/executions")
+def test_filters_of_executions_find_nothing_quickly(visit: VisitFactory, stock: Stock) -> None:
+    _, page, traffic = opened(visit, stock, "/executions")
     traffic.forget()
     page.get_by_role("button", name="Skipped").click()
     expect(page.locator("[data-execution]").first).to_contain_text("the run was missed")

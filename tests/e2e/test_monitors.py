@@ -1,7 +1,6 @@
 """What people do with monitors: create, paste a snippet, look, acknowledge, pause, delete."""
 
 import re
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -11,8 +10,8 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.e2e.conftest import VisitFactory
-from tests.e2e.layout import assert_all_usable
-from tests.support.process import Receiver, Tocsin, clean_environment, wait_until
+from tests.e2e.layout import assert_all_usable, light_or_all
+from tests.support.process import WAIT_TIMEOUT, Receiver, Tocsin, clean_environment, wait_until
 
 PAGES = {
     "list": "/monitors",
@@ -24,13 +23,13 @@ PAGES = {
 }
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def watched(node: Tocsin, receiver: Receiver) -> None:
     """A monitor that is down, one that is up, one that never reported, and a job that failed."""
     node.post("/monitors", {"name": "waits", "schedule": {"every": "1d"}})
     node.post("/monitors", {"name": "works", "tags": ["db"], "title": "Works well"})
     links = [{"title": "Runbook", "url": "https://example.com/runbook"}]
-    node.post("/monitors", {"name": "fails", "schedule": {"cron": "0 2 * * *"}, "links": links})
+    node.post("/monitors", {"name": "fails", "schedule": {"every": "1d"}, "links": links})
     for status in ("started", "succeeded"):
         node.post("/monitors/works/reports", {"status": status}, expect=202)
     for error in ("no route to db-1", "disk full"):
@@ -44,16 +43,18 @@ def watched(node: Tocsin, receiver: Receiver) -> None:
     wait_until(lambda: len(node.get("/incidents", open=True)["items"]) == 2, "both are incidents")
 
 
-def test_pages_are_usable_in_light_in_dark_and_on_a_phone(
-    visit: VisitFactory, watched: None, subtests: pytest.Subtests
+@light_or_all
+def test_pages_are_usable(
+    visit: VisitFactory, watched: None, subtests: pytest.Subtests, variants: str
 ) -> None:
-    assert_all_usable(visit(), PAGES.values(), subtests)
+    assert_all_usable(visit(), PAGES.values(), subtests, variants)
 
 
-def test_the_overview_says_what_is_down_and_what_to_do(
+def test_the_overview_shows_what_is_down_and_offers_actions(
     visit: VisitFactory, watched: None, node: Tocsin, receiver: Receiver
 ) -> None:
-    page = visit(viewport={"width": 360, "height": 740}, has_touch=True).open("/")
+    look = visit(viewport={"width": 360, "height": 740}, has_touch=True)
+    page = look.open("/")
     expect(page.get_by_test_id("verdict")).to_have_text(
         re.compile("1 job is failing, 1 monitor is down|High failure rate")
     )
@@ -79,9 +80,7 @@ def test_the_overview_says_what_is_down_and_what_to_do(
     # What somebody takes care of comes after what nobody does.
     expect(down.first).to_contain_text("breaks")
 
-
-def test_a_job_that_fails_says_since_when(visit: VisitFactory, watched: None, node: Tocsin) -> None:
-    page = visit().open("/jobs/breaks")
+    look.navigate("/jobs/breaks")
     expect(page.get_by_test_id("condition")).to_have_text(re.compile(r"^Fail(ed|ing since) "))
     expect(page.locator("h1")).to_contain_text("Failing")
     expect(page.locator("h1")).not_to_contain_text("Active")
@@ -154,7 +153,9 @@ def test_a_monitor_is_created_paused_changed_and_deleted(visit: VisitFactory, no
 def run_shell(text: str, home: Path, command: str) -> None:
     """A snippet of the shell, with a command in the place of the example."""
     text = text.replace("/path/to/command", command)
-    subprocess.run(["sh", "-c", text], cwd=home, env=clean_environment(), timeout=60, check=False)
+    subprocess.run(
+        ["sh", "-c", text], cwd=home, env=clean_environment(), timeout=WAIT_TIMEOUT, check=False
+    )
 
 
 def lines_after(text: str, mark: str) -> str:
@@ -184,15 +185,14 @@ def run_snippet(label: str, text: str, home: Path, *, fails: bool) -> None:
         subprocess.run([sys.executable, "-c", main + text], env=clean_environment(), check=False)
     elif label == "TypeScript":
         main = f"async function main() {{ if ({str(fails).lower()}) throw new Error('broken'); }}"
-        node = shutil.which("node")
-        assert node is not None, "the web UI was built with Node.js"
-        subprocess.run([node, "--input-type=module", "-e", f"{main}\n{text}"], check=False,
+        subprocess.run(["node", "--input-type=module", "-e", f"{main}\n{text}"], check=False,
                        stderr=subprocess.DEVNULL)  # fmt: skip
 
 
 SNIPPETS = ("crontab", "systemd", "Kubernetes", "GitHub Actions", "Python", "TypeScript")
 
 
+@pytest.mark.needs("curl")
 def test_each_snippet_reports_when_it_is_pasted(
     visit: VisitFactory, node: Tocsin, home: Path
 ) -> None:
@@ -231,7 +231,8 @@ def test_who_may_not_report_is_not_told_the_address(
     assert look.violations() == []
 
 
-def test_a_pause_stands_between_the_runs(visit: VisitFactory, node: Tocsin) -> None:
+@pytest.mark.exhaustive
+def test_a_pause_is_listed_between_the_runs(visit: VisitFactory, node: Tocsin) -> None:
     ping = node.post("/monitors", {"name": "interrupted"})["ping_url"]
     node.client.get(ping).raise_for_status()
     for verb in ("pause", "resume"):

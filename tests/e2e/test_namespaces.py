@@ -20,13 +20,13 @@ def call(node: Tocsin, namespace: str, method: str, path: str, body: Any = None)
     return response.json()
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def webhook() -> Iterator[Listener]:
     with listening() as listener:
         yield listener
 
 
-@pytest.fixture(scope="module", autouse=True)
+@pytest.fixture(autouse=True)
 def teams(node: Tocsin, receiver: Receiver, webhook: Listener) -> None:
     """`report` exists in two namespaces; in `payments`, `charge-cards` fails."""
     daily = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
@@ -85,6 +85,7 @@ def test_the_link_in_an_alert_opens_its_incident(visit: VisitFactory, webhook: L
         expect(header.get_by_role("combobox", name="Namespace")).to_have_value("payments")
 
 
+@pytest.mark.exhaustive
 def test_a_link_to_a_forbidden_namespace_survives_switching_the_key(
     visit: VisitFactory, node: Tocsin
 ) -> None:
@@ -100,6 +101,7 @@ def test_a_link_to_a_forbidden_namespace_survives_switching_the_key(
     expect(page.get_by_role("heading", level=1)).to_contain_text("charge-cards")
 
 
+@pytest.mark.exhaustive
 def test_only_a_link_without_a_namespace_follows_a_name_elsewhere(visit: VisitFactory) -> None:
     look = visit()
     look.page.goto(f"{look.base}/monitors/pg-nightly-backup")
@@ -158,6 +160,7 @@ def test_incidents_are_handled_by_keyboard(visit: VisitFactory) -> None:
     page.wait_for_url("**/ns/payments/incidents/1")
 
 
+@pytest.mark.exhaustive
 def test_all_pages_of_the_sidebar_fit_into_a_low_window(visit):
     page = visit().open("/jobs")
     expect(page.get_by_role("link", name="All namespaces")).to_be_visible()

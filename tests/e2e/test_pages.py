@@ -6,12 +6,11 @@ from typing import Any
 import pytest
 from playwright.sync_api import expect
 
-from tests.e2e.conftest import VisitFactory, press_at_once
-from tests.e2e.layout import assert_all_usable
+from tests.e2e.conftest import NodeFactory, VisitFactory, press_at_once
+from tests.e2e.layout import assert_all_usable, light_or_all
 from tests.support.process import Receiver, Tocsin, free_port, wait_until
 
 PAGES = {
-    "overview": "/",
     "timeline": "/timeline?range=15m",
     "jobs": "/jobs",
     "job": "/jobs/ticks",
@@ -31,37 +30,51 @@ PAGES = {
 
 
 @pytest.fixture(scope="module")
+def node(shared_node: Tocsin) -> Tocsin:
+    """Tests only read the jobs of `alive`; those that change something start a node."""
+    return shared_node
+
+
+@pytest.fixture(scope="module")
 def alive(node: Tocsin, receiver: Receiver) -> dict[str, Any]:
-    """Jobs that fire, fail, and are paused."""
+    """Jobs that have succeeded, have failed, and are paused. None fires during the tests."""
     node.create(
         [
-            {"name": "ticks", "schedule": {"every": "2s"}, "target": {"url": receiver.url()},
-             "tags": ["often"], "description": "Every two seconds"},
-            {"name": "breaks", "schedule": {"every": "3s"}, "retry": {"max_attempts": 1},
+            {"name": "ticks", "schedule": {"every": "1h"}, "target": {"url": receiver.url()},
+             "tags": ["often"], "description": "Every hour"},
+            {"name": "breaks", "schedule": {"every": "1h"}, "retry": {"max_attempts": 1},
              "target": {"url": receiver.url("/status?code=500")}},
             {"name": "sleeps", "schedule": {"every": "1h"}, "target": {"log": "zzz"}},
         ]
     )  # fmt: skip
     node.post("/jobs/sleeps/pause", expect=200)
-    failed = wait_until(
-        lambda: node.get("/executions", state="failed", limit=1)["items"], "one has failed"
-    )
-    wait_until(lambda: node.get("/executions", state="succeeded", limit=1)["items"], "one has run")
-    return {"failed": failed[0]["id"]}
+    executions = [run(node, name) for name in ("ticks", "breaks") * 5]
+    return {"failed": executions[1]}
 
 
-def test_pages_are_usable_in_light_in_dark_and_on_a_phone(
-    visit: VisitFactory, alive: dict[str, Any], subtests: pytest.Subtests
+def run(node: Tocsin, job: str) -> str:
+    """Trigger a job and wait for its execution; return the id."""
+    execution: str = node.post(f"/jobs/{job}/trigger", expect=202)["id"]
+    wait_until(lambda: node.get(f"/executions/{execution}")["finished_at"], "it has run")
+    return execution
+
+
+@light_or_all
+def test_pages_are_usable(
+    visit: VisitFactory, alive: dict[str, Any], subtests: pytest.Subtests, variants: str
 ) -> None:
-    assert_all_usable(visit(), [path.format(**alive) for path in PAGES.values()], subtests)
+    paths = [path.format(**alive) for path in PAGES.values()]
+    assert_all_usable(visit(), paths, subtests, variants)
 
 
 @pytest.mark.parametrize(
     ("path", "chart", "values"),
     [
         ("/", "Finished executions", "succeeded"),
-        ("/", "Start delay", "p99"),
-        ("/timeline?range=15m", "Past and upcoming runs", " + "),
+        pytest.param("/", "Start delay", "p99", marks=pytest.mark.exhaustive),
+        pytest.param(
+            "/timeline?range=15m", "Past and upcoming runs", " + ", marks=pytest.mark.exhaustive
+        ),
     ],
 )
 def test_a_tap_on_a_chart_shows_its_values_until_the_next_tap(visit, alive, path, chart, values):
@@ -76,12 +89,14 @@ def test_a_tap_on_a_chart_shows_its_values_until_the_next_tap(visit, alive, path
     expect(page.locator(".chart-tip")).to_have_count(0)
 
 
+@pytest.mark.exhaustive
 def test_names_on_the_timeline_of_a_phone_are_whole(
-    visit: VisitFactory, alive: dict[str, Any], node: Tocsin
+    visit: VisitFactory, start_node: NodeFactory
 ) -> None:
+    node = start_node()
     name = "sends-the-report-of-the-day-to-finance"
     node.create([{"name": name, "schedule": {"every": "1m"}, "target": {"log": "x"}}])
-    look = visit(viewport={"width": 360, "height": 740}, has_touch=True)
+    look = visit(at=node, viewport={"width": 360, "height": 740}, has_touch=True)
     page = look.open("/timeline?range=15m")
     lane = page.locator(f"[data-lane={name}]")
     link, picture = lane.get_by_role("link", name=name), lane.get_by_role("img")
@@ -94,7 +109,6 @@ def test_names_on_the_timeline_of_a_phone_are_whole(
     # The lane has the whole width.
     assert below["width"] > 300
     assert look.violations() == []
-    node.client.delete(f"/api/v1/jobs/{name}").raise_for_status()
 
 
 def test_the_menu_of_a_phone(visit: VisitFactory, alive: dict[str, Any]) -> None:
@@ -106,7 +120,9 @@ def test_the_menu_of_a_phone(visit: VisitFactory, alive: dict[str, Any]) -> None
     expect(page.get_by_role("dialog")).to_have_count(0)
 
 
-def test_the_overview_says_what_is_wrong(visit: VisitFactory, alive: dict[str, Any]) -> None:
+def test_the_overview_shows_problems_in_both_themes_and_at_any_width(
+    visit: VisitFactory, alive: dict[str, Any], subtests: pytest.Subtests
+) -> None:
     look = visit()
     page = look.open("/")
     # Far more than a tenth fails here.
@@ -114,17 +130,20 @@ def test_the_overview_says_what_is_wrong(visit: VisitFactory, alive: dict[str, A
     expect(page.get_by_role("list", name="Current problems")).to_contain_text("breaks")
     expect(page.get_by_role("region", name="Next runs")).to_contain_text("ticks")
     expect(page.get_by_role("region", name="Nodes")).to_contain_text("Healthy")
+    assert_all_usable(look, ["/"], subtests, "all")
 
 
-def test_executions_arrive_by_themselves(
-    visit: VisitFactory, alive: dict[str, Any], node: Tocsin
+def test_a_new_execution_appears_without_a_reload(
+    visit: VisitFactory, start_node: NodeFactory
 ) -> None:
-    look = visit()
-    page = look.open("/executions")
+    node = start_node()
+    node.create([{"name": "logs", "schedule": {"every": "1d"}, "target": {"log": "x"}}])
+    before = run(node, "logs")
+    page = visit(at=node).open("/executions")
     first = page.locator("[data-execution]").first
-    before = first.get_attribute("data-execution")
-    expect(page.locator(f"[data-execution='{before}']")).to_be_visible()
-    expect(first).not_to_have_attribute("data-execution", before or "")
+    expect(first).to_have_attribute("data-execution", before)
+    expect(page.get_by_test_id("live").first).to_contain_text("Live")
+    expect(first).to_have_attribute("data-execution", run(node, "logs"))
 
 
 def test_offline_is_said_and_coming_back_is_noticed(
@@ -143,21 +162,21 @@ def test_offline_is_said_and_coming_back_is_noticed(
     expect(page.get_by_test_id("live").first).to_contain_text("Live")
 
 
-def test_a_server_that_ends_and_starts_again(visit: VisitFactory, tmp_path: Any) -> None:
-    own = Tocsin(tmp_path, options=("--port", str(free_port()))).start()
-    try:
-        own.create([{"name": "stays", "schedule": {"every": "1h"}, "target": {"log": "x"}}])
-        look = visit(at=own)
-        page = look.open("/")
-        expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
-        own.kill()
-        expect(page.get_by_role("alert").first).to_contain_text("Connection lost")
-        expect(page.get_by_test_id("verdict")).to_have_text("Server unreachable")
-        own.start()
-        expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
-        expect(page.get_by_role("alert")).to_have_count(0)
-    finally:
-        own.close()
+@pytest.mark.exhaustive
+def test_the_page_recovers_after_a_server_restart(
+    visit: VisitFactory, start_node: NodeFactory
+) -> None:
+    own = start_node(options=("--port", str(free_port())))
+    own.create([{"name": "stays", "schedule": {"every": "1h"}, "target": {"log": "x"}}])
+    look = visit(at=own)
+    page = look.open("/")
+    expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
+    own.kill()
+    expect(page.get_by_role("alert").first).to_contain_text("Connection lost")
+    expect(page.get_by_test_id("verdict")).to_have_text("Server unreachable")
+    own.start()
+    expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
+    expect(page.get_by_role("alert")).to_have_count(0)
 
 
 def test_the_palette_finds_pages_and_jobs(visit: VisitFactory, alive: dict[str, Any]) -> None:
@@ -203,6 +222,7 @@ def test_everything_by_keys(visit: VisitFactory, alive: dict[str, Any]) -> None:
     expect(page).to_have_url(re.compile("/jobs/breaks$"))
 
 
+@pytest.mark.exhaustive
 def test_times_in_another_zone(visit: VisitFactory, alive: dict[str, Any]) -> None:
     look = visit()
     page = look.open(f"/executions/{alive['failed']}")
@@ -227,8 +247,19 @@ def test_colours_are_chosen_and_kept(visit: VisitFactory, alive: dict[str, Any])
     assert page.evaluate(scheme) == "dark"
 
 
-def test_from_the_timeline_to_an_execution(visit: VisitFactory, alive: dict[str, Any]) -> None:
-    look = visit()
+def test_from_the_timeline_to_an_execution(
+    visit: VisitFactory, start_node: NodeFactory, receiver: Receiver
+) -> None:
+    node = start_node()
+    failing = {"target": {"url": receiver.url("/status?code=500")}, "retry": {"max_attempts": 1}}
+    node.create(
+        [
+            {"name": "ticks", "schedule": {"every": "1m"}, "target": {"log": "x"}},
+            {"name": "breaks", "schedule": {"every": "1d"}, **failing},
+        ]
+    )
+    run(node, "breaks")
+    look = visit(at=node)
     page = look.open("/timeline?range=15m")
     lane = page.locator("[data-lane=breaks]")
     expect(lane).to_be_visible()

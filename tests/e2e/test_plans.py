@@ -13,7 +13,7 @@ from tests.support.process import Tocsin
 BODY = {"channel": 1234567890123456789, "price": 1.0, "none": None}
 
 
-@pytest.fixture(scope="module", autouse=True)
+@pytest.fixture(autouse=True)
 def _shop(node: Tocsin) -> None:
     target = {"url": f"http://127.0.0.1:{node.port}/healthz", "body": BODY}
     report = {"schedule": {"cron": "0 9 * * MON"}, "target": target, "tags": ["reports"]}
@@ -49,7 +49,7 @@ def test_the_coming_year_is_on_the_timeline_and_before_save(
     year = page.get_by_role("region", name="Next 12 months")
     expect(year).to_contain_text("when the clocks go")
     expect(year).to_contain_text("billing")
-    look.open("/jobs/report-00/edit")
+    look.navigate("/jobs/report-00/edit")
     expect(year).to_contain_text("No schedule changes")
     page.get_by_label("Name", exact=True).fill("renamed")
     page.locator("input[type=time]").fill("10:00")

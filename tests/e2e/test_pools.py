@@ -4,11 +4,14 @@ import re
 
 from playwright.sync_api import expect
 
-from tests.e2e.layout import assert_all_usable
+from tests.e2e.layout import assert_all_usable, light_or_all
 from tests.support.process import wait_until
 
 
-def test_from_a_waiting_execution_to_its_pool_and_a_higher_limit(visit, node, receiver, subtests):
+@light_or_all
+def test_from_a_waiting_execution_to_its_pool_and_a_higher_limit(
+    visit, node, receiver, subtests, variants
+):
     look = visit()
     page = look.open("/pools")
     page.get_by_role("link", name="New pool").click()
@@ -28,7 +31,8 @@ def test_from_a_waiting_execution_to_its_pool_and_a_higher_limit(visit, node, re
 
     page.get_by_role("link", name="orders-db").click()
     expect(page.get_by_role("region", name="Running")).to_contain_text("backup")
-    assert_all_usable(visit(), ["/pools", "/pools/orders-db", f"/executions/{waiter}"], subtests)
+    paths = ["/pools", f"/executions/{waiter}", "/pools/orders-db"]
+    assert_all_usable(look, paths, subtests, variants)
     page.get_by_role("link", name="Edit").click()
     page.get_by_role("textbox", name="Concurrency").fill("2")
     page.get_by_role("button", name="Save changes").click()

@@ -7,19 +7,24 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect
 
-from tests.e2e.layout import assert_all_usable
+from tests.e2e.conftest import running
+from tests.e2e.layout import assert_all_usable, light_or_all
 from tests.reliability.history import write_history
 from tests.support.process import Tocsin, now_ms
 
 
 @pytest.fixture(scope="module")
 def node(home):
+    """Two months of history and a digest, which the tests only read."""
     started = Tocsin(home, env={"TOCSIN_EGRESS_ALLOW": "127.0.0.0/8"})
     with ThreadPoolExecutor(1) as aside:  # Playwright has the event loop of this thread.
         aside.submit(asyncio.run, write_history(started.database_url(), now_ms())).result()
-    yield started.start()
-    started.close()
-    assert "Traceback" not in started.whole_log()
+    with running(started):
+        settings = {"url": "http://127.0.0.1:1"}
+        channel = {"name": "ops", "kind": "webhook", "default": False, "settings": settings}
+        started.post("/channels", channel)
+        started.post("/digests", {"name": "weekly", "channel": "ops", "tags": ["team:billing"]})
+        yield started
 
 
 def test_from_the_report_to_a_team_and_its_csv(visit):
@@ -43,6 +48,7 @@ def test_from_the_report_to_a_team_and_its_csv(visit):
     expect(summary).to_contain_text("No data for this period.")
 
 
+@pytest.mark.exhaustive
 def test_the_first_tap_on_a_chart_shows_the_values_of_the_day(visit):
     # Scrolling closes the values, so the window is tall enough to need none.
     look = visit(viewport={"width": 390, "height": 1400}, has_touch=True)
@@ -64,9 +70,6 @@ def test_a_monitor_has_a_history_strip(visit):
     expect(page.get_by_role("button", name="Remove filter Monitor: pg-backup")).to_be_visible()
 
 
-def test_the_pages_are_usable(visit, node, subtests):
-    settings = {"url": "http://127.0.0.1:1"}
-    channel = {"name": "ops", "kind": "webhook", "default": False, "settings": settings}
-    node.post("/channels", channel)
-    node.post("/digests", {"name": "weekly", "channel": "ops", "tags": ["team:billing"]})
-    assert_all_usable(visit(), ["/reliability?by=monitor", "/digests"], subtests)
+@light_or_all
+def test_pages_are_usable(visit, subtests, variants):
+    assert_all_usable(visit(), ["/reliability?by=monitor", "/digests"], subtests, variants)

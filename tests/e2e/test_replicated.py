@@ -8,8 +8,10 @@ from playwright.sync_api import expect
 from tests.e2e.conftest import VisitFactory
 from tests.support.replicas import Member, Replicas
 
+pytestmark = [pytest.mark.alone, pytest.mark.needs("etcd", "linux")]
 
-@pytest.fixture(scope="module")
+
+@pytest.fixture
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Replicas]:
     # A busy machine must not cause an election.
     env = {"TOCSIN_LEADER_TIMEOUT": "30s", "TOCSIN_LEASE_TTL": "60s"}
@@ -18,12 +20,14 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Replicas]:
         yield replicas
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def node(cluster: Replicas) -> Member:
     return cluster.followers()[0]
 
 
-def test_the_pages_say_who_leads_and_what_is_wrong(visit: VisitFactory, cluster: Replicas) -> None:
+def test_the_pages_show_the_leader_and_a_missing_replica(
+    visit: VisitFactory, cluster: Replicas
+) -> None:
     leader, other = cluster.leader(), cluster.followers()[1]
     look = visit()
     page = look.open("/cluster")

@@ -10,7 +10,7 @@ from tests.e2e.conftest import VisitFactory
 from tests.support.process import KEY, Tocsin
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def job(node: Tocsin) -> dict[str, Any]:
     """A job to be allowed to, or not."""
     made: dict[str, Any] = node.create(
@@ -53,11 +53,6 @@ def test_a_link_signs_in_and_leaves_no_key_behind(visit: VisitFactory, job: Any)
     assert "tocsin_session" not in page.evaluate("document.cookie")
 
 
-def test_the_audit_log_has_what_is_in_no_single_namespace(visit: VisitFactory) -> None:
-    page = visit().open("/audit")
-    expect(page.get_by_text("Signed in").first).to_be_visible()
-
-
 def test_a_viewer_is_told_why_not(visit: VisitFactory, job: Any, node: Tocsin) -> None:
     look = visit(key=new_key(node, "viewer")["key"])
     page = look.open("/jobs/guarded")
@@ -83,6 +78,7 @@ def test_a_viewer_is_told_why_not(visit: VisitFactory, job: Any, node: Tocsin) -
     assert node.get("/executions", job="guarded", state="succeeded")["items"] == []
 
 
+@pytest.mark.exhaustive
 def test_pages_that_are_opened_by_hand_offer_nothing_to_a_viewer(
     visit: VisitFactory, job: Any, node: Tocsin
 ) -> None:
@@ -129,6 +125,7 @@ def test_a_key_for_some_tags_is_told_of_its_own_jobs(
     assert look.violations() == []
 
 
+@pytest.mark.exhaustive
 def test_an_operator_pauses_but_does_not_edit(visit: VisitFactory, job: Any, node: Tocsin) -> None:
     look = visit(key=new_key(node, "operator")["key"])
     page = look.open("/jobs/guarded")
@@ -139,7 +136,8 @@ def test_an_operator_pauses_but_does_not_edit(visit: VisitFactory, job: Any, nod
     assert node.get("/jobs/guarded")["status"] == "paused"
 
 
-def test_a_key_that_is_revoked_leads_to_the_door(
+@pytest.mark.exhaustive
+def test_a_revoked_key_leads_to_the_sign_in_page(
     visit: VisitFactory, job: Any, node: Tocsin
 ) -> None:
     key = new_key(node, "editor")
@@ -167,7 +165,8 @@ def test_an_admin_makes_and_revokes_a_key(visit: VisitFactory, job: Any, node: T
     page.get_by_role("dialog").get_by_role("button", name="Revoke").click()
     expect(row).to_contain_text("revoked")
     assert look.violations() == []
-    page.goto(look.base + "/audit")
+    look.navigate("/audit")
+    expect(page.get_by_text("Signed in").first).to_be_visible()  # belongs to no namespace
     revoked = page.get_by_role("row", name=re.compile("Revoked key made-here"))
     expect(revoked).to_contain_text("status: active → revoked")
     expect(revoked.locator("[data-tip='key.revoke']")).to_be_visible()

@@ -3,12 +3,14 @@
 import re
 from contextlib import closing
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.support.process import wait_until
 from tests.support.runner_host import Host
 
 
+@pytest.mark.needs("linux", "python39")
 def test_a_runner_is_added_and_runs_a_command_from_the_editor(visit, node, tmp_path):
     browser = visit()
     page = browser.open("/jobs")
@@ -29,7 +31,7 @@ def test_a_runner_is_added_and_runs_a_command_from_the_editor(visit, node, tmp_p
         expect(page.get_by_role("table")).to_contain_text("Online")
         assert browser.violations() == []
 
-        page = browser.open("/jobs/new")
+        browser.navigate("/jobs/new")
         page.get_by_label("Name", exact=True).fill("backup")
         page.get_by_text("Command", exact=True).click()
         page.get_by_label("Runner").first.fill("db")
@@ -45,10 +47,10 @@ def test_a_runner_is_added_and_runs_a_command_from_the_editor(visit, node, tmp_p
 
         path = f"/executions/{node.post('/jobs/backup/trigger', expect=202)['id']}"
         wait_until(lambda: node.get(path)["finished_at"], "the command ends")
-        page = browser.open(path)
+        browser.navigate(path)
         expect(page.get_by_role("row", name="db-1")).to_contain_text("exit status 4")
 
-    page = browser.open("/runners")
+    browser.navigate("/runners")
     page.get_by_role("button", name="Remove: db-1").click()
     page.get_by_role("dialog").get_by_role("button", name="Remove").click()
     expect(page.get_by_text("No runners yet.")).to_be_visible()

@@ -1,14 +1,20 @@
-"""Single sign-on and external secrets in Chromium, through a follower of a replicated cluster."""
+"""Single sign-on and external secrets in Chromium, on one node and through a follower."""
 
-from contextlib import closing
+from contextlib import ExitStack, closing
 
 import pytest
 from playwright.sync_api import expect
 
 from tests.support.oidc_provider import OidcProvider
-from tests.support.process import wait_until
+from tests.support.process import now_ms, rfc3339, wait_until
 from tests.support.proxy import Proxy
 from tests.support.replicas import Replicas
+
+pytestmark = pytest.mark.needs("oidc-provider", "linux")
+
+FOLLOWER = pytest.param(
+    "follower", marks=[pytest.mark.exhaustive, pytest.mark.alone, pytest.mark.needs("etcd")]
+)
 
 ACCOUNTS = {
     "editor": {"email": "editor@example.com", "groups": ["shop"]},
@@ -31,8 +37,8 @@ def provider(home, proxy):
         yield provider
 
 
-@pytest.fixture(scope="module")
-def node(home, provider, proxy):
+@pytest.fixture(params=["single", FOLLOWER])
+def node(request, start_node, tmp_path, provider, proxy):
     env = {
         "TOCSIN_LEADER_TIMEOUT": "30s",
         "TOCSIN_LEASE_TTL": "60s",
@@ -42,14 +48,18 @@ def node(home, provider, proxy):
         "TOCSIN_OIDC_AUDIENCE": "urn:tocsin",
         "TOCSIN_OIDC_ROLES": "editor@default:groups=shop, viewer@billing:groups=shop, "
         "editor@default:sub=machine",
-        "TOCSIN_SECRET_SOURCES": f"default=file:{home}/token",
+        "TOCSIN_SECRET_SOURCES": f"default=file:{tmp_path}/token",
         "no_proxy": "*",
     }
-    with Replicas(home, env=env) as cluster:
-        cluster.start().wait_healthy()
-        follower = cluster.followers()[0]
-        proxy.target = follower.port
-        yield follower
+    with ExitStack() as stack:
+        if request.param == "single":
+            started = start_node(env=env)
+        else:
+            cluster = stack.enter_context(Replicas(tmp_path, env=env))
+            cluster.start().wait_healthy()
+            started = cluster.followers()[0]
+        proxy.target = started.port
+        yield started
 
 
 def sign_in(look, provider, login):
@@ -61,7 +71,7 @@ def sign_in(look, provider, login):
 
 
 def test_a_person_signs_in_and_adds_an_external_secret(
-    visit, proxy, node, provider, home, receiver
+    visit, proxy, node, provider, tmp_path, receiver
 ):
     look = visit(at=proxy, key=None)
     page = look.open("/secrets")
@@ -70,22 +80,28 @@ def test_a_person_signs_in_and_adds_an_external_secret(
     expect(sign_out).to_contain_text("editor@example.com · editor")
     expect(page).to_have_url(f"{look.base}/ns/default/secrets")
 
-    (home / "token").write_text("from-the-file\n")
+    (tmp_path / "token").write_text("from-the-file\n")
     page.get_by_role("button", name="New secret").click()
     form = page.get_by_role("dialog")
     form.get_by_label("Name").fill("TOKEN")
     form.get_by_role("switch").press("Space")
-    form.get_by_label("Source").fill(f"file:{home}/token")
+    form.get_by_label("Source").fill(f"file:{tmp_path}/token")
     form.get_by_role("button", name="Create secret").click()
-    expect(page.get_by_role("row", name="TOKEN")).to_contain_text(f"file:{home}/token")
+    expect(page.get_by_role("row", name="TOKEN")).to_contain_text(f"file:{tmp_path}/token")
     [entry] = node.get("/audit", action="secret.set")["items"]
     assert entry["actor"] == {"type": "user", "id": "editor", "name": "editor@example.com"}
 
+    calls = receiver.count()
     bearer = {"Authorization": f"Bearer {provider.token(resource='urn:tocsin')}"}
-    job = {"schedule": {"every": "2s"}, "target": {"url": receiver.url("/{{ secret.TOKEN }}")}}
+    job = {
+        "schedule": {"at": rfc3339(now_ms())},
+        "target": {"url": receiver.url("/{{ secret.TOKEN }}")},
+    }
     assert node.client.post("/api/v1/jobs", json=job, headers=bearer).status_code == 201
     assert len(node.client.get("/api/v1/jobs", headers=bearer).json()["items"]) == 1
-    assert wait_until(receiver.arrivals, "the job fires", poll=0.2)[0].path == "/from-the-file"
+    assert (
+        wait_until(lambda: receiver.arrivals()[calls:], "the job fires")[0].path == "/from-the-file"
+    )
 
     page.get_by_label("Namespace").first.click()
     page.get_by_role("option", name="billing").click()
@@ -95,7 +111,7 @@ def test_a_person_signs_in_and_adds_an_external_secret(
     assert look.context.request.get(f"{look.base}/api/v1/session").status == 401
 
 
-def test_a_failed_sign_in_says_why(visit, proxy, provider):
+def test_a_failed_sign_in_shows_the_reason(visit, proxy, node, provider):
     look = visit(at=proxy, key=None)
     page = look.open("/")
     sign_in(look, provider, "unknown")

@@ -24,4 +24,4 @@ def test_the_overview_and_the_incident_warn_until_the_channel_works(visit, node,
     expect(page.get_by_role("region", name="Cause")).to_contain_text("copying")
 
     save_channel("/ok")
-    expect(warning).to_have_count(0, timeout=60_000)
+    expect(warning).to_have_count(0)
