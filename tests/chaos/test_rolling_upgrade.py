@@ -147,7 +147,7 @@ class Workload:
         output = api(node, "GET", f"{path}/output")["items"]
         assert "".join(chunk["text"] for chunk in output) == "before\nafter\n"
 
-    def check(self, rows):
+    def check(self, rows, old_code):
         """Every fire time ran, no call was repeated, and no node met data it could not read."""
         end = now_ms()
         until(lambda: not rows.query(f"SELECT 1 FROM timers WHERE fire_at <= {end}"), "all planned")
@@ -168,6 +168,9 @@ class Workload:
         assert rows.query("SELECT * FROM alembic_version") == [(HEAD,)]
         for node in self.nodes:
             for line in node.whole_log().splitlines():
+                # A stopping follower of format 3 cancels a runner's forwarded poll with an error.
+                if old_code["PYTHONPATH"] in line and "graceful shutdown exceeded" in line:
+                    continue
                 for sign in ("Traceback", "unreadable", "store_corrupt", "copy.unusable"):
                     assert sign not in line, f"{node.name}: {line}"
 
@@ -260,7 +263,7 @@ def test_postgres(release, old_code, workload, webhook_url, postgres, tmp_path, 
             result = command(nodes[0], "migrate", "--database", url)
             assert result.returncode == 0, result.stdout
         roll(workload, release)
-        workload.check(rows)
+        workload.check(rows, old_code)
 
 
 @pytest.mark.exhaustive
@@ -274,7 +277,7 @@ def test_replicated(release, old_code, workload, webhook_url, tmp_path, request)
         workload.start(nodes, webhook_url)
         roll(workload, release)
         cluster.wait_healthy()
-        workload.check(nodes[0].rows())
+        workload.check(nodes[0].rows(), old_code)
         check_copies([node.rows() for node in nodes])
 
 

@@ -1,6 +1,8 @@
-"""Migrations through the log, from the file of a released version."""
+"""Upgrades of a replicated cluster: migrations through the log, and restarts of its nodes."""
 
-from contextlib import closing
+import asyncio
+from contextlib import asynccontextmanager, closing
+from types import SimpleNamespace
 
 import pytest
 
@@ -8,7 +10,10 @@ from tests.released.releases import RELEASES, read
 from tests.simulation.copies.acts import fact, facts, write
 from tests.simulation.copies.cluster import Cluster, scenario
 from tests.support.copies import IDENTITY, entries, quick_folder, rows_of
+from tocsin.api.runners import protocol
+from tocsin.api.server.preset_response import PRESET_RESPONSE
 from tocsin.domain.errors import SchemaMismatch
+from tocsin.node.replication.routing import LeaderRouter
 from tocsin.store import migrations
 from tocsin.store.replicated.log import EntryKind, LogEntry
 from tocsin.store.replicated.replica_file import ReplicaFile
@@ -88,3 +93,35 @@ async def test_a_copy_that_cannot_follow_a_migration_takes_a_snapshot(
     await cluster.start("n2").opened
     await cluster.agreed()
     assert cluster.taken_out == [("n1", "its tables differ (table monitors already exists)")]
+
+
+@scenario
+async def test_a_stopping_follower_ends_a_forwarded_poll(cluster: Cluster) -> None:
+    _, follower, _ = await cluster.gather()
+    forwarded, statuses = asyncio.Event(), []
+
+    @asynccontextmanager
+    async def request_without_response(*_):
+        forwarded.set()
+        yield SimpleNamespace(read_headers=asyncio.Event().wait)
+
+    async def app(scope, _receive, _send):
+        statuses.append(scope[PRESET_RESPONSE].status_code)
+
+    router = LeaderRouter(
+        app,
+        replica=follower.replica,
+        wire=SimpleNamespace(request=request_without_response),
+        peers=None,
+        serves=lambda: False,
+        forget_keys=None,
+    )
+    path = f"{protocol.PREFIX}/poll"
+    scope = {"method": "POST", "scheme": "http", "path": path, "headers": []}
+    scope |= {"raw_path": path.encode(), "query_string": b""}
+    poll = asyncio.create_task(router(scope, asyncio.Event().wait, None))
+    await forwarded.wait()
+    follower.status.stopping = True
+    follower.status.notify_waiters()
+    await asyncio.wait_for(poll, 0.1)  # Virtual time.
+    assert statuses == [503]

@@ -14,6 +14,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from tocsin.api.auth.authenticator import SAFE_METHODS
 from tocsin.api.http.problems import RETRY_AFTER, error_response, problem_response
 from tocsin.api.monitors import pings
+from tocsin.api.runners import protocol
 from tocsin.api.server.preset_response import PRESET_RESPONSE
 from tocsin.cluster.peers import NOT_LEADER_STATUS, TOKEN
 from tocsin.cluster.wire import HttpExchange, PeerConnections
@@ -41,6 +42,7 @@ _LOCAL_PATHS = (
     "/compat/scheduled-db/join",
     "/compat/scheduled-db/metrics",
 )
+_POLL_PATH = f"{protocol.PREFIX}/poll"
 _AUTH_PATHS = ("/api/v1/keys", "/api/v1/session")
 _HOP_BY_HOP = frozenset(
     {b"connection", b"keep-alive", b"transfer-encoding", b"te", b"upgrade", b"expect", b"date"}
@@ -130,7 +132,8 @@ class LeaderRouter:
             if is_safe and await self._wait_for_catch_up(scope):
                 await self.serve_locally(scope, request.receive, request.send)
             try:
-                await self._serve_on_leader(scope, request, self._leader_wait_timeout)
+                serve = self._serve_poll if path == _POLL_PATH else self._serve_on_leader
+                await serve(scope, request, self._leader_wait_timeout)
             except StoreError as error:
                 rejection = self._error_response(error, reading=is_safe)
             else:
@@ -224,6 +227,24 @@ class LeaderRouter:
                 pause = min(1.3 * pause, 0.2)
         if not request.responded:
             raise failure
+
+    async def _serve_poll(self, scope: Scope, request: _ReplayableRequest, timeout: float) -> None:
+        """Forward a runner's long poll, and end it when this node stops, which it would delay."""
+
+        async def end_when_stopping() -> None:
+            await self._state.wait_until(lambda: self._state.stopping)
+            if not request.responded:
+                limit.reschedule(asyncio.get_running_loop().time())
+
+        try:
+            async with asyncio.timeout(None) as limit:
+                watching = asyncio.create_task(end_when_stopping())
+                try:
+                    await self._serve_on_leader(scope, request, timeout)
+                finally:
+                    watching.cancel()
+        except TimeoutError:
+            raise StoreUnavailable("this node is stopping; poll again") from None
 
     async def _forward(self, leader: str, scope: Scope, request: _ReplayableRequest) -> None:
         client = (scope.get("client") or ["local"])[0]
