@@ -89,5 +89,12 @@ export default defineConfig({
   server: {
     proxy: { "^/(api|healthz|readyz|metrics)": "http://127.0.0.1:8080" },
   },
-  test: { include: ["src/**/*.test.{ts,tsx}"], environment: "node" },
+  test: {
+    include: ["src/**/*.test.{ts,tsx}"],
+    environment: "node",
+    // Importing React and Mantine again for each file would be most of the run. A test must
+    // therefore restore any module state or global that it changes.
+    isolate: false,
+    pool: "threads",
+  },
 });
