@@ -95,13 +95,10 @@ def test_a_call_that_hangs_is_told_and_looked_at(
         (tmp_path / "all.json").write_text(json.dumps(file))
         said("apply", "-f", str(tmp_path / "all.json"))
         server.post("/jobs/pay/trigger", expect=202)
-        wait_until(
-            lambda: server.get("/channels/ops/deliveries")["items"], "it is told", timeout=60
-        )
+        wait_until(lambda: "ops webhook yes arrived" in said("channels", "list"), "the delivery")
         shown = said("incidents", "show", "1")
         assert shown.startswith("Incident 1 open, warning")
         assert "Channels ops Job pay Problem overrun" in shown
-        assert "ops webhook yes arrived" in said("channels", "list")
         assert said("rules", "list").endswith("slow all ops longest run 1s")
         assert said("silences", "list").endswith("move tag:db active nothing [red]disks")
         assert said("boards", "list").endswith("night (off) room 00:00-24:00 UTC all")

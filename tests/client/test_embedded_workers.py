@@ -17,7 +17,7 @@ from fastapi import FastAPI
 
 import tocsin
 from tests.support.postgres import new_database
-from tests.support.process import KEY, clean_environment, free_port, wait_until
+from tests.support.process import KEY, WAIT_TIMEOUT, clean_environment, free_port, wait_until
 from tests.support.scale import sampled
 from tocsin import Client, Node, monitored, scheduled
 from tocsin.node.embedded import sync
@@ -127,7 +127,7 @@ async def test_cancelling_an_execution_cancels_its_coroutine(database):
         finally:
             cancelled.set()
 
-    async with Node(database=database) as node, asyncio.timeout(60):
+    async with Node(database=database) as node, asyncio.timeout(WAIT_TIMEOUT):
         execution = await node.client.jobs.trigger("forever")
         await started.wait()
         await node.client.executions.cancel(execution.id)
@@ -241,7 +241,7 @@ def test_plain_route_may_stop_the_node_and_outlasts_the_grace_period(database):
 
     with Node(app=app, database=database, shutdown_grace=0, lease_ttl="1m") as node:
         execution = node.sync_client.jobs.trigger("last")
-        assert stopping.wait(60)
+        wait_until(stopping.is_set, "the route has stopped the node")
     declared.clear()
     with node:
         done = node.sync_client.executions.get(execution.id)

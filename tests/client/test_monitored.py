@@ -82,7 +82,7 @@ def test_a_server_that_is_slow_and_refuses_stops_nothing(caplog: pytest.LogCaptu
     ran = threading.Event()
 
     def refuse(_: httpx.Request) -> httpx.Response:
-        assert ran.wait(60)
+        wait_until(ran.is_set, "the function has run")
         return httpx.Response(401, json={"detail": "no such key"})
 
     with httpx.Client(transport=httpx.MockTransport(refuse)) as http:

@@ -8,7 +8,7 @@ from tests.postgres.test_leases import Held
 from tests.postgres.waiting import until_waiting
 from tests.support import drive
 from tests.support.build import NOW, SECOND, every, job
-from tests.support.process import WAIT_TIMEOUT
+from tests.support.process import WAIT_TIMEOUT, wait_until
 from tocsin.domain.deferred import Phase, new_attempt
 from tocsin.domain.execution import Reason, State
 from tocsin.domain.runners import Runner, RunnerHost
@@ -55,7 +55,7 @@ def hold(monkeypatch, name):
 
     def wait_and_run(*arguments):
         held.there.set()
-        assert held.go_on.wait(WAIT_TIMEOUT)
+        wait_until(held.go_on.is_set, "the transaction may continue")
         return statement(*arguments)
 
     monkeypatch.setattr(PostgresStatements, name, wait_and_run)

@@ -12,7 +12,7 @@ from tests.postgres.conftest import Sql
 from tests.postgres.waiting import until_waiting
 from tests.support.build import MINUTE, NOW, claim_request, job, node, succeed
 from tests.support.drive import add, claim_all, claim_one, record
-from tests.support.process import WAIT_TIMEOUT
+from tests.support.process import WAIT_TIMEOUT, wait_until
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import State
 from tocsin.domain.job import Job
@@ -37,7 +37,7 @@ class Held:
 
     def __call__(self, job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
         self.there.set()
-        assert self.go_on.wait(WAIT_TIMEOUT)
+        wait_until(self.go_on.is_set, "the transaction may continue")
         return plan_fires(job, timer, live, window)
 
     async def reached(self) -> None:

@@ -12,7 +12,7 @@ from redis.asyncio import Redis
 from redis.asyncio.sentinel import MasterNotFoundError
 
 from tests.postgres.test_redis_transport import Ear, started
-from tests.support.process import die_together, free_port, wait_until
+from tests.support.process import WAIT_TIMEOUT, die_together, free_port, wait_until
 from tests.support.redis import RedisServer, redis_with_tls
 from tocsin.api.auth.rates import RateCounters, parse_rate
 from tocsin.cluster.redis_pool import make_pool
@@ -59,7 +59,7 @@ async def test_nodes_follow_a_failover_although_one_sentinel_hangs(tmp_path, mon
         await started(sender, listener)
 
         async def until_shared(message):
-            async with asyncio.timeout(90):
+            async with asyncio.timeout(WAIT_TIMEOUT):
                 for number in count():
                     await sender.news.send(message)
                     hit = parse_rate("1/day"), f"{message}{number}"

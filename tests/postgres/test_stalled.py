@@ -9,6 +9,7 @@ import pytest
 from tests.postgres.conftest import Sql
 from tests.support.build import NOW
 from tests.support.drive import join
+from tests.support.process import WAIT_TIMEOUT
 from tocsin.store.postgres import PostgresStore, statements
 from tocsin.store.postgres.queries import NODE_EXISTS
 
@@ -30,7 +31,7 @@ async def test_it_is_revoked_although_its_session_locks_its_row(
         monkeypatch.setattr(statements, "STALLED_AFTER", 3_600)
         assert not await store.revoke_expired_leases(now=NOW, by="other")
         monkeypatch.setattr(statements, "STALLED_AFTER", 0)
-        async with asyncio.timeout(60):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             while not (revoked := await store.revoke_expired_leases(now=NOW, by="other")):
                 await asyncio.sleep(0.01)
         assert [one.incarnation for one in revoked] == ["cut-off"]

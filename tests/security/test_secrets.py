@@ -29,7 +29,7 @@ MASTER = base64.b64encode(b"m" * 32).decode()
 ENV = {
     "TOCSIN_SECRET_KEY": MASTER,
     "TOCSIN_LOG_LEVEL": "debug",
-    "TOCSIN_LEASE_TTL": "2s",
+    "TOCSIN_LEASE_TTL": "60s",
     "TOCSIN_HEARTBEAT_INTERVAL": "500ms",
 }
 
@@ -234,7 +234,9 @@ def test_on_postgresql_with_redis_they_are_nowhere_either(
     assert b"secret.TOKEN" in dump, "the job is in the dump"
     assert b"[secret]" in dump, "and its execution"
     outputs["the dump"] = dump.decode("utf-8", "replace")
-    messages += iter(lambda: heard.get_message(timeout=0.1), None)
+    listener.publish("end", "end")
+    while messages[-1]["data"] != b"end":
+        messages.append(wait_until(heard.get_message, "Redis delivers the last message"))
     outputs["Redis's messages"] = repr(messages)
     heard.close()
     listener.close()

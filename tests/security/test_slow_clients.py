@@ -182,6 +182,7 @@ async def test_what_trickles_in_is_refused_however_steadily(
     reader, writer = await server.connect()
     await server.deliver(writer, head)
     await server.drip(writer, piece, BODY_SECONDS + 1 if b"POST" in head else HEAD_SECONDS)
+    assert server.protocols[0]._discards_input, "the request has been rejected"
     assert (await rest(reader)).startswith(b"HTTP/1.1 408 ")
     writer.close()
     if b"POST" in head:

@@ -39,7 +39,7 @@ class Started:
         client: HttpClient,
         url: str,
         *,
-        timeout: float = 30.0,
+        timeout: float = WAIT_TIMEOUT,
         body: bytes = b"{}",
         may_send: Callable[[], bool] = lambda: True,
     ) -> None:

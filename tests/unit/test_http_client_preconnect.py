@@ -6,7 +6,6 @@ import socket
 import ssl
 import struct
 import threading
-from collections.abc import Callable
 from time import monotonic
 
 import pytest
@@ -23,6 +22,8 @@ from hostile_server import (
     request,
     serving,
 )
+from tests.support.manual_clock import until
+from tests.support.process import WAIT_TIMEOUT, wait_until
 
 from tocsin.delivery.http import HttpClient, HttpOutcome, preconnect, tls_stream
 from tocsin.delivery.http.preconnect import ConnectionRequest
@@ -47,11 +48,6 @@ def demands(
     return [ConnectionRequest(parsed, at, rank, fresh) for rank in range(1, count + 1)]
 
 
-async def until(condition: Callable[[], object]) -> None:
-    while not condition():
-        await asyncio.sleep(0.002)
-
-
 async def settled(client: HttpClient) -> None:
     """Wait until every demand is met or given up."""
     ahead = client.preconnector
@@ -70,7 +66,7 @@ async def started(client: HttpClient, url: str) -> HttpOutcome:
         client.build_head("POST", url, ()),
         b"",
         b"{}",
-        timeout=30,
+        timeout=WAIT_TIMEOUT,
         max_body=1_000,
         excerpt=1_000,
         may_send=lambda: True,
@@ -297,7 +293,7 @@ async def test_a_close_that_the_event_loop_has_not_seen_costs_no_attempt(
             (connection,) = client.pool._reserved
             close.set()
             # Without an await, so the event loop learns nothing.
-            assert closed.wait(60)
+            wait_until(closed.is_set, "the server has closed the connection")
             while connection.is_open:
                 os.sched_yield()
             assert not connection.lost
@@ -340,7 +336,7 @@ async def test_calls_go_on_during_a_handshake_whose_time_counts_as_delay(
 
     def slow_step(self: tls_stream.TlsStream) -> bool:
         computing.set()
-        assert go_on.wait(60)
+        wait_until(go_on.is_set, "the handshake may continue")
         return step(self)
 
     async with serving(tls=tls()) as warm, serving(tls=tls()) as cold, calling() as client:

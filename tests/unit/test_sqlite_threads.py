@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from tests.support.build import MINUTE, NO_LIMITS, NOW, claim_request, every, job, new_job, node
-from tests.support.process import WAIT_TIMEOUT
+from tests.support.process import WAIT_TIMEOUT, wait_until
 
 from tocsin.domain.planning import plan_fires
 from tocsin.store.port import ClaimResult
@@ -34,7 +34,7 @@ class Gate:
 
     def __call__(self, *arguments: Any) -> Any:
         self.reached.set()
-        assert self.go_on.wait(WAIT_TIMEOUT)
+        wait_until(self.go_on.is_set, "the claim may continue")
         return plan_fires(*arguments)
 
 
