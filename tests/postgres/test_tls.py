@@ -20,6 +20,7 @@ pytestmark = pytest.mark.needs("postgres")
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsPostgres]:
     made = TlsPostgres(tmp_path_factory.mktemp("tls")).start()
+    databases.migrate(trusting(made))
     yield made
     made.remove()
 
@@ -39,7 +40,6 @@ def connections(server: TlsPostgres) -> list[tuple[str, bool, str]]:
 
 async def test_a_store_and_its_notices_connect_by_tls(server: TlsPostgres) -> None:
     url = trusting(server)
-    databases.migrate(url)
     store, notices = PostgresStore(url, prepare=True, stall=5_000), PostgresNotifications(url)
     await store.open()
     await store.ping()
