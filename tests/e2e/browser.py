@@ -1,13 +1,11 @@
-"""Chromium, driven by Playwright: the machine's own, because a test needs what users have.
+"""Chromium, driven by Playwright: the machine's own, because a test needs what users have."""
 
-Where there is one, the build without a window is taken: it needs a third of the time.
-"""
-
-import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 from playwright.sync_api import Browser, sync_playwright
+
+from tests.suite.needs import CHROMIUM, require
 
 FLAGS = [
     "--no-sandbox",
@@ -24,22 +22,13 @@ FLAGS = [
     "--disable-component-update",
     "--disable-sync",
 ]
-NAMES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
-
-
-def chromium_path() -> str:
-    """Where it is; raises ``AssertionError`` where it is not: `make` installs it as root."""
-    for name in NAMES:
-        found = shutil.which(name)
-        if found is not None:
-            return found
-    raise AssertionError("these tests need Chromium: run `make chromium`, or install it")
 
 
 @contextmanager
 def chromium() -> Iterator[Browser]:
     """A browser that ends with the block."""
+    require("chromium")
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=chromium_path(), args=FLAGS)
+        browser = playwright.chromium.launch(executable_path=CHROMIUM.path(), args=FLAGS)
         yield browser
         browser.close()

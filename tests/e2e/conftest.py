@@ -73,24 +73,19 @@ _STOP_TIME = "{ const now = Date.now(); Date.now = () => now; window.setInterval
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Playwright keeps an event loop running in its thread, so nothing else may run beside it."""
     here = Path(__file__).parent
     for item in items:
         if item.path.is_relative_to(here):
-            item.add_marker(pytest.mark.e2e)
+            item.add_marker(pytest.mark.needs("chromium", "ui"))
 
 
-@pytest.fixture(scope="session", autouse=True)
-def built() -> None:
-    """The pages are there: a test of the page that says how to build them would pass unseen."""
-    assert (STATIC / "index.html").is_file(), "build the web UI first: make ui"
-    assert AXE.is_file(), "install what the web UI is built with first: make ui"
-    expect.set_options(timeout=WAIT_TIMEOUT_MS)
-
-
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
-    """One browser for all tests; each has a context of its own."""
+    """One browser for these tests; each has a context of its own.
+
+    It must end before any other test runs: Playwright keeps an event loop running in its thread.
+    """
+    expect.set_options(timeout=WAIT_TIMEOUT_MS)
     with chromium() as started:
         yield started
 
