@@ -244,6 +244,7 @@ def roll(workload, release):
     api(first, "PUT", "/jobs/calendar", FORMAT_3_JOB)
 
 
+@pytest.mark.alone
 @pytest.mark.needs("postgres", "python39")
 def test_postgres(release, old_code, workload, webhook_url, postgres, tmp_path, request):
     url = postgres.create()
@@ -266,6 +267,7 @@ def test_postgres(release, old_code, workload, webhook_url, postgres, tmp_path, 
         workload.check(rows, old_code)
 
 
+@pytest.mark.alone
 @pytest.mark.exhaustive
 @pytest.mark.needs("etcd", "python39")
 def test_replicated(release, old_code, workload, webhook_url, tmp_path, request):

@@ -309,6 +309,7 @@ node = tocsin.Node(port=int(os.environ["SHOP_PORT"])).start()
 """
 
 
+@pytest.mark.alone
 @pytest.mark.needs("postgres")
 @pytest.mark.parametrize("store", sampled(["sqlite", "postgresql"], "postgresql"))
 def test_django_under_gunicorn_runs_each_fire_once(store, database, tmp_path):
