@@ -8,11 +8,14 @@ import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
 from tests.support.process import wait_until
+from tests.support.replicas import STEADY
 
 pytestmark = [pytest.mark.chaos, *ON_REPLICAS]
 
 
 def test_a_former_leader_does_not_hold_a_runner_until_its_poll_ends(replicas):
+    for node in replicas.nodes:
+        node.env |= STEADY
     leader = replicas.start().leader()
     key = leader.post("/runners", {"name": "db-1"})["key"]
     with ThreadPoolExecutor() as threads:
