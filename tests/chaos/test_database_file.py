@@ -315,9 +315,9 @@ def test_read_only_file(
         )
     finally:
         home.chmod(0o755)
-        tocsin.database.chmod(0o644)
+        for path in home.iterdir():  # SQLite gives its other files the mode of the database.
+            path.chmod(0o644)
     assert _fingerprint(tocsin.database) == before
-    tocsin.prefix = ()
     tocsin.start()
 
 

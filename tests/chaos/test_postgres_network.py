@@ -38,7 +38,7 @@ def test_node_is_frozen_past_its_lease(
     while at < last(jobs):
         sleep_until(at)
         them.wait_ready()
-        victim = dice.choice(them.living)
+        victim = dice.choice([one for one in them.living if one.claimed()] or them.living)
         with them.disturbed("frozen", victim):
             victim.send(signal.SIGSTOP)
             them.wait_revoked(victim)
