@@ -34,6 +34,12 @@ def seeds(count: int) -> pytest.MarkDecorator:
 
 
 @pytest.fixture
+def system_path(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Commands find the shell and its tools, whatever ``PATH`` the tests were started with."""
+    monkeypatch.setenv("PATH", os.pathsep.join([*os.get_exec_path(), os.defpath]))
+
+
+@pytest.fixture
 def receiver(tmp_path: Path) -> Iterator[Receiver]:
     """A receiver of the calls."""
     process = Receiver(tmp_path)
