@@ -131,7 +131,7 @@ class Past:
         waiting = sorted(PARTS, key=lambda part: -part.age)
         self._now = self._end - waiting[0].age
         await self._store.register(
-            build.node(_INCARNATION, now=self._now, ttl=self._end - self._now + DAY)
+            build.current_node(_INCARNATION, now=self._now, ttl=self._end - self._now + DAY)
         )
         for part in waiting:
             await self._run_until(self._end - part.age)
