@@ -39,7 +39,8 @@ def test_retries_are_paced_and_skip_a_run_that_was_retried_singly(
         }
         page = visit().open(paths[button])
         page.get_by_role("button", name=button).click()
-        expect(page.get_by_role("dialog")).to_contain_text("3 executions of 1 job failed")
+        subject = "1 job" if button == "Retry failed" else name
+        expect(page.get_by_role("dialog")).to_contain_text(f"3 executions of {subject} failed")
         page.get_by_label("Pace").select_option(label="10 per second")
         page.get_by_role("button", name="Retry every failure (3)").click()
         expect(page.get_by_text("3 retries scheduled")).to_be_visible()
