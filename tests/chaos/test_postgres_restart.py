@@ -17,7 +17,7 @@ from tests.chaos.shots import create, every_second, shots
 from tests.support.cluster import LONG_LEASES, Cluster
 from tests.support.process import Receiver, now_ms
 
-pytestmark = [pytest.mark.chaos, pytest.mark.alone]
+pytestmark = [pytest.mark.chaos, pytest.mark.alone, pytest.mark.exhaustive]
 
 PER_SECOND = 200 if FULL else 100
 JOBS, SECONDS = (5_000, 30) if FULL else (300, 6)
