@@ -3,7 +3,6 @@
 import base64
 import json
 import re
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -16,7 +15,13 @@ from standardwebhooks import Webhook
 from tests.chaos.conftest import ClusterFactory, NodeFactory
 from tests.security.test_egress import ended, job
 from tests.support.listener import Listener, listening
-from tests.support.process import KEY, Tocsin, clean_environment, tocsin_command, wait_until
+from tests.support.process import (
+    KEY,
+    Tocsin,
+    clean_environment,
+    run_tocsin,
+    wait_until,
+)
 from tests.support.redis import RedisServer
 from tocsin.cluster.messages import SubscribeItem, encode_item
 
@@ -81,17 +86,10 @@ def every_page(tocsin: Tocsin, **refs: str) -> dict[str, str]:
 
 
 def cli(tocsin: Tocsin, *words: str, stdin: str = "", code: int = 0) -> str:
-    done = subprocess.run(
-        [*tocsin_command(), *words, "--server", f"http://127.0.0.1:{tocsin.port}"],
-        input=stdin,
-        capture_output=True,
-        text=True,
-        timeout=60,
-        env=clean_environment({"TOCSIN_KEY": KEY}),
-        check=False,
-    )
-    assert done.returncode == code, done.stderr
-    return done.stdout + done.stderr
+    server = ("--server", f"http://127.0.0.1:{tocsin.port}")
+    done = run_tocsin(*words, *server, env=clean_environment({"TOCSIN_KEY": KEY}), stdin=stdin)
+    assert done.returncode == code, done.stdout
+    return done.stdout
 
 
 def test_secrets_are_in_the_calls_and_in_no_output(

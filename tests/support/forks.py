@@ -57,12 +57,13 @@ class ForkServer:
         cwd: Path,
         log: Path,
         network: Path | None = None,
+        stdin: Path = Path(os.devnull),
     ) -> "Fork":
         """Run a command line of ``tocsin``; both of its streams are appended to ``log``.
 
         ``network`` is the file of a network namespace to enter.
         """
-        return Fork(self, self.ask("start", list(argv), dict(env), cwd, log, network))
+        return Fork(self, self.ask("start", list(argv), dict(env), cwd, log, network, stdin))
 
     def ask(self, *request: Any) -> Any:
         with self._lock:
@@ -122,15 +123,20 @@ def _main() -> None:
     gc.disable()
     for name in PRELOADED:
         importlib.import_module(name)
+    # Results that every start would compute again, and that no setting changes.
+    sys.modules["tocsin.cli.main"]._build_root_command()
+    _ = sys.modules["tocsin.domain.schedule.zone_rules"].local_rules().packed
     generators = [one for one in gc.get_objects() if type(one) is random.Random]
     gc.freeze()
     gc.enable()
     with Connection(int(sys.argv[1])) as pipe:
-        sys.argv, env, cwd, log, network = _serve(pipe)
+        sys.argv, env, cwd, log, network, stdin = _serve(pipe)
     if network:
         with network.open() as file:
             if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0):
                 raise OSError(ctypes.get_errno(), "cannot enter the network namespace")
+    with stdin.open("rb") as file:
+        os.dup2(file.fileno(), 0)
     with log.open("ab") as file:
         os.dup2(file.fileno(), 1)
         os.dup2(file.fileno(), 2)

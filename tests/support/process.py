@@ -16,6 +16,7 @@ import socket
 import sqlite3
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -112,6 +113,22 @@ def die_together() -> list[str]:
 @cache
 def _fork_server() -> ForkServer:
     return ForkServer(clean_environment())
+
+
+def run_tocsin(
+    *words: str, env: Mapping[str, str], stdin: str = ""
+) -> subprocess.CompletedProcess[str]:
+    """Run a command in a fork, which saves the imports. ``stdout`` has both streams."""
+    command = [*tocsin_command(), *words]
+    with tempfile.TemporaryDirectory() as folder:
+        given, output = Path(folder, "input"), Path(folder, "output")
+        given.write_text(stdin, "utf-8")
+        fork = _fork_server().start(command, env, Path.cwd(), output, stdin=given)
+        try:
+            code = fork.wait(WAIT_TIMEOUT)
+        finally:
+            fork.kill()
+        return subprocess.CompletedProcess(command, code, output.read_text("utf-8"))
 
 
 # --- a node -------------------------------------------------------------------------------------
