@@ -10,7 +10,7 @@ import pytest
 from tests.support.cluster import Cluster
 from tests.support.postgres import PostgresServer
 from tests.support.process import Receiver, Tocsin
-from tests.support.scale import SCALE, sampled
+from tests.support.scale import SCALE
 
 NodeFactory = Callable[..., Tocsin]
 ClusterFactory = Callable[..., Cluster]
@@ -20,17 +20,6 @@ FULL = SCALE >= 3
 
 ON_REPLICAS = (pytest.mark.alone, pytest.mark.needs("etcd", "linux"))
 """The marks of a test, or of a parameter, that starts a replicated cluster."""
-
-
-def seeds(count: int) -> pytest.MarkDecorator:
-    """So many runs with different random decisions; ``TOCSIN_TEST_SCALE`` multiplies them.
-
-    All but the first are exhaustive. ``TOCSIN_TEST_SEED`` selects a single one.
-    """
-    chosen = os.environ.get("TOCSIN_TEST_SEED")
-    if chosen is not None:
-        return pytest.mark.parametrize("seed", [int(chosen)])
-    return pytest.mark.parametrize("seed", sampled(range(max(1, round(count * SCALE))), 0))
 
 
 @pytest.fixture

@@ -9,8 +9,6 @@ from prometheus_client.parser import text_string_to_metric_families
 from tests.support.cluster import LONG_LEASES
 from tests.support.process import free_port, wait_until
 
-pytestmark = pytest.mark.chaos
-
 JOB = {"schedule": {"every": "24h"}, "target": {"log": "x"}}
 REQUESTS = "tocsin_http_requests_total"
 

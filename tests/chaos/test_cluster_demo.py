@@ -18,7 +18,7 @@ from tests.support.process import (
 )
 from tocsin import Client
 
-pytestmark = [pytest.mark.chaos, pytest.mark.alone, pytest.mark.needs("etcd")]
+pytestmark = [pytest.mark.alone, pytest.mark.needs("etcd", "linux")]
 
 
 def are_free(ports):
@@ -30,6 +30,7 @@ def are_free(ports):
     return True
 
 
+@pytest.mark.exhaustive
 def test_killed_leader_is_replaced_and_restarted(tmp_path):
     ports = next(filter(are_free, (range(one, one + 12) for one in iter(free_port, None))))
     output = tmp_path / "output"

@@ -18,12 +18,10 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import NodeFactory, seeds
+from tests.chaos.conftest import NodeFactory
 from tests.chaos.evidence import check_gapless, check_once, delete_ticking
 from tests.support.process import Ended, Receiver, Tocsin, wait_until
-from tests.support.scale import sampled
-
-pytestmark = pytest.mark.chaos
+from tests.support.scale import sampled, seeds
 
 FAR = "2100-01-01T00:00:00Z"
 
@@ -134,7 +132,7 @@ def test_damaged_file(damage: str, node: NodeFactory, filled: Path) -> None:
     assert tocsin.get("/stats")["jobs"]["active"] == 2_100
 
 
-@seeds(2)
+@pytest.mark.parametrize("seed", seeds(2))
 @pytest.mark.parametrize(
     "what", sampled(["executions", "timers", "jobs", "anywhere"], "executions", "anywhere")
 )

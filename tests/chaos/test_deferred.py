@@ -22,8 +22,6 @@ from tests.support.process import (
 from tests.support.replicas import STEADY, Replicas
 from tocsin.client import Client, DeferredRun
 
-pytestmark = pytest.mark.chaos
-
 
 @contextmanager
 def single_node(home, *options):

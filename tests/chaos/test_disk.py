@@ -16,7 +16,7 @@ from tests.chaos.conftest import NodeFactory
 from tests.chaos.evidence import check_gapless, check_once, delete_ticking
 from tests.support.process import Receiver, Tocsin, wait_until
 
-pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
+pytestmark = pytest.mark.needs("linux")
 
 SIZE = 128 * 1_048_576  # The jobs write 1 MB a second for as long as the test takes.
 JOBS = 200

@@ -9,7 +9,6 @@ from tests.support.process import KEY, WAIT_TIMEOUT, clean_environment, free_por
 from tests.support.single_file import single_file
 
 pytestmark = [
-    pytest.mark.chaos,
     pytest.mark.usefixtures("system_path"),
     pytest.mark.needs("linux", "python39"),
 ]

@@ -14,7 +14,7 @@ from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.installations import replicated_cluster, single_node, smtp_server, text_of
 from tests.support.process import KEY, WAIT_TIMEOUT, tocsin_command, wait_until
 
-pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
+pytestmark = pytest.mark.needs("linux")
 
 SHORT_DEADLINES = {"PYTHONPATH": str(Path(__file__).parents[1] / "support/short_deadlines")}
 

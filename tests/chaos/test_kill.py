@@ -10,7 +10,7 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.chaos.conftest import NodeFactory, seeds
+from tests.chaos.conftest import NodeFactory
 from tests.chaos.evidence import (
     Interruption,
     check_gapless,
@@ -22,14 +22,13 @@ from tests.chaos.evidence import (
 )
 from tests.chaos.shots import shots
 from tests.support.process import AUTHORIZED, WAIT_TIMEOUT, Receiver, Tocsin, wait_until
-
-pytestmark = pytest.mark.chaos
+from tests.support.scale import seeds
 
 EVERY_SECOND = 20
 FAR = "2100-01-01T00:00:00Z"
 
 
-@seeds(2)
+@pytest.mark.parametrize("seed", seeds(2))
 def test_burst_survives_kills(
     seed: int, node: NodeFactory, receiver: Receiver, record_property: Any
 ) -> None:
@@ -143,7 +142,7 @@ class _Creators:
         assert not self.refused, self.refused[:3]
 
 
-@seeds(1)
+@pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("batch", [1, 100], ids=["single", "batch"])
 def test_acknowledged_creations_survive(
     seed: int, batch: int, node: NodeFactory, record_property: Any
@@ -240,7 +239,7 @@ def test_repeated_requests_after_a_kill(node: NodeFactory, receiver: Receiver) -
     assert {arrival.execution_id for arrival in receiver.arrivals()} == {row.id for row in ended}
 
 
-@seeds(3)
+@pytest.mark.parametrize("seed", seeds(3))
 def test_killed_while_it_makes_its_database(seed: int, node: NodeFactory) -> None:
     """Wherever the first start is cut off, the next one works."""
     dice = random.Random(seed)

@@ -9,7 +9,7 @@ import pytest
 from tests.support.process import KEY, Tocsin, clean_environment, tocsin_command, wait_until
 from tests.support.replicas import STEADY, Replicas
 
-pytestmark = [pytest.mark.chaos, pytest.mark.usefixtures("system_path"), pytest.mark.needs("linux")]
+pytestmark = [pytest.mark.usefixtures("system_path"), pytest.mark.needs("linux")]
 
 FILE = """
 [commands.hello]

@@ -9,8 +9,6 @@ from tests.chaos.installations import replicated_cluster, single_node, smtp_serv
 from tests.support.process import wait_until
 from tests.support.proxy import Proxy
 
-pytestmark = pytest.mark.chaos
-
 ENV = {"TOCSIN_OUTAGE_ALERT_AFTER": "4s"}
 
 
@@ -35,6 +33,7 @@ def check_outage(node, begin, end, *, cause, metric):
     assert [mail["To"] for mail in inbox.about("Tocsin on n1")] == ["ops@example.com"] * 2
 
 
+@pytest.mark.needs("linux")
 def test_postgres_is_down(tmp_path, postgres):
     with single_node(tmp_path, ENV, postgres.create()) as node:
 

@@ -16,7 +16,7 @@ from tests.chaos.conftest import FULL
 from tests.support.cluster import SHORT_LEASES
 from tests.support.process import now_ms, rfc3339, wait_until
 
-pytestmark = [pytest.mark.chaos, pytest.mark.alone]
+pytestmark = pytest.mark.alone
 
 JOBS = 600 if FULL else 60
 SLOTS, RATE = 3, 20

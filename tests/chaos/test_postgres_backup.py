@@ -7,15 +7,16 @@ from typing import Any
 import pytest
 
 from tests.chaos.cluster_evidence import wait_ended, wait_kept
-from tests.chaos.conftest import FULL, ClusterFactory, seeds
+from tests.chaos.conftest import FULL, ClusterFactory
 from tests.chaos.evidence import by_execution, check_gapless
 from tests.chaos.shots import create, first, last, shots, sleep_until
 from tests.support.cluster import SHORT_LEASES, Cluster
 from tests.support.postgres import PostgresServer
 from tests.support.process import Receiver, Row, now_ms, wait_until
 from tests.support.receiver import Arrival
+from tests.support.scale import seeds
 
-pytestmark = [pytest.mark.chaos, pytest.mark.alone, pytest.mark.exhaustive]
+pytestmark = [pytest.mark.alone, pytest.mark.exhaustive]
 
 JOBS, SECONDS = (20_000, 20) if FULL else (1_200, 3)
 GRACE = 1_000
@@ -31,7 +32,7 @@ def _ticking(receiver: Receiver, policy: str, *, most: int = 2) -> dict[str, Any
     }
 
 
-@seeds(1)
+@pytest.mark.parametrize("seed", seeds(1))
 def test_older_backup_is_restored(
     seed: int,
     cluster: ClusterFactory,

@@ -6,17 +6,18 @@ from typing import Any
 import pytest
 
 from tests.chaos.cluster_evidence import check_cluster, wait_ended
-from tests.chaos.conftest import FULL, ClusterFactory, seeds
+from tests.chaos.conftest import FULL, ClusterFactory
 from tests.chaos.shots import create, first, last, shots, sleep_until
 from tests.support.cluster import SHORT_LEASES, Cluster
 from tests.support.process import Receiver
+from tests.support.scale import seeds
 
-pytestmark = [pytest.mark.chaos, pytest.mark.alone]
+pytestmark = pytest.mark.alone
 
 JOBS, SECONDS = (20_000, 20) if FULL else (2_000, 5)
 
 
-@seeds(2)
+@pytest.mark.parametrize("seed", seeds(2))
 def test_nodes_are_killed(
     seed: int, cluster: ClusterFactory, receiver: Receiver, record_property: Any
 ) -> None:

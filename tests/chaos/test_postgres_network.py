@@ -10,20 +10,19 @@ import psycopg
 import pytest
 
 from tests.chaos.cluster_evidence import check_cluster, nothing_was_lost, wait_ended
-from tests.chaos.conftest import FULL, ClusterFactory, seeds
+from tests.chaos.conftest import FULL, ClusterFactory
 from tests.chaos.shots import create, first, last, shots, sleep_until
 from tests.support.cluster import LONG_LEASES, SHORT_LEASES, Cluster
 from tests.support.postgres import PostgresServer
 from tests.support.process import WAIT_TIMEOUT, Receiver, WaitTimeout, wait_until
 from tests.support.proxy import Proxy
-
-pytestmark = pytest.mark.chaos
+from tests.support.scale import seeds
 
 JOBS, SECONDS = (20_000, 20) if FULL else (2_000, 4)
 
 
 @pytest.mark.alone
-@seeds(1)
+@pytest.mark.parametrize("seed", seeds(1))
 def test_node_is_frozen_past_its_lease(
     seed: int, cluster: ClusterFactory, receiver: Receiver, record_property: Any
 ) -> None:
@@ -58,8 +57,9 @@ def test_node_is_frozen_past_its_lease(
     record_property("counts", str(counts))
 
 
+@pytest.mark.needs("linux")
 @pytest.mark.alone
-@seeds(1)
+@pytest.mark.parametrize("seed", seeds(1))
 def test_database_goes_away(
     seed: int,
     cluster: ClusterFactory,
@@ -143,7 +143,7 @@ def proxy(postgres: PostgresServer) -> Iterator[Proxy]:
 
 
 @pytest.mark.alone
-@seeds(1)
+@pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.exhaustive
 def test_bad_network(
     seed: int, cluster: ClusterFactory, proxy: Proxy, receiver: Receiver, record_property: Any

@@ -10,8 +10,6 @@ from tests.chaos.evidence import leads, soon
 from tests.support.cluster import LONG_LEASES, Cluster, ClusterNode
 from tests.support.process import WAIT_TIMEOUT, Receiver, rfc3339, wait_until
 
-pytestmark = pytest.mark.chaos
-
 RARELY = 30
 """Seconds between two looks of a node that is told of everything: the longest that may be set."""
 

@@ -11,13 +11,14 @@ from tests.chaos.cluster_evidence import (
     wait_ended,
     wait_kept,
 )
-from tests.chaos.conftest import FULL, ClusterFactory, seeds
+from tests.chaos.conftest import FULL, ClusterFactory
 from tests.chaos.evidence import by_execution, check_gapless
 from tests.chaos.shots import create, every_second, shots
 from tests.support.cluster import LONG_LEASES, Cluster
 from tests.support.process import Receiver, now_ms
+from tests.support.scale import seeds
 
-pytestmark = [pytest.mark.chaos, pytest.mark.alone, pytest.mark.exhaustive]
+pytestmark = [pytest.mark.alone, pytest.mark.exhaustive]
 
 PER_SECOND = 200 if FULL else 100
 JOBS, SECONDS = (5_000, 30) if FULL else (300, 6)
@@ -25,7 +26,7 @@ JOBS, SECONDS = (5_000, 30) if FULL else (300, 6)
 ROUNDS = 3 if FULL else 1
 
 
-@seeds(1)
+@pytest.mark.parametrize("seed", seeds(1))
 def test_rolling_restart(
     seed: int, cluster: ClusterFactory, receiver: Receiver, record_property: Any
 ) -> None:

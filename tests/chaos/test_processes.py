@@ -46,7 +46,7 @@ from tests.support.process import (
 )
 from tests.support.stalls import PROBE_PATH, StallDetector
 
-pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
+pytestmark = pytest.mark.needs("linux")
 
 FAR = "2100-01-01T00:00:00Z"
 ENV = LONG_LEASES | {"TOCSIN_SHUTDOWN_GRACE": "10m", "TOCSIN_NODE_NAME": "host"}

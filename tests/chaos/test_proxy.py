@@ -14,7 +14,7 @@ from tests.support.cluster import LONG_LEASES
 from tests.support.process import Receiver, free_port, wait_until
 from tests.support.scale import sampled
 
-pytestmark = [pytest.mark.chaos, pytest.mark.needs("linux")]
+pytestmark = pytest.mark.needs("linux")
 
 SECRET = "geh3im"
 LOGIN = "b3BzOmdlaDNpbQ=="  # ops:geh3im

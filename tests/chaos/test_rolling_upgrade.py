@@ -15,6 +15,7 @@ import pytest
 from tests.chaos.evidence import by_execution, check_gapless
 from tests.chaos.replicated.scene import check_copies, until
 from tests.released.releases import FORMATS, LATEST, RELEASES, read, released_code, releases_with
+from tests.support import scale
 from tests.support.cluster import ClusterNode, PostgresRows
 from tests.support.process import Tocsin, free_port, now_ms, rfc3339
 from tests.support.replicas import STEADY, Replicas, command
@@ -24,7 +25,7 @@ from tests.support.service import Answer, answering
 from tocsin.domain.formats import current_format
 from tocsin.store.migrations import HEAD
 
-pytestmark = [pytest.mark.chaos, pytest.mark.needs("git", "linux")]
+pytestmark = pytest.mark.needs("git", "linux")
 
 # With this lease, a busy machine cannot cause a repeated call.
 SETTINGS = {"TOCSIN_LEASE_TTL": "60s", "TOCSIN_SECRET_KEY": "ab" * 32}
@@ -235,8 +236,9 @@ def roll(workload, release):
     is_supported = FORMATS[release] >= 3
     response = api(first, "PUT", "/jobs/calendar", FORMAT_3_JOB, succeeds=is_supported)
     assert is_supported or response["errors"][0]["code"] == "upgrade_in_progress"
-    with workload.in_flight(incidents=12):
-        # The old nodes alone must finish what the new one has stored, including a digest.
+    with workload.in_flight(incidents=12 if scale.exhaustive else 1):
+        # The old nodes alone must finish what the new one has stored. Twelve incidents make a
+        # digest, which takes a minute.
         assert first.terminate() == 0
     with workload.in_flight():
         for node in (first, *others):

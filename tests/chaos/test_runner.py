@@ -27,7 +27,6 @@ from tests.support.replicas import STEADY, Replicas
 from tests.support.runner_host import AWAIT_GATE, STUBBORN, Host, fill, no_space, small_disk
 
 pytestmark = [
-    pytest.mark.chaos,
     pytest.mark.usefixtures("system_path"),
     pytest.mark.needs("linux", "python39"),
 ]

@@ -20,7 +20,7 @@ from tocsin.domain.monitors.state import Report, ReportStatus
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.postgres import PostgresStore
 
-pytestmark = [pytest.mark.chaos, pytest.mark.alone]
+pytestmark = pytest.mark.alone
 
 TEAMS, EACH = 40, 25
 OVER: Millis = 4 * SECOND

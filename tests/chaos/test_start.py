@@ -10,8 +10,6 @@ from tests.chaos.conftest import NodeFactory
 from tests.support.process import wait_until
 from tests.support.refused import REFUSED
 
-pytestmark = pytest.mark.chaos
-
 LONG_LEASE = {"TOCSIN_LEASE_TTL": "60s"}
 """A busy machine cannot make such a node unready."""
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.conftest import FULL, NodeFactory, seeds
+from tests.chaos.conftest import FULL, NodeFactory
 from tests.chaos.evidence import (
     OneShot,
     check_gapless,
@@ -19,8 +19,7 @@ from tests.chaos.evidence import (
     wait_one_shots_ended,
 )
 from tests.support.process import Receiver, wait_until
-
-pytestmark = pytest.mark.chaos
+from tests.support.scale import seeds
 
 JOBS = 3_000 if FULL else 1_000
 
@@ -41,7 +40,7 @@ def _jobs(dice: random.Random, receiver: Receiver, *, slow_ms: int) -> list[OneS
     ]
 
 
-@seeds(1)
+@pytest.mark.parametrize("seed", seeds(1))
 def test_sigterm_under_load(
     seed: int, node: NodeFactory, receiver: Receiver, record_property: Any
 ) -> None:
@@ -85,7 +84,7 @@ def test_second_sigterm(node: NodeFactory, receiver: Receiver) -> None:
         assert row.state == "succeeded" or row.reason == "lost", row
 
 
-@seeds(1)
+@pytest.mark.parametrize("seed", seeds(1))
 def test_frozen_past_its_lease(
     seed: int, node: NodeFactory, receiver: Receiver, record_property: Any
 ) -> None:

@@ -14,8 +14,6 @@ from tests.support.process import KEY, WAIT_TIMEOUT, now_ms, rfc3339, wait_until
 from tests.support.replicas import STEADY, Replicas
 from tests.support.scale import sampled
 
-pytestmark = pytest.mark.chaos
-
 PROMPT = {"OTEL_BSP_SCHEDULE_DELAY": "100"}
 NEVER = {"at": "2099-01-01T00:00:00Z"}
 TRIGGER = "POST /api/v1/jobs/{ref}/trigger"

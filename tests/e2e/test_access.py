@@ -77,6 +77,7 @@ def test_a_job_is_deleted_by_keys_and_the_focus_comes_back(
     expect(page.locator("[data-job=third]")).to_have_count(0)
 
 
+@pytest.mark.exhaustive
 def test_single_letters_can_be_turned_off(visit: VisitFactory, names: list[str]) -> None:
     look = visit()
     page = look.open("/jobs")
@@ -94,6 +95,7 @@ def test_single_letters_can_be_turned_off(visit: VisitFactory, names: list[str])
     expect(page.get_by_role("dialog")).to_be_visible()
 
 
+@pytest.mark.exhaustive
 def test_nothing_turns_where_less_motion_is_wanted(visit: VisitFactory, names: list[str]) -> None:
     turning = "getComputedStyle(document.querySelector('.vrow .turning')).animationName"
     for wanted in ("no-preference", "reduce"):
@@ -121,6 +123,7 @@ def test_what_changes_is_said(visit: VisitFactory, names: list[str]) -> None:
     expect(row.get_by_role("cell")).to_have_count(9)
 
 
+@pytest.mark.exhaustive
 def test_a_tooltip_shows_the_exact_time_in_the_selected_zone(
     visit: VisitFactory, names: list[str]
 ) -> None:

@@ -97,6 +97,7 @@ def test_it_is_said_whether_a_failure_is_tried_again(
     expect(main).to_contain_text("A retry is")
 
 
+@pytest.mark.exhaustive
 def test_all_that_fail_are_those_that_the_headline_counts(
     visit: VisitFactory, node: Tocsin, payout: str
 ) -> None:
@@ -115,6 +116,7 @@ def test_all_that_fail_are_those_that_the_headline_counts(
     expect(page.locator("[data-job=given-up]")).to_be_visible()
 
 
+@pytest.mark.exhaustive
 def test_days_without_history_are_no_days_without_fires(
     visit: VisitFactory, node: Tocsin, payout: str
 ) -> None:

@@ -204,6 +204,7 @@ def describe(page: Page, text: str) -> None:
     page.get_by_label("Description", exact=True).fill(text)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", sampled(JOBS, "by-cron"))
 def test_a_duplicate_has_the_same_definition(
     visit: VisitFactory, node: Tocsin, jobs: Mapping[str, Fields], name: str
@@ -336,6 +337,7 @@ def test_fields_from_a_newer_server_are_preserved(
     assert sent[1][1]["later"] == sent[1][1]["target"]["later"] == {"id": BIG}
 
 
+@pytest.mark.exhaustive
 def test_a_body_is_replaced_by_what_was_typed(
     visit: VisitFactory, node: Tocsin, jobs: Mapping[str, Fields]
 ) -> None:

@@ -430,6 +430,7 @@ def test_saving_does_not_recreate_what_was_deleted_meanwhile(visit, node):
     assert node.client.get("/api/v1/rules/gone").status_code == 404
 
 
+@pytest.mark.exhaustive
 def test_an_error_opens_its_collapsed_section_and_a_name_is_suggested(visit, node):
     page = visit().open("/jobs/new")
     page.get_by_role("textbox", name="URL").fill(ORIGIN)

@@ -168,6 +168,7 @@ def test_who_signs_out_in_one_tab_is_asked_in_the_other(visit: VisitFactory, nod
     expect(other.get_by_role("textbox", name="API key")).to_be_visible()
 
 
+@pytest.mark.exhaustive
 def test_back_and_forward_find_what_was_chosen(visit: VisitFactory, node: Tocsin) -> None:
     node.create(
         [
@@ -193,6 +194,7 @@ def test_back_and_forward_find_what_was_chosen(visit: VisitFactory, node: Tocsin
     expect(page.get_by_role("heading", name="kept-1")).to_be_visible()
 
 
+@pytest.mark.exhaustive
 def test_a_rate_limit_is_reported_and_reading_continues(
     visit: VisitFactory, start_node: NodeFactory
 ) -> None:

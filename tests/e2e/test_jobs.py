@@ -9,6 +9,7 @@ from tests.e2e.conftest import VisitFactory
 from tests.support.process import Receiver, Tocsin, wait_until
 
 
+@pytest.mark.exhaustive
 def test_the_first_step_is_shown_and_taken(visit: VisitFactory, node: Tocsin) -> None:
     look = visit()
     page = look.open("/")
@@ -62,6 +63,7 @@ def test_what_was_typed_survives_a_reload(visit: VisitFactory) -> None:
     expect(page.get_by_role("textbox", name="Name", exact=True)).to_have_value("")
 
 
+@pytest.mark.exhaustive
 def test_the_builder_writes_cron(visit: VisitFactory) -> None:
     look = visit()
     page = look.open("/jobs/new")
@@ -162,6 +164,7 @@ def many(node: Tocsin, receiver: Receiver) -> list[str]:
     return names
 
 
+@pytest.mark.exhaustive
 def test_filters_are_in_the_address(visit: VisitFactory, many: list[str]) -> None:
     look = visit()
     page = look.open("/jobs")

@@ -203,6 +203,7 @@ def test_a_fling_ends_at_rows_that_are_there(visit: VisitFactory, large: Stock, 
     assert len(traffic.asked) <= 30
 
 
+@pytest.mark.exhaustive
 def test_filters_and_orders_read_one_part_each(visit: VisitFactory, stock: Stock) -> None:
     _, page, traffic = opened(visit, stock, "/jobs")
     rows = page.locator("[data-job]")
@@ -272,6 +273,7 @@ def test_what_happens_far_down_a_list_reads_what_is_in_sight(
     assert len({query["cursor"][0] for query in traffic.asked}) <= 2
 
 
+@pytest.mark.exhaustive
 def test_executions_stand_still_while_somebody_reads(visit: VisitFactory, small: Stock) -> None:
     _, page, traffic = opened(visit, small, "/executions")
     for index in range(50, 301, 50):
@@ -292,6 +294,7 @@ def test_executions_stand_still_while_somebody_reads(visit: VisitFactory, small:
     expect(row_of(page, 0)).to_contain_text(small.jobs[3].name)
 
 
+@pytest.mark.exhaustive
 def test_filters_of_executions_find_nothing_quickly(visit: VisitFactory, stock: Stock) -> None:
     _, page, traffic = opened(visit, stock, "/executions")
     traffic.forget()

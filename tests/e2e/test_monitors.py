@@ -94,6 +94,7 @@ def test_what_came_with_a_report_is_shown_as_text(visit: VisitFactory, watched: 
     expect(runs.get_by_label("Output", exact=True)).to_have_text("<b>of tar</b>")
 
 
+@pytest.mark.exhaustive
 def test_the_list_is_narrowed_by_health_and_text(visit: VisitFactory, watched: None) -> None:
     page = visit().open("/monitors")
     rows = page.locator("[data-monitor]")
@@ -242,6 +243,7 @@ def test_a_pause_is_listed_between_the_runs(visit: VisitFactory, node: Tocsin) -
     expect(page.locator(".runs > li")).to_contain_text(["Succeeded", "Paused by", "Succeeded"])
 
 
+@pytest.mark.exhaustive
 def test_a_run_is_cancelled_and_a_pause_before_it_is_shown(
     visit: VisitFactory, node: Tocsin
 ) -> None:
@@ -257,6 +259,7 @@ def test_a_run_is_cancelled_and_a_pause_before_it_is_shown(
     expect(runs).to_contain_text("No end reported")
 
 
+@pytest.mark.exhaustive
 def test_filters_are_edited_and_shown(visit, node):
     node.post("/monitors", {"name": "filtered", "schedule": {"oncalendar": "Mon..Fri 08:30"}})
     page = visit().open("/monitors/filtered/edit")

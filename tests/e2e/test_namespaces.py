@@ -112,6 +112,7 @@ def test_only_a_link_without_a_namespace_follows_a_name_elsewhere(visit: VisitFa
     expect(page.get_by_role("heading", level=1)).to_contain_text("charge-cards")
 
 
+@pytest.mark.exhaustive
 def test_each_overview_has_its_own_figures_and_one_spans_all(visit: VisitFactory) -> None:
     look = visit()
     page = look.open("/ns/default")

@@ -179,6 +179,7 @@ def test_the_page_recovers_after_a_server_restart(
     expect(page.get_by_role("alert")).to_have_count(0)
 
 
+@pytest.mark.exhaustive
 def test_the_palette_finds_pages_and_jobs(visit: VisitFactory, alive: dict[str, Any]) -> None:
     look = visit()
     page = look.open("/")

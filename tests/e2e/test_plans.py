@@ -41,6 +41,7 @@ def apply(dialog: Locator, told: str) -> None:
     expect(dialog.get_by_role("status")).to_have_text(told)
 
 
+@pytest.mark.exhaustive
 def test_the_coming_year_is_on_the_timeline_and_before_save(
     visit: VisitFactory, node: Tocsin
 ) -> None:

@@ -111,6 +111,7 @@ def test_a_person_signs_in_and_adds_an_external_secret(
     assert look.context.request.get(f"{look.base}/api/v1/session").status == 401
 
 
+@pytest.mark.exhaustive
 def test_a_failed_sign_in_shows_the_reason(visit, proxy, node, provider):
     look = visit(at=proxy, key=None)
     page = look.open("/")

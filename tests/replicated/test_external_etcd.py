@@ -88,6 +88,7 @@ def test_nodes_share_it(tmp_path: Path, settings: dict[str, str]) -> None:
         assert "lacks the master key that it last ran with" in follower.run_to_end().output
 
 
+@pytest.mark.exhaustive
 def test_a_full_quota_is_freed_while_one_member_is_down(tmp_path):
     quota = str(8 << 20)
     cluster = Replicas(

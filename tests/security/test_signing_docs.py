@@ -158,12 +158,11 @@ def in_plain_python(secret: str, folder: Path) -> Iterator[Receive]:
     yield lambda headers, body: 204 if space["verify"](secret, headers, body) else 401
 
 
-ALL = [
+COMPILED = [
     pytest.param(in_typescript, marks=pytest.mark.needs("ui")),
     pytest.param(in_go, marks=pytest.mark.needs("go")),
-    in_python,
-    in_plain_python,
 ]
+ALL = [*COMPILED, in_python, in_plain_python]
 
 
 # --- what each is sent
@@ -224,7 +223,7 @@ def test_it_takes_what_is_signed_and_nothing_else(start: Any, tmp_path: Path) ->
     assert Webhook(key).verify(BODY, sent(newer, key)) == {"a": 1}
 
 
-@pytest.mark.parametrize("start", [in_typescript, in_go], ids=lambda one: one.__name__)
+@pytest.mark.parametrize("start", COMPILED, ids=lambda one: one.__name__)
 def test_it_takes_the_calls_of_a_node(start: Any, node: NodeFactory, tmp_path: Path) -> None:
     tocsin = node(env=ENV).start()
     key = cli(tocsin, "signing", "show").split()[0]

@@ -659,6 +659,7 @@ def test_a_hanging_target_does_not_hold_back_other_lanes() -> None:
     world.run(story)
 
 
+@pytest.mark.exhaustive
 def test_a_burst_delays_a_lone_job_by_its_share_only_where_the_store_takes_time() -> None:
     """One that writes one after the other, and needs half a second for a thousand rows."""
     world = World()

@@ -76,6 +76,7 @@ WANTED = {
 }
 
 
+@pytest.mark.exhaustive
 def test_worlds_by_chance_are_worth_their_time() -> None:
     """What can happen does happen, within a few seeds."""
     seen: set[str] = set()

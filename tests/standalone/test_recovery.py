@@ -148,6 +148,7 @@ def test_of_two_runners_one_starts_each_run(host, node, tmp_path):
         assert sorted(host.ledger() + other.ledger()) == sorted((name, 1) for name in node.runs)
 
 
+@pytest.mark.exhaustive
 def test_journal_slots_are_used_again(host, node):
     host.define(quick={"argv": ["true"]}, gated=AWAIT_GATE)
     long = node.offer("gated")

@@ -18,7 +18,7 @@ from tests.suite.report import Report, Result, read_results
 
 STATIC_CHECKS = {
     "make lint": ["make", "--silent", "lint"],
-    "npm test": [sys.executable, "tools/ui.py", "npm", "test", "--silent"],
+    "npm test": [sys.executable, "tools/ui.py", "npm", "test", "--silent", "--", "--reporter=dot"],
 }
 
 DURATIONS = Path(".tools/durations.txt")
@@ -102,8 +102,8 @@ def _installable(names: list[str]) -> list[str]:
 
 
 def _workers(tests: int) -> int:
-    """One more than the cores, because many tests wait. A few tests are faster without any."""
-    workers = min((os.cpu_count() or 1) + 1, MAX_WORKERS, tests // TESTS_PER_WORKER)
+    """Two for each core, because many tests wait. A few tests are faster without any."""
+    workers = min(2 * (os.cpu_count() or 1), MAX_WORKERS, tests // TESTS_PER_WORKER)
     return workers if workers > 1 else 0
 
 

@@ -32,7 +32,12 @@ def examples(count: int, **others: object) -> settings:
 
 
 def seeds(count: int, *, first: int = 0, step: int = 1) -> list[Any]:
-    """Return ``count`` seeds as parameters, of which `make test` runs the first quarter."""
+    """Return ``count`` seeds as parameters, of which `make test` runs the first quarter.
+
+    ``TOCSIN_TEST_SEED`` selects a single one instead.
+    """
+    if chosen := os.environ.get("TOCSIN_TEST_SEED"):
+        return [int(chosen)]
     every = range(first, first + max(1, round(count * SCALE)), step)
     return sampled(every, *every[: max(1, len(every) // 4)])
 

@@ -28,7 +28,7 @@ from tests.support.process import Receiver, now_ms
 from tests.support.replicas import Member, Replicas
 from tests.support.scale import sampled
 
-pytestmark = [pytest.mark.chaos, *ON_REPLICAS]
+pytestmark = [*ON_REPLICAS]
 
 Hosts = dict[str, Host]
 NODES, RAFT, ETCD = 7380, 7381, 7382

@@ -18,7 +18,6 @@ from tests.support.service import Answer, answering
 from tests.support.vault import running_vault
 
 pytestmark = [
-    pytest.mark.chaos,
     *ON_REPLICAS,
     pytest.mark.exhaustive,
     pytest.mark.needs("oidc-provider", "vault"),

@@ -18,7 +18,7 @@ from tests.support.cluster import SKEWED_CLOCK
 from tests.support.process import Receiver, now_ms, rfc3339
 from tests.support.replicas import Replicas
 
-pytestmark = [pytest.mark.chaos, *ON_REPLICAS, pytest.mark.exhaustive]
+pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive]
 
 WEEK = 7 * 86_400
 

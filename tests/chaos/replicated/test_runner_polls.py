@@ -10,7 +10,7 @@ from tests.chaos.conftest import ON_REPLICAS
 from tests.support.process import wait_until
 from tests.support.replicas import STEADY
 
-pytestmark = [pytest.mark.chaos, *ON_REPLICAS, pytest.mark.exhaustive]
+pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive]
 
 
 def test_a_former_leader_does_not_hold_a_runner_until_its_poll_ends(replicas):

@@ -11,7 +11,7 @@ from tests.chaos.replicated.disks import restore_snapshot, take_snapshots, wipe
 from tests.chaos.replicated.scene import under_load, until, write
 from tests.support.process import Rows
 
-pytestmark = [pytest.mark.chaos, *ON_REPLICAS, pytest.mark.exhaustive]
+pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive]
 
 
 def has_noticed(node):
