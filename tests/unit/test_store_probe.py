@@ -7,7 +7,7 @@ import pytest
 from tests.support.manual_clock import manual_clock
 
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.services.stats import store_probe as pulse_module
+from tocsin.services.stats import store_probe
 from tocsin.services.stats.store_probe import CACHE_TTL, StoreProbe
 from tocsin.store.port import Store
 
@@ -69,7 +69,7 @@ async def test_a_check_times_out_if_the_store_does_not_respond() -> None:
     with manual_clock() as clock:
         for _ in range(3):
             assert "has not responded" in await clock.run(pulse.check_writable())
-    assert clock.elapsed == pytest.approx(3 * pulse_module.PROBE_TIMEOUT)
+    assert clock.elapsed == pytest.approx(3 * store_probe.PROBE_TIMEOUT)
     assert store.asked == 1
     store.let.set()
     assert await pulse.check_writable() == ""
