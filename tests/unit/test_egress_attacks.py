@@ -1,10 +1,13 @@
 """Attacks on the egress guard, through the client that makes the calls."""
 
+from ipaddress import ip_address
+
 import pytest
 from hostile_server import answered, calling, failed, holding, on_both_loops, request, serving
 from tests.support.lying_dns import LyingServer, victim
 
 from tocsin.delivery.http import EgressGuard, SystemResolver
+from tocsin.delivery.http.connect import Dialer
 from tocsin.domain.egress import EgressRules
 
 pytestmark = pytest.mark.needs("linux")
@@ -14,6 +17,19 @@ NEIGHBOUR = EgressRules.parse(allow="127.0.0.2")
 """Stands for a public address: what is there may be called, its neighbour 127.0.0.1 may not."""
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
+
+
+@pytest.fixture(autouse=True)
+def _loopback_only(monkeypatch):
+    """Fail before dialling another host, so that a broken guard sends no packet to one."""
+    connect = Dialer._connect_to_any_address
+
+    async def checked(self, url, proxy, addresses, owner):
+        if foreign := [one for one in addresses if not ip_address(one).is_loopback]:
+            pytest.fail(f"the guard let {foreign} through")
+        return await connect(self, url, proxy, addresses, owner)
+
+    monkeypatch.setattr(Dialer, "_connect_to_any_address", checked)
 
 
 def to(location: str) -> bytes:

@@ -304,6 +304,15 @@ async def test_only_the_allowed_addresses_of_a_name_are_called() -> None:
         answered(await client.call(request(f"http://a.test:{server.port}/")))
 
 
+async def test_a_blocked_address_is_not_tried_when_the_allowed_one_refuses() -> None:
+    async with (
+        serving() as server,
+        calling(guard=Rules("127.0.0.1"), resolver=Fixed("127.0.0.1", "::1")) as client,
+    ):
+        outcome = await client.call(request(f"http://a.test:{server.port}/"))
+    assert (outcome.error_kind, server.connections) == ("connection", 0)
+
+
 @on_both_loops
 async def test_a_name_that_changes_its_address_between_check_and_connect() -> None:
     """The guard saw 127.0.0.1; what the name says afterwards does not matter."""
