@@ -15,6 +15,7 @@ from tests.chaos.evidence import LOST, OneShot, by_execution
 from tests.support.cluster import DATABASE_POLL, Cluster, Disturbance, Life
 from tests.support.process import Receiver, Row, wait_until
 from tests.support.receiver import Arrival
+from tests.support.stalls import Stall
 from tocsin.engine.clock import MAX_ROUND_TRIP
 from tocsin.store.sql.tables import EFFECTIVE_STATUS
 
@@ -111,6 +112,7 @@ def check_cluster(
     disturbed = {one.node for one in cluster.disturbances} | cluster.detector.stalled_nodes
     assert disturbed.issuperset(revoked), f"an undisturbed node was revoked: {revoked}"
     counts.revoked = len(revoked)
+    counts.others["stalls"] = len(cluster.detector.stalls)
     return counts
 
 
@@ -121,12 +123,16 @@ def _disturbances(cluster: Cluster) -> list[Disturbance]:
     def revoked_at(node: str) -> int:
         return max(life.ended_ns or time.time_ns() for life in lives if life.node == node)
 
+    def recovered_at(stall: Stall) -> int:
+        joins = (life.began_ns for life in lives if life.node == stall.node)
+        return max(stall.ended_ns, min((at for at in joins if at > stall.began_ns), default=0))
+
     # The calls of a killed node arrive before those of its rescuer.
     planned = [
         replace(one, over_ns=one.over_ns or revoked_at(one.node)) for one in cluster.disturbances
     ]
     return planned + [
-        Disturbance(kind="stalled", node=one.node, began_ns=one.began_ns, over_ns=time.time_ns())
+        Disturbance(kind="stalled", node=one.node, began_ns=one.began_ns, over_ns=recovered_at(one))
         for one in cluster.detector.stalls
     ]
 
