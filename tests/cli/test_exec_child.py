@@ -91,7 +91,7 @@ def test_a_full_disk_has_the_same_effect_as_without_the_wrapper(
     [
         ("> file", "rows\n", "note\n"),
         ("> file 2> log", "rows\n", "note\n"),
-        ("| cat > file", "rows\n", "note\n"),
+        pytest.param("| cat > file", "rows\n", "note\n", marks=pytest.mark.needs("linux")),
         (">> file 2>&1", "old\nrows\nnote\n", "rows\nnote\n"),
         ("> /dev/null 2>&1", "old\n", "rows\nnote\n"),
     ],

@@ -50,11 +50,12 @@ EVERYTHING = """
 WITHOUT_PARTITIONS = f"SELECT * FROM ({EVERYTHING}) AS x WHERE relname !~ '^executions_|^alembic'"
 
 
-@pytest.fixture(scope="module", params=sorted(installed()) or [None])
+@pytest.fixture(scope="module", params=[min, max], ids=["oldest", "newest"])
 def server(request: pytest.FixtureRequest) -> Iterator[PostgresServer]:
-    made = shared_server() if request.param == default_version() else PostgresServer(
-        version=request.param
-    ).start()  # fmt: skip
+    """The version is chosen here, because tests are collected before servers are installed."""
+    version = request.param(installed())
+    is_shared = version == default_version()
+    made = shared_server() if is_shared else PostgresServer(version=version).start()
     yield made
     if made is not shared_server():
         made.remove()

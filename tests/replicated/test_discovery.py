@@ -127,7 +127,7 @@ def kubernetes(tmp_path, spawn):
 
 
 @pytest.mark.alone
-@pytest.mark.needs("linux", "etcd", "kubernetes")
+@pytest.mark.needs("user-namespaces", "etcd", "kubernetes")
 def test_nodes_are_found_through_the_kubernetes_api(tmp_path, kubernetes, monkeypatch):
     port, setting, pods = free_port(), "kubernetes:app=tocsin", "/api/v1/namespaces/default/pods"
 

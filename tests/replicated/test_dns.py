@@ -7,7 +7,7 @@ import pytest
 from tests.support.process import free_port
 from tests.support.replicas import STEADY, Replicas
 
-pytestmark = [pytest.mark.needs("linux", "etcd"), pytest.mark.alone]
+pytestmark = [pytest.mark.needs("user-namespaces", "etcd"), pytest.mark.alone]
 
 
 def test_nodes_are_found_by_the_addresses_of_a_name(tmp_path: Path) -> None:

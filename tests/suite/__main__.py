@@ -6,6 +6,7 @@ the web UI run too.
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -33,7 +34,7 @@ class Suite:
     def __init__(self, arguments: list[str], scratch: Path) -> None:
         self._arguments = arguments
         self._scratch = scratch
-        self._stops_early = bool({"-x", "--exitfirst"} & set(arguments))
+        self._stops_early = self._has_option(r"-[qvs]*x[qvs]*|--exitfirst|--maxfail.*")
         self.report = Report()
 
     def run(self, *, static: bool) -> int:
@@ -77,7 +78,10 @@ class Suite:
         only.write_text(json.dumps(ids))
         results.write_text("")
         options = ["--quiet", "-rN", f"--only={only}", f"--results={results}"]
-        options += [f"--numprocesses={workers}", "--dist=worksteal"] if workers else ["-n0"]
+        if not workers:
+            options.append("-n0")
+        elif not self._has_option(r"-n.*|--numprocesses.*|--pdb|-[qvx]*s[qvx]*"):
+            options += [f"--numprocesses={workers}", "--dist=worksteal"]
         code = subprocess.run(self._pytest(*options), check=False).returncode
         found = read_results(results)
         if code and not Report(found).failures:
@@ -91,6 +95,9 @@ class Suite:
             again = self._run("Tests that timed out, once more and alone", timed_out)
             self.report.flaky = Report(again).having("passed")
             self.report.results |= {k: v for k, v in again.items() if v.outcome != "skipped"}
+
+    def _has_option(self, pattern: str) -> bool:
+        return any(re.fullmatch(pattern, one) for one in self._arguments)
 
     def _pytest(self, *options: str) -> list[str]:
         return [sys.executable, "-m", "pytest", *self._arguments, *options]

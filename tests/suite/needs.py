@@ -109,13 +109,17 @@ class Linux(Feature):
         return "make test, on Linux"
 
 
-class Root(Feature):
-    """Root with the right to create namespaces, which an ordinary container withholds."""
+@dataclass(frozen=True)
+class Namespaces(Feature):
+    """The right to create them, which containers and some systems withhold."""
+
+    unshare: str
+    """The options with which ``unshare`` must succeed."""
 
     def is_present(self) -> bool:
-        if os.geteuid() != 0 or not shutil.which("unshare"):
+        if not shutil.which("unshare"):
             return False
-        probe = ["unshare", "--net", "--mount", "true"]
+        probe = ["unshare", *self.unshare.split(), "true"]
         return subprocess.run(probe, capture_output=True, check=False).returncode == 0
 
     def remedy(self) -> str:
@@ -174,6 +178,8 @@ class Postgres(Program):
 
     def _system_servers(self) -> list[Path]:
         found = [*Path("/usr/lib/postgresql").glob("*/bin/postgres"), shutil.which("postgres")]
+        for homebrew in ("/opt/homebrew", "/usr/local"):
+            found += Path(homebrew).glob("opt/postgresql@*/bin/postgres")
         return [Path(one).resolve() for one in found if one]
 
     def _own_servers(self) -> list[Path]:
@@ -214,7 +220,9 @@ class History(Program):
         return subprocess.run(command, capture_output=True, check=False).stdout == b"false\n"
 
     def remedy(self) -> str:
-        return "git fetch --unshallow" if shutil.which("git") else super().remedy()
+        if not shutil.which("git"):
+            return super().remedy()
+        return "git fetch --unshallow" if (ROOT / ".git").exists() else "git clone, not an archive"
 
 
 class WebUi(Need):
@@ -267,7 +275,8 @@ NEEDS: dict[str, Need] = {
     one.name: one
     for one in (
         Linux("linux"),
-        Root("root"),
+        Namespaces("root", "--net --mount"),
+        Namespaces("user-namespaces", "--map-root-user --mount"),
         WebUi("ui"),
         OidcProvider("oidc-provider"),
         Peers("peers"),

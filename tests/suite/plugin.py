@@ -41,7 +41,7 @@ def needs_of(item: pytest.Item) -> set[str]:
     parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
     if "postgres" in [*item.fixturenames, *(one for one in parameters if isinstance(one, str))]:
         names.add("postgres")
-    return names | {"linux"} if "root" in names else names
+    return names | {"linux"} if names & {"root", "user-namespaces"} else names
 
 
 @pytest.hookimpl(trylast=True)
@@ -80,14 +80,24 @@ def pytest_runtest_makereport(call: pytest.CallInfo):
 
 
 def is_timeout(error: BaseException) -> bool:
-    """Whether a wait ran out, and no assertion failed before it."""
+    """Whether a wait ran out, and no check failed before it."""
+    return all(map(_is_wait, _leaves(error))) and not _follows_failure(error)
+
+
+def _leaves(error: BaseException) -> list[BaseException]:
     if isinstance(error, BaseExceptionGroup):
-        return all(map(is_timeout, error.exceptions))
-    earlier = error
-    while earlier := earlier.__context__:
-        if isinstance(earlier, AssertionError) and not _is_wait(earlier):
-            return False
-    return _is_wait(error)
+        return [leaf for one in error.exceptions for leaf in _leaves(one)]
+    return [error]
+
+
+def _follows_failure(error: BaseException) -> bool:
+    """Whether it was raised while a failure propagated. A wait names its own cause with `from`."""
+    if (earlier := error.__context__) is None:
+        return False
+    if earlier is error.__cause__ or error.__suppress_context__:
+        is_check = isinstance(earlier, AssertionError | pytest.fail.Exception)
+        return (is_check and not _is_wait(earlier)) or _follows_failure(earlier)
+    return not is_timeout(earlier)
 
 
 def _is_wait(error: BaseException) -> bool:

@@ -9,6 +9,8 @@ import pytest
 
 from tests.suite import needs
 from tests.suite.__main__ import _installable
+from tests.suite.plugin import is_timeout
+from tests.support.process import WaitTimeout
 
 HEAD = """
 import pathlib, pytest
@@ -75,15 +77,39 @@ def test_a_second_timeout_is_a_failure(suite, tmp_path):
     [
         "def test_a():\n assert not first_run()",
         "def test_a():\n try: assert not first_run()\n finally: raise WaitTimeout('x')",
+        "def test_a():\n first_run()\n try: pytest.fail('x')\n finally: raise WaitTimeout('x')",
         "@pytest.fixture\ndef check():\n yield\n assert not first_run()\n"
         "def test_a(check):\n raise WaitTimeout('x')",
     ],
-    ids=["alone", "before a timeout", "after a timeout"],
+    ids=["alone", "before a timeout", "pytest.fail before a timeout", "after a timeout"],
 )
 def test_a_failed_assertion_is_never_rerun(suite, tmp_path, source):
     code, summary = suite(source)
     assert (code, runs(tmp_path)) == (1, 1)
     assert "Failed:\n  test_it.py::test_a" in summary
+
+
+def raised(error, *, after=None, cause=None):
+    error.__context__, error.__cause__ = after or cause, cause
+    error.__suppress_context__ = cause is not None
+    return error
+
+
+@pytest.mark.parametrize(
+    ("error", "expected"),
+    [
+        (ExceptionGroup("", [TimeoutError()]), True),
+        (raised(WaitTimeout(), cause=ConnectionRefusedError()), True),
+        (raised(WaitTimeout(), after=TimeoutError()), True),
+        (raised(WaitTimeout(), cause=AssertionError()), False),
+        (raised(WaitTimeout(), after=KeyError()), False),
+        (raised(WaitTimeout(), after=ExceptionGroup("", [AssertionError()])), False),
+        (raised(ExceptionGroup("", [TimeoutError()]), after=AssertionError()), False),
+        (ExceptionGroup("", [TimeoutError(), AssertionError()]), False),
+    ],
+)
+def test_a_timeout_that_follows_another_failure_is_no_timeout(error, expected):
+    assert is_timeout(error) == expected
 
 
 NEEDY = """

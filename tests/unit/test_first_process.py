@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from tests.support.process import WAIT_TIMEOUT, clean_environment, tocsin_command
 
-pytestmark = pytest.mark.needs("root")
+pytestmark = pytest.mark.needs("user-namespaces")
 
 AS_FIRST = ("unshare", "--user", "--map-root-user", "--pid", "--fork", "--kill-child")
 

@@ -150,6 +150,7 @@ async def test_nothing_listens() -> None:
         assert outcome.timings.connect_ms is not None
 
 
+@pytest.mark.needs("linux")
 @on_both_loops
 async def test_the_addresses_are_tried_in_order() -> None:
     async with (

@@ -318,6 +318,7 @@ async def test_a_proxy_that_speaks_or_closes_before_it_is_asked() -> None:
         assert not outcome.request_written
 
 
+@pytest.mark.needs("linux")
 @on_both_loops
 async def test_a_proxy_that_is_not_there() -> None:
     for host, words in (
