@@ -12,7 +12,7 @@ import pytest
 
 from tests.released.releases import LATEST, RELEASES, read, read_json, releases_with
 from tests.support.postgres import shared_server
-from tests.support.process import Tocsin, wait_until
+from tests.support.process import Rows, Tocsin, wait_until
 from tests.support.runner_host import Host
 from tocsin.cli.main import run
 from tocsin.node import databases
@@ -165,6 +165,24 @@ def test_stored_data_is_returned_unchanged(
         assert node.terminate() == 0
     finally:
         node.close()
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_migrations_keep_every_row(release: str, tmp_path: Path) -> None:
+    """Also the rows that the API does not return, such as those of the outbox."""
+    url, rows = restored("sqlite", release, tmp_path), Rows(tmp_path / "tocsin.db")
+    queries = [
+        f"SELECT {columns} FROM {table}"
+        for table, columns in rows.query(
+            """SELECT t.name, group_concat('"' || c.name || '"')
+            FROM sqlite_master t, pragma_table_info(t.name) c
+            WHERE t.type = 'table' AND t.name != 'alembic_version' GROUP BY t.name"""
+        )
+    ]
+    before = {query: set(rows.query(query)) for query in queries}
+    assert sum(map(len, before.values())) > 50
+    databases.migrate(url)
+    assert [query for query in queries if not before[query] <= set(rows.query(query))] == []
 
 
 @pytest.mark.needs("python39", "linux")
