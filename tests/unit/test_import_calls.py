@@ -1,5 +1,6 @@
 """``curl`` and ``wget`` lines become calls that say what the real programs say."""
 
+import os
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -53,6 +54,7 @@ def receiving() -> Iterator[tuple[str, list[dict[str, Any]]]]:
         thread.join()
 
 
+@pytest.mark.needs("curl", "wget")
 @pytest.mark.parametrize(
     "command",
     [
@@ -85,7 +87,7 @@ def test_a_call_is_what_the_program_sends(command: str) -> None:
     with receiving() as (address, seen):
         line = command.replace("HOST", address)
         variables = {"WORD": "it", "OPTIONS_URL": f"{address}/set"}
-        subprocess.run(["sh", "-c", line], env=variables | {"PATH": "/usr/bin:/bin"}, check=True)
+        subprocess.run(["sh", "-c", line], env=variables | {"PATH": os.environ["PATH"]}, check=True)
         call = parse_script_call(line, variables)
     assert call is not None
     (sent,) = seen
