@@ -92,8 +92,11 @@ class Server:
         self.app = self.api.client._transport.app  # httpx keeps it there
         asyncio.run(self.guarded.begin())
 
-    async def __call__(self, *request: Any) -> None:
-        await self.app(*request)
+    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
+        await self.app(scope, receive, send)
+        if scope["type"] == "http":
+            # Schemathesis calls from another thread, and the store's one connection has no lock.
+            await self.guarded.sign_in.flush_usage()
 
 
 @pytest.fixture(autouse=True)
