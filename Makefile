@@ -57,7 +57,7 @@ lint: $(SYNCED)  ## Check format, lint, types, layers and generated files
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
 	$(BIN)/mypy
-	$(BIN)/lint-imports
+	$(BIN)/lint-imports --no-logo
 	$(BIN)/python tools/configuration_reference.py --check
 	$(BIN)/python tools/sync_client.py --check
 	$(BIN)/python tools/ui.py npm run --silent lint

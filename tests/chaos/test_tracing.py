@@ -42,6 +42,7 @@ def traceparents(spans):
     return [f"00-{span.trace}-{span.id}-01" for span in spans]
 
 
+@pytest.mark.needs("rotel")
 @pytest.mark.parametrize("protocol", sampled(["http/protobuf", "grpc"], "http/protobuf"))
 def test_a_failing_job_is_traced_from_request_to_notification(
     node, collector, target, receiver, protocol
@@ -102,6 +103,7 @@ def test_a_failing_job_is_traced_from_request_to_notification(
     assert KEY.encode() not in collector.raw()
 
 
+@pytest.mark.needs("rotel")
 def test_targets_see_the_sampling_decision_and_shutdown_flushes(node, collector, target):
     env = {
         "OTEL_TRACES_SAMPLER": "parentbased_traceidratio",
@@ -123,6 +125,7 @@ def test_targets_see_the_sampling_decision_and_shutdown_flushes(node, collector,
     assert len(collector.spans("sampled", TRIGGER)) == 1
 
 
+@pytest.mark.needs("rotel")
 def test_a_trace_survives_a_crash_and_ends_once_when_cancelled(node, collector, receiver):
     server = node()
     server.env |= collector.env("crash") | PROMPT
@@ -144,6 +147,7 @@ def test_a_trace_survives_a_crash_and_ends_once_when_cancelled(node, collector, 
     ]
 
 
+@pytest.mark.needs("rotel")
 @pytest.mark.parametrize(
     "store",
     [

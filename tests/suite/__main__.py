@@ -119,7 +119,12 @@ def _static_checks() -> list[str]:
     failed = []
     for name, command in STATIC_CHECKS.items():
         done = subprocess.run(
-            command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
+            command,
+            env=os.environ | {"NO_COLOR": "1"},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
         )
         print(f"\n{name}:\n{done.stdout.rstrip()}", flush=True)
         if done.returncode:

@@ -11,6 +11,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cache
+from importlib.util import find_spec
 from pathlib import Path
 
 from tools import ui
@@ -210,6 +211,17 @@ class Promtool(Program):
             _apt_install("promtool")  # Debian 13 has a package of its own for it.
 
 
+class Rotel(Program):
+    """The OTLP collector. It is a development package, but links to Python's shared library."""
+
+    def is_present(self) -> bool:
+        probe = [self.path(), "--help"]
+        return subprocess.run(probe, capture_output=True, check=False).returncode == 0
+
+    def path(self) -> Path:
+        return Path(find_spec("rotel").origin).with_name("rotel-agent")
+
+
 class History(Program):
     """Git and the commits of earlier releases, which an archive or a shallow clone lacks."""
 
@@ -270,6 +282,7 @@ class Peers(Need):
 
 POSTGRES = Postgres("postgres", apt="postgresql", conda="postgresql=18", brew="postgresql@18")
 CHROMIUM = Chromium("chromium", apt="chromium", brew="--cask google-chrome")
+ROTEL = Rotel("rotel", apt=f"libpython3.{sys.version_info.minor}")
 
 NEEDS: dict[str, Need] = {
     one.name: one
@@ -282,6 +295,7 @@ NEEDS: dict[str, Need] = {
         Peers("peers"),
         POSTGRES,
         CHROMIUM,
+        ROTEL,
         History("git", apt="git", brew="git"),
         Promtool("promtool", apt="prometheus", conda="prometheus", brew="prometheus"),
         Pinned("kubernetes", "kube-apiserver", conda="kubernetes-server=1.34"),

@@ -5,12 +5,11 @@ import os
 import socket
 import subprocess
 from contextlib import contextmanager
-from importlib.util import find_spec
-from pathlib import Path
 from types import SimpleNamespace
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
+from tests.suite.needs import ROTEL, require
 from tests.support.listener import listening
 from tests.support.process import die_together, free_port, wait_until
 
@@ -69,11 +68,12 @@ def _accepts(port):
 
 @contextmanager
 def collecting():
+    require("rotel")
     with listening() as sink:
         collector = Collector(sink)
         command = [
             *die_together(),
-            *(Path(find_spec("rotel").origin).with_name("rotel-agent"), "start"),
+            *(ROTEL.path(), "start"),
             f"--otlp-grpc-endpoint=127.0.0.1:{collector.ports['grpc']}",
             f"--otlp-http-endpoint=127.0.0.1:{collector.ports['http/protobuf']}",
             "--exporter=otlp",
