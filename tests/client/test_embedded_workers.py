@@ -18,7 +18,6 @@ from fastapi import FastAPI
 import tocsin
 from tests.support.postgres import new_database
 from tests.support.process import KEY, WAIT_TIMEOUT, clean_environment, free_port, wait_until
-from tests.support.scale import sampled
 from tocsin import Client, Node, monitored, scheduled
 from tocsin.node.embedded import sync
 from tocsin.node.embedded.declared import declared
@@ -309,9 +308,10 @@ node = tocsin.Node(port=int(os.environ["SHOP_PORT"])).start()
 """
 
 
+@pytest.mark.exhaustive
 @pytest.mark.alone
 @pytest.mark.needs("postgres")
-@pytest.mark.parametrize("store", sampled(["sqlite", "postgresql"], "postgresql"))
+@pytest.mark.parametrize("store", ["sqlite", "postgresql"])
 def test_django_under_gunicorn_runs_each_fire_once(store, database, tmp_path):
     shop, port = new_database(), free_port()
     database = database if store == "sqlite" else new_database()
