@@ -166,6 +166,7 @@ def each_operation(schema: Any) -> Callable[[Callable[..., None]], Callable[...,
     return decorate
 
 
+@pytest.mark.exhaustive
 @each_operation(SCHEMA)
 @FEW
 def test_with_made_up_references(case: schemathesis.Case) -> None:

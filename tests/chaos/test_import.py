@@ -127,6 +127,7 @@ def test_what_cannot_begin_is_said_in_words(server: Tocsin, tmp_path: Path) -> N
     assert "connection refused" in err
 
 
+@pytest.mark.exhaustive
 def test_an_import_whose_server_dies_says_what_is_safe_and_is_continued(
     server: Tocsin, tmp_path: Path
 ) -> None:

@@ -356,12 +356,6 @@ ALL_FAULTS = HOST_FAULTS + DATABASE_FAULTS + OTHER_FAULTS
         pytest.param("sqlite", HOST_FAULTS + OTHER_FAULTS, id="sqlite"),
         pytest.param(
             "postgres",
-            (kill_database,),
-            id="postgres killed",
-            marks=pytest.mark.alone,
-        ),
-        pytest.param(
-            "postgres",
             ALL_FAULTS,
             id="postgres",
             marks=[pytest.mark.alone, pytest.mark.exhaustive],

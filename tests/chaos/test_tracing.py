@@ -125,6 +125,7 @@ def test_targets_see_the_sampling_decision_and_shutdown_flushes(node, collector,
     assert len(collector.spans("sampled", TRIGGER)) == 1
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("rotel")
 def test_a_trace_survives_a_crash_and_ends_once_when_cancelled(node, collector, receiver):
     server = node()

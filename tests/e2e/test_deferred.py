@@ -1,6 +1,7 @@
 """The page of a deferred execution shows its output as it arrives, and its cancellation."""
 
 import httpx
+import pytest
 from playwright.sync_api import expect
 
 from tests.support.listener import listening
@@ -40,6 +41,7 @@ def test_live_output_and_cancellation(visit, node):
     expect(output).not_to_contain_text("Live")
 
 
+@pytest.mark.exhaustive
 def test_the_editor_turns_deferral_on_and_off(visit, node):
     job = {"name": "edited", "schedule": {"every": "1d"}}
     node.post("/jobs", job | {"target": {"url": "https://example.com/"}})

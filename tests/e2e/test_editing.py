@@ -374,6 +374,7 @@ def test_a_draft_keeps_what_others_changed_meanwhile(
     assert (job["description"], job["tags"]) == ("mine", ["theirs"])
 
 
+@pytest.mark.exhaustive
 def test_an_unknown_target_kind_is_displayed_and_preserved(
     visit: VisitFactory, node: Tocsin
 ) -> None:

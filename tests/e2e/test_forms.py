@@ -449,6 +449,7 @@ def test_an_error_opens_its_collapsed_section_and_a_name_is_suggested(visit, nod
     assert node.get("/jobs/nightly-report")["retry"]["max_attempts"] == 2
 
 
+@pytest.mark.exhaustive
 @light_or_all
 def test_a_board_is_created_and_deleted(visit, start_node, subtests, variants):
     node = start_node()
@@ -500,6 +501,7 @@ def test_a_key_is_created_with_every_field_and_listed_with_its_limits(visit, nod
     assert node.client.get("/api/v1/jobs", headers=headers).status_code == 403
 
 
+@pytest.mark.exhaustive
 def test_the_signing_key_is_revealed_once_and_rotated(visit, start_node):
     node = start_node()
     page = visit(at=node).open("/secrets")

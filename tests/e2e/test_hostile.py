@@ -221,6 +221,7 @@ def test_a_rate_limit_is_reported_and_reading_continues(
     expect(page.locator("[data-job=often]")).to_be_visible()
 
 
+@pytest.mark.exhaustive
 def test_an_unavailable_store_is_reported_and_retried(visit: VisitFactory, node: Tocsin) -> None:
     look = visit()
     look.stop_time()  # A poll would remove the error before the click.

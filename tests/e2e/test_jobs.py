@@ -51,6 +51,7 @@ def test_create_with_a_wrong_cron_at_first(
     assert job["target"]["body"] == {"report": "{{ job_name }}"}
 
 
+@pytest.mark.exhaustive
 def test_what_was_typed_survives_a_reload(visit: VisitFactory) -> None:
     look = visit()
     page = look.open("/jobs/new")
@@ -195,6 +196,7 @@ def test_bulk_pause_and_its_undo(visit: VisitFactory, node: Tocsin, many: list[s
     expect(page.locator("[data-job] [data-status=paused]")).to_have_count(0)
 
 
+@pytest.mark.exhaustive
 def test_bulk_delete_asks_first(visit: VisitFactory, node: Tocsin, many: list[str]) -> None:
     look = visit()
     page = look.open("/jobs?text=many-11")
@@ -230,6 +232,7 @@ def test_a_long_list_holds_few_rows_and_reaches_its_end(
     assert page.locator("[data-job]").count() < 60
 
 
+@pytest.mark.exhaustive
 def test_duplicate_and_copy(visit: VisitFactory, node: Tocsin, many: list[str]) -> None:
     look = visit(permissions=["clipboard-read", "clipboard-write"])
     page = look.open("/jobs/many-001")

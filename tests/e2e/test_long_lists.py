@@ -255,6 +255,7 @@ def test_filters_and_orders_read_one_part_each(visit: VisitFactory, stock: Stock
             starts_with(first)
 
 
+@pytest.mark.exhaustive
 def test_what_happens_far_down_a_list_reads_what_is_in_sight(
     visit: VisitFactory, small: Stock
 ) -> None:

@@ -193,6 +193,7 @@ def run_snippet(label: str, text: str, home: Path, *, fails: bool) -> None:
 SNIPPETS = ("crontab", "systemd", "Kubernetes", "GitHub Actions", "Python", "TypeScript")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("curl")
 def test_each_snippet_reports_when_it_is_pasted(
     visit: VisitFactory, node: Tocsin, home: Path

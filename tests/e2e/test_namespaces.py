@@ -127,6 +127,7 @@ def test_each_overview_has_its_own_figures_and_one_spans_all(visit: VisitFactory
     expect(page.get_by_test_id("verdict")).to_have_text(re.compile("High failure rate|is failing"))
 
 
+@pytest.mark.exhaustive
 def test_search_spans_kinds_and_namespaces(visit: VisitFactory) -> None:
     look = visit()
     page = look.open("/ns/default/cluster")

@@ -248,6 +248,7 @@ def test_colours_are_chosen_and_kept(visit: VisitFactory, alive: dict[str, Any])
     assert page.evaluate(scheme) == "dark"
 
 
+@pytest.mark.exhaustive
 def test_from_the_timeline_to_an_execution(
     visit: VisitFactory, start_node: NodeFactory, receiver: Receiver
 ) -> None:

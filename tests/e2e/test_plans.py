@@ -91,6 +91,7 @@ def test_one_thing_is_changed_in_forty_jobs(visit: VisitFactory, node: Tocsin) -
     assert {repr(job["target"]["body"]) for job in jobs} == {repr(BODY)}
 
 
+@pytest.mark.exhaustive
 def test_a_namespace_is_copied_directly_and_by_a_file(
     visit: VisitFactory, node: Tocsin, tmp_path: Path
 ) -> None:

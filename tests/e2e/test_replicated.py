@@ -25,6 +25,7 @@ def node(cluster: Replicas) -> Member:
     return cluster.followers()[0]
 
 
+@pytest.mark.exhaustive
 def test_the_pages_show_the_leader_and_a_missing_replica(
     visit: VisitFactory, cluster: Replicas
 ) -> None:

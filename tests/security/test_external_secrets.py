@@ -342,6 +342,7 @@ def test_approle_logs_in_again_after_revocation(home, vault, target, tmp_path):
         assert not list(node.events("secret.unavailable"))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("vault")
 def test_kubernetes_auth_uses_the_rotated_token_at_the_maximum_ttl(home, vault, target, tmp_path):
     """Vault is real; the TokenReview endpoint that it calls is a mock."""

@@ -223,6 +223,7 @@ def test_it_takes_what_is_signed_and_nothing_else(start: Any, tmp_path: Path) ->
     assert Webhook(key).verify(BODY, sent(newer, key)) == {"a": 1}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("start", COMPILED, ids=lambda one: one.__name__)
 def test_it_takes_the_calls_of_a_node(start: Any, node: NodeFactory, tmp_path: Path) -> None:
     tocsin = node(env=ENV).start()
