@@ -83,8 +83,7 @@ class Workload:
 
     def start(self, nodes, webhook_url):
         self.nodes = nodes
-        channel = {"kind": "webhook", "settings": {"url": webhook_url}}
-        api(nodes[0], "PUT", "/channels/ops", channel)
+        self._channel = {"kind": "webhook", "settings": {"url": webhook_url}}
         for delivery in ("at_least_once", "at_most_once"):
             self._put_job(nodes[0], delivery, "/slow?ms=1200", {"every": "1s"}, delivery=delivery)
         if self.host:
@@ -104,6 +103,10 @@ class Workload:
         retry, failing, run = (f"{name}-{step}" for name in ("retry", "job", "run"))
         down = [f"down-{step}-{number}" for number in range(incidents)]
         node, now = self._running()[0], {"at": rfc3339(now_ms())}
+        # A channel for each step: a single one would reach its rate limit, and wait a minute.
+        if step:
+            api(node, "DELETE", f"/channels/ops-{step - 1}")
+        api(node, "PUT", f"/channels/ops-{step}", self._channel)
         self.webhook_is_up = self._rejected = False
         api(node, "PUT", f"/rules/rule-{step}", {"when": {"names": down}, "remind": "1h"})
         self._put_job(node, retry, "/fail?n=1", now, retry={"initial": "2s"})
