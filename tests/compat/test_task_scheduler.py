@@ -39,6 +39,17 @@ async def test_a_task_is_answered_with_an_id(client: Client) -> None:
     assert listed[1] == made
 
 
+async def test_unknown_input_causes_a_warning(client: Client) -> None:
+    url = f"{client.base}/tasks"
+    assert "tocsin-warning" not in (await client.http.post(f"{url}?every=2d", json=TASK)).headers
+    response = await client.http.post(f"{url}?evry=2d", json={**TASK, "priority": 1})
+    assert response.status_code == 200
+    assert response.headers["tocsin-warning"] == (
+        'ignored in the body: "priority"; '
+        "a query parameter was ignored; valid parameters are every, namespace"
+    )
+
+
 async def test_it_becomes_a_job_of_ours(gate: Guarded, client: Client) -> None:
     made = await create(client, {**TASK, "description": "Water the plants"})
     job = await gate.api.get(f"/api/v1/jobs/{made['id']}", namespace=NAMESPACE)

@@ -99,8 +99,9 @@ _DESCRIPTION = """Tocsin calls HTTP endpoints on time and monitors cron jobs.
 
 Errors are problem details (RFC 9457) with a stable `code`, and one entry in `errors` per offending
 field. Instants are RFC 3339 in UTC. Durations are written `30s`, `1h30m`, `PT30S` or as a number of
-seconds, and returned as `30s`. Unknown fields and query parameters are rejected. Lists
-are `{"items": [...], "next_cursor": ...}`. Accept fields and states that you do not know.
+seconds, and returned as `30s`. Unknown fields and query parameters are rejected, or else
+named in the response header `Tocsin-Warning`. Lists are `{"items": [...], "next_cursor": ...}`.
+Accept fields and states that you do not know.
 
 Requests carry a key (`Authorization: Bearer KEY` or `X-API-Key: KEY`) or the cookie of a session.
 Resources outside the key's namespace or tags return 404.

@@ -1,4 +1,4 @@
-"""Request parsing for the emulated scheduler APIs, which ignore unknown and null fields."""
+"""Request parsing for the emulated scheduler APIs, which accept unknown and null fields."""
 
 from collections.abc import Mapping, Sequence
 from math import isfinite
@@ -7,6 +7,7 @@ from typing import Any
 from starlette.requests import Request
 
 from tocsin.api.http.body import parse_json, read_bytes
+from tocsin.api.http.warnings import ignore_fields
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.services.jobs.targets.http import nesting_depth
 from tocsin.services.jobs.targets.http_schema import MAX_DEPTH
@@ -29,18 +30,25 @@ class RequestFields:
             name: value for name, value in data.items() if value is not None
         }
         self._problems: list[FieldProblem] = []
+        self._unread: set[str] = set()
 
     @classmethod
     async def from_request(cls, request: Request, limit: int) -> "RequestFields":
-        """Parse the body as JSON regardless of content type; an empty body is ``{}``."""
+        """Parse the body as JSON regardless of content type; an empty body is ``{}``.
+
+        The response warns of the fields that the route does not read.
+        """
         raw = await read_bytes(request, limit)
-        return cls(parse_json(raw) if raw.strip() else {})
+        body = cls(parse_json(raw) if raw.strip() else {})
+        body._unread = ignore_fields(request, body._data)
+        return body
 
     def __contains__(self, name: str) -> bool:
         return name in self._data
 
     def __getitem__(self, name: str) -> Any:
         """Return a field's raw value, or ``None``."""
+        self._unread.discard(name)
         return self._data.get(name)
 
     def add_error(self, name: str, message: str, code: str = "invalid") -> None:
@@ -60,7 +68,7 @@ class RequestFields:
 
     def text(self, name: str, max_length: int = 8_192) -> str | None:
         """Return a string field; ``None`` if missing or empty."""
-        value = self._data.get(name)
+        value = self[name]
         if value is None:
             return None
         if not isinstance(value, str):
@@ -72,7 +80,7 @@ class RequestFields:
 
     def choice(self, name: str, choices: Sequence[str]) -> str | None:
         """Return a field's value if it is among ``choices``; record an error if not."""
-        value = self._data.get(name)
+        value = self[name]
         if value is None or value == "":
             return None
         if value not in choices:
@@ -82,7 +90,7 @@ class RequestFields:
 
     def boolean(self, name: str) -> bool | None:
         """Return a boolean field."""
-        value = self._data.get(name)
+        value = self[name]
         if value is None or isinstance(value, bool):
             return value
         self.add_error(name, "must be true or false", "type")
@@ -90,7 +98,7 @@ class RequestFields:
 
     def nested_object(self, name: str) -> dict[str, Any] | None:
         """Return a field whose value is a JSON object; record an error for any other type."""
-        value = self._data.get(name)
+        value = self[name]
         if value is None or isinstance(value, dict):
             return value
         self.add_error(name, "must be an object", "type")

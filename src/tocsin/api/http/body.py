@@ -17,12 +17,25 @@ _RAISE_LIMIT = "split it, or raise the server's limit (TOCSIN_MAX_BODY, TOCSIN_M
 NDJSON_TYPES = frozenset({"application/x-ndjson", "application/ndjson", "application/jsonl"})
 """Media types of newline-delimited JSON."""
 
+_READ = "tocsin.body_read"
+
 MAX_WALK = 200
 """Maximum depth searched for NUL characters."""
 
 
+def mark_body_read(request: Request) -> None:
+    """Record that the route takes care of the body, so that it causes no warning."""
+    request.scope[_READ] = True
+
+
+def is_body_read(request: Request) -> bool:
+    """Return whether the route has taken care of the body."""
+    return _READ in request.scope
+
+
 async def read_bytes(request: Request, limit: int, *, remedy: str = _RAISE_LIMIT) -> bytes:
     """Read the body, rejecting it (413) as soon as it exceeds ``limit`` bytes."""
+    mark_body_read(request)
     announced = request.headers.get("content-length")
     if announced is not None and announced.isdigit() and int(announced) > limit:
         raise _body_too_large_error(limit, remedy)

@@ -1,4 +1,4 @@
-"""The route class that enforces permissions and rejects unknown query parameters."""
+"""The route class that enforces permissions, and rejects or warns of input that has no effect."""
 
 import inspect
 from collections.abc import Callable, Coroutine
@@ -13,11 +13,12 @@ from starlette.requests import Request
 
 from tocsin.api.auth.authenticator import Authenticator, set_caller
 from tocsin.api.auth.permissions import RoutePermission, get_route_permission
+from tocsin.api.http.lenient_body import warn_of_unread_body
 from tocsin.api.http.problems import RequestRejected, handle_exception
+from tocsin.api.http.warnings import add_warning_header, warn
 from tocsin.domain.access import Action
 from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError, TocsinError
 
-_LENIENT_ATTRIBUTE = "tocsin_lenient"
 _WARNING_ATTRIBUTE = "tocsin_undeclared_parameters"
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -25,14 +26,14 @@ Handler = Callable[[Request], Coroutine[Any, Any, Response]]
 
 
 class Route(APIRoute):
-    """A route that authorizes the caller and rejects unknown query parameters.
+    """A route that authorizes the caller, rejects unknown parameters and warns of an unread body.
 
     Its endpoint must declare a permission. Endpoints that take only the request skip FastAPI's
     costly parameter resolution.
     """
 
     lenient = False
-    """Whether unknown query parameters are ignored."""
+    """Whether unknown query parameters cause a warning instead of an error."""
     plain: bool
     """Whether the endpoint takes only the request."""
     handler: Handler
@@ -44,37 +45,35 @@ class Route(APIRoute):
         permission = get_route_permission(endpoint)
         self.plain = list(inspect.signature(endpoint).parameters) == ["request"]
         handler = endpoint if self.plain else super().get_route_handler()
-        lenient = getattr(endpoint, _LENIENT_ATTRIBUTE, self.lenient)
         undeclared: tuple[str, ...] | None = getattr(endpoint, _WARNING_ATTRIBUTE, None)
-        allowed = None if lenient else (*_list_query_parameters(self), *(undeclared or ()))
-        if allowed is not None and permission.namespaced:
+        lenient = self.lenient or undeclared is not None
+        allowed = (*_list_query_parameters(self), *(undeclared or ()))
+        if permission.namespaced:
             allowed = (*allowed, "namespace")
 
         async def authorize_and_handle(request: Request) -> Response:
             if not permission.public:
                 authenticator: Authenticator = request.app.state.authenticator
                 set_caller(request, await authenticator.authorize(request, permission))
-            query = request.scope["query_string"]
-            if query and allowed is not None:
-                if undeclared is not None:
-                    return _add_parameter_warning(request, await handler(request), allowed)
-                reject_unknown_parameters(query.decode("latin-1"), allowed)
-            return await handler(request)
+            if query := request.scope["query_string"]:
+                if not lenient:
+                    reject_unknown_parameters(query.decode("latin-1"), allowed)
+                elif any(name not in allowed for name in request.query_params):
+                    valid = ", ".join(allowed) or "none"
+                    warn(request, f"a query parameter was ignored; valid parameters are {valid}")
+            response = await handler(request)
+            await warn_of_unread_body(request)
+            add_warning_header(request, response)
+            return response
 
         self.handler = authorize_and_handle
         return authorize_and_handle
 
 
 class LenientRoute(Route):
-    """A route that ignores unknown query parameters, as the emulated schedulers do."""
+    """A route that accepts unknown query parameters, as the emulated schedulers do."""
 
     lenient = True
-
-
-def allow_unknown_parameters(endpoint: F) -> F:
-    """Mark a route as ignoring unknown query parameters."""
-    setattr(endpoint, _LENIENT_ATTRIBUTE, True)
-    return endpoint
 
 
 def warn_of_unknown_parameters(*undeclared: str) -> Callable[[F], F]:
@@ -88,15 +87,6 @@ def warn_of_unknown_parameters(*undeclared: str) -> Callable[[F], F]:
         return endpoint
 
     return mark
-
-
-def _add_parameter_warning(
-    request: Request, response: Response, allowed: tuple[str, ...]
-) -> Response:
-    if any(name not in allowed for name in request.query_params):
-        warning = f"a query parameter was ignored; valid parameters are {', '.join(allowed)}"
-        response.headers["Tocsin-Warning"] = warning
-    return response
 
 
 async def reauthorize(request: Request, action: Action) -> Response | None:

@@ -5,7 +5,7 @@ from fastapi import FastAPI, Request, Response
 from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
 from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import is_ndjson, parse_json, read_json, read_json_bytes
+from tocsin.api.http.body import is_ndjson, mark_body_read, parse_json, read_json, read_json_bytes
 from tocsin.api.http.conditions import is_create_only, parse_if_match, prefers_minimal
 from tocsin.api.http.openapi import (
     ETAG,
@@ -104,6 +104,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             return await create_batch(scoped(request), raw, request.headers.get("idempotency-key"))
 
     def stream_response(request: Request) -> Response:
+        mark_body_read(request)
         return JobStreamResponse(
             request,
             scoped(request).stream(key=request.headers.get("idempotency-key")),

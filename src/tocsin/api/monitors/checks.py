@@ -18,6 +18,7 @@ from tocsin.api.http.body import parse_json, read_bytes
 from tocsin.api.http.problems import RequestRejected
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
+from tocsin.api.http.warnings import ignore_fields
 from tocsin.api.monitors.check_ignored import find_ignored_fields
 from tocsin.api.monitors.check_render import (
     CheckRenderContext,
@@ -80,6 +81,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             sent or {}, check, record.monitor.spec if saved else None
         ):
             check["ignored_fields"] = ignored
+            ignore_fields(request, ignored)
         return json_response(check, status)
 
     async def read_body(request: Request) -> Any:

@@ -29,6 +29,7 @@ from tocsin.api.http.parameters import (
     Tags,
 )
 from tocsin.api.http.responses import items_json, json_response
+from tocsin.api.http.warnings import ignore_fields
 from tocsin.api.monitors.examples import MONITOR, MONITOR_PATCH, PAUSE, REPORT
 from tocsin.api.monitors.render import (
     health_json,
@@ -257,6 +258,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         else:
             rendered = redacted_monitor_json(record, context.now())
         ignored = reports.find_ignored_fields(record, data)
+        ignore_fields(request, ignored)
         return json_response(rendered | ignored_fields_json(ignored), 202)
 
     @app.get(

@@ -15,6 +15,7 @@ from tocsin.api.http.body import read_json, read_optional_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import Route, warn_of_unknown_parameters
+from tocsin.api.http.warnings import ignore_fields
 from tocsin.api.monitors.examples import REGISTRATION, STATUS
 from tocsin.api.monitors.render import (
     ignored_fields_json,
@@ -86,6 +87,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         found = await scoped(request).record_heartbeat(
             scheduler_id, data, sender=identify_sender(request)
         )
+        ignore_fields(request, found.ignored_fields)
         return json_response(
             {
                 "message": "Heartbeat received",
@@ -140,6 +142,7 @@ def _program_response(
     request: Request, program: RegisteredProgram, sent: Mapping[str, Any], status: int = 200
 ) -> Response:
     """Respond to a report. A key that may not read sees only the programs that it registered."""
+    ignore_fields(request, program.ignored_fields)
     caller, creator = get_caller(request), program.state.defined_by
     # Version 0.1 did not record the creator. Any key becomes it by registering again.
     unclaimed = creator is None and program.monitor.origin is MonitorOrigin.REPORT

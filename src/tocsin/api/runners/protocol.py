@@ -19,7 +19,7 @@ from tocsin.api.auth.permissions import public_route
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes, read_json
 from tocsin.api.http.responses import json_response
-from tocsin.api.http.routing import allow_unknown_parameters
+from tocsin.api.http.routing import warn_of_unknown_parameters
 from tocsin.delivery.request import placeholder_values
 from tocsin.domain.command_runs import CommandResult
 from tocsin.domain.errors import StoreUnavailable
@@ -135,7 +135,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.post(f"{PREFIX}/runs/{{ref}}/output", include_in_schema=False)
     @public_route()
-    @allow_unknown_parameters
+    @warn_of_unknown_parameters("claim", "offset")
     async def output(request: Request) -> Response:
         runner = await authenticate(request)
         body = validate_input(_OutputIn, dict(request.query_params))

@@ -13,6 +13,7 @@ import httpx
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode, usage_error
 from tocsin.cli.common.identity import get_identity_option
+from tocsin.cli.display.output import print_note
 from tocsin.cli.remote.errors import ApiError, errors_with_option_names
 from tocsin.cli.remote.key_lookup import KeyCandidate, auth_hint, find_key_candidates
 from tocsin.cli.remote.similar_names import suggest_similar_names
@@ -62,6 +63,10 @@ class Client(Transport):
 
     def _encode(self, body: Any) -> bytes:
         return json.dumps(body).encode()  # The server reports NaN and invalid Unicode.
+
+    def show_warning(self, message: str) -> None:
+        """Print the server's warning about input that had no effect."""
+        print_note(f"warning: {message}")
 
     def __enter__(self) -> Self:
         return self

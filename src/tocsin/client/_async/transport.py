@@ -83,7 +83,13 @@ class AsyncTransport:
         if method != "GET" and isinstance(result, dict) and result.get("ignored_fields"):
             names = ", ".join(result["ignored_fields"])
             warn_once(self.server, f"the server ignored {names} in {method} {path}")
+        elif warning := response.headers.get("tocsin-warning"):
+            self.show_warning(f"{method} {path}: {warning}")
         return result
+
+    def show_warning(self, message: str) -> None:
+        """Log the server's warning about input that had no effect."""
+        warn_once(self.server, message)
 
     async def exchange(
         self,

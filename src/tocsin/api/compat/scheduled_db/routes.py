@@ -20,6 +20,7 @@ from tocsin.api.compat.scheduled_db.jobs import (
 )
 from tocsin.api.context import ApiContext
 from tocsin.api.http.responses import json_response
+from tocsin.api.http.routing import warn_of_unknown_parameters
 from tocsin.api.system.metrics import metrics_endpoint
 from tocsin.domain.access import Action
 from tocsin.domain.codec import json_text
@@ -86,6 +87,7 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
 
     @router.get("/jobs")
     @requires(Action.READ)
+    @warn_of_unknown_parameters("status")
     async def list_jobs(request: Request) -> Response:
         requested = request.query_params.get("status")
         if requested not in status.STATUSES:

@@ -1,0 +1,41 @@
+"""The ``Tocsin-Warning`` response header, which names the input of a request that had no effect.
+
+Routes reject unknown input, unless released clients rely on it being accepted. Those warn instead.
+"""
+
+import json
+from collections.abc import Iterable
+
+from starlette.requests import Request
+from starlette.responses import Response
+
+HEADER = "Tocsin-Warning"
+MAX_NAMED = 10
+MAX_NAME_LENGTH = 60
+
+_FIELDS = "tocsin.ignored_fields"
+_WARNINGS = "tocsin.warnings"
+
+
+def warn(request: Request, text: str) -> None:
+    """Add a warning to the response. ``text`` must not contain client input."""
+    request.scope.setdefault(_WARNINGS, []).append(text)
+
+
+def ignore_fields(request: Request, names: Iterable[str]) -> set[str]:
+    """Have the response name body fields as ignored; return the set of all that it will name."""
+    ignored: set[str] = request.scope.setdefault(_FIELDS, set())
+    ignored.update(names)
+    return ignored
+
+
+def add_warning_header(request: Request, response: Response) -> None:
+    """Put the request's warnings, if it has any, into the response."""
+    warnings: list[str] = request.scope.get(_WARNINGS, [])
+    if names := sorted(request.scope.get(_FIELDS, ())):
+        # JSON escapes whatever a header cannot hold.
+        listed = ", ".join(json.dumps(name[:MAX_NAME_LENGTH]) for name in names[:MAX_NAMED])
+        more = f" and {len(names) - MAX_NAMED} more" if len(names) > MAX_NAMED else ""
+        warnings = [f"ignored in the body: {listed}{more}", *warnings]
+    if warnings:
+        response.headers[HEADER] = "; ".join(warnings)

@@ -1,0 +1,24 @@
+"""The command line and the client library show the server's warnings."""
+
+from tests.unit.fake_api import Answer, api_fixture
+
+from tocsin.client import Client
+
+api = api_fixture
+
+WARNING = 'ignored in the body: "priority"'
+
+
+def test_the_command_line_prints_a_warning_each_time(api, capsys):
+    api.on("DELETE", "/jobs/old", Answer(status=204, headers={"Tocsin-Warning": WARNING}))
+    for _ in range(2):
+        assert api.tocsin("jobs", "delete", "old") == 0
+        assert capsys.readouterr() == ("deleted old\n", f"warning: DELETE /jobs/old: {WARNING}\n")
+
+
+def test_the_client_logs_a_warning_once(api, caplog):
+    api.on("DELETE", "/jobs/old", Answer(status=204, headers={"Tocsin-Warning": WARNING}))
+    with Client(api.url, key="tcs_x") as client:
+        for _ in range(2):
+            client.jobs.delete("old")
+    assert caplog.messages == [f"DELETE /jobs/old: {WARNING}"]
