@@ -177,6 +177,8 @@ class TestStats:
                 "cancelled": 0,
                 "skipped": 0,
             },
+            "waiting_for_runner": 0,
+            "missed": 0,
             "success_ratio": None,
             "recent": {"succeeded": 0, "failed": 0, "degraded": False},
             "rates": {

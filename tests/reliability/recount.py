@@ -61,7 +61,9 @@ class Recount:
             if row["job_id"] not in ids or not first <= date_of(row["fire_time"]) <= last:
                 continue
             attempts = json.loads(row["attempts"] or "[]")
-            if row["state"] == "skipped" and row["reason"] in {"misfire", "overlap", "queue_full"}:
+            by_tocsin = row["reason"] in {"misfire", "overlap", "queue_full", "replaced"}
+            in_trouble = attempts or (row["finished_at"] or 0) - row["due"] > 60_000
+            if by_tocsin or (row["state"] == "cancelled" and in_trouble):
                 sums["skipped"] += row["skipped_count"] or 1
             elif row["state"] in {"succeeded", "failed"}:
                 sums[row["state"]] += 1
@@ -79,9 +81,9 @@ class Recount:
         if not incidents and not +sums:
             return None
         acknowledged = [
-            one["acknowledged_at"] - one["opened_at"]
+            one["first_acknowledged_at"] - one["opened_at"]
             for one in incidents
-            if "acknowledged_at" in one
+            if "first_acknowledged_at" in one
         ]
         members = [
             (key, json.loads(row["data"]))
@@ -102,7 +104,7 @@ class Recount:
 
         return {
             **{name: sums[name] for name in COUNTED},
-            "success_rate": rate("succeeded", "failed"),
+            "success_rate": rate("succeeded", "failed", "skipped"),
             "on_time_rate": rate("on_time", "late", "skipped"),
             "uptime": rate("up_ms", "down_ms"),
             "incidents": len(incidents),

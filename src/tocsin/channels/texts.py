@@ -315,7 +315,7 @@ def _summarize_incident(notice: Notification) -> str:
     if notice.digest or notice.superseded:
         return text
     if not incident.open:
-        period = incident.opened_at, incident.closed_at or notice.at
+        period = incident.opened_at, incident.closed_at or notice.at, incident.relapse_offset
         downtime = measure_downtime(incident.subjects, *period, all_listed=not incident.more)
         return f"{text}, after {format_elapsed(downtime)}"
     if is_reminder(notice):

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from tocsin.domain import deferred
 from tocsin.domain.deferred import DeferredRun, Phase, WorkerResult, update_attempt
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import ErrorKind
+from tocsin.domain.execution import CANCELLED_UNSTARTED, ErrorKind
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.runners import Runner
 from tocsin.domain.settle import cancellation_reason
@@ -247,7 +247,7 @@ def expire_unclaimed(run: DeferredRun, now: Millis) -> DeferredRun:
         f"did not take it within {waited}; it is offline or lacks the command"
     )
     if run.execution.cancelling:
-        result = WorkerResult(error_kind=ErrorKind.CANCELLED, error="cancelled before it started")
+        result = WorkerResult(error_kind=ErrorKind.CANCELLED, error=CANCELLED_UNSTARTED)
     late = {name: replace(one, result=result) for name, one in runners.items() if one.waiting}
     return _with_progress(run, runners | late, now) if late else run
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, fields
 
 from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.missed_runs import is_excused
 
 BOUNDS_MS = (
     0, 1, 2, 3, 4, 5, 7, 10, 15, 20, 30, 50, 75, 100, 150, 250, 500, 1_000, 2_500, 5_000,
@@ -28,6 +29,13 @@ class ExecutionCounters:
     attempts: int = 0
     lateness: list[int] = field(default_factory=lambda: [0] * (len(BOUNDS_MS) + 1))
     """A histogram with the buckets ``BOUNDS_MS``."""
+    excused: int = 0
+    """How many of the cancelled and skipped do not count against their jobs."""
+
+    @property
+    def missed(self) -> int:
+        """The due periods that were skipped or cancelled, and count against their jobs."""
+        return self.cancelled + self.skipped - self.excused
 
     def add(self, execution: Execution) -> None:
         """Count a finished execution.
@@ -45,6 +53,8 @@ class ExecutionCounters:
             self.skipped += execution.skipped_count or 1
         else:
             return
+        if state is not _SUCCEEDED and is_excused(execution):
+            self.excused += execution.skipped_count or 1
         self.attempts += len(execution.attempts)
         late = lateness(execution)
         if late is not None:
@@ -56,6 +66,7 @@ class ExecutionCounters:
         self.failed += other.failed
         self.cancelled += other.cancelled
         self.skipped += other.skipped
+        self.excused += other.excused
         self.attempts += other.attempts
         self.lateness = [a + b for a, b in zip(self.lateness, other.lateness, strict=True)]
 
@@ -75,8 +86,8 @@ class ExecutionCounters:
         return float(BOUNDS_MS[-1])
 
     def to_json(self) -> dict[str, int | list[int]]:
-        """Encode the counters as JSON for storage."""
-        return {one.name: getattr(self, one.name) for one in fields(self)}
+        """Encode the counters as JSON for storage, without ``excused``: older nodes reject it."""
+        return {one.name: getattr(self, one.name) for one in fields(self) if one.name != "excused"}
 
     @classmethod
     def from_json(cls, data: Mapping[str, int | list[int]]) -> "ExecutionCounters":
@@ -93,10 +104,10 @@ def count_outcomes(executions: Iterable[Execution]) -> ExecutionCounters:
 
 
 def lateness(execution: Execution) -> Millis | None:
-    """Return how long after its due time the first request was sent; ``None`` without attempts."""
-    if not execution.attempts:
+    """Return how long after its due time the first request was sent; ``None`` if none was."""
+    first = execution.first_started_attempt
+    if first is None:
         return None
-    first = execution.attempts[0]
     late = first.started_at + first.send_delay_ms - execution.due
     return late if late > 0 else 0  # noqa: FURB136  # ``max`` takes three times as long
 

@@ -14,6 +14,7 @@ from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferral import Deferral, OnSilence
 from tocsin.domain.execution import (
+    CANCELLED_UNSTARTED,
     Attempt,
     ErrorKind,
     Execution,
@@ -225,7 +226,7 @@ def cancel(run: DeferredRun, reason: Reason, now: Millis, *, force: bool = False
     """Ask the worker to stop. The execution ends at once with ``force``, or if it has no worker."""
     run = replace(run, execution=replace(run.execution, reason=run.execution.reason or reason))
     if run.attempt.phase is Phase.WAITING:
-        error = "cancelled before it started"
+        error = CANCELLED_UNSTARTED
     elif force:
         error = "cancelled without confirmation; the work may still be running"
     else:

@@ -14,6 +14,10 @@ from tocsin.domain.value import Value
 MAX_LOST_IN_A_ROW = 5
 """After this many consecutive lost attempts an execution ends as failed/lost."""
 
+NEVER_TAKEN = "not started: waited"
+CANCELLED_UNSTARTED = "cancelled before it started"
+"""How the errors begin of attempts that ended while they waited for a runner."""
+
 
 class State(StrEnum):
     """The state of an execution. All states except pending and claimed are final."""
@@ -136,6 +140,21 @@ class Attempt(Value, frozen=True, kw_only=True):
     details: dict[str, Json] | None = None
     """Results specific to the target kind, such as an exception."""
 
+    @property
+    def started(self) -> bool:
+        """Whether the work began. If not, ``started_at`` is only when the wait for it began."""
+        kind = self.error_kind
+        if kind is None:
+            return True
+        if kind is ErrorKind.NOT_STARTED:
+            runners = (self.details or {}).get("runners")
+            return isinstance(runners, dict) and any(
+                isinstance(one, dict) and "exit_code" in one for one in runners.values()
+            )
+        if kind is ErrorKind.TIMEOUT or kind is ErrorKind.CANCELLED:
+            return not (self.error or "").startswith((NEVER_TAKEN, CANCELLED_UNSTARTED))
+        return True
+
 
 class Execution(Value, frozen=True, kw_only=True):
     """The stored record of one run of a job, including its attempts."""
@@ -178,6 +197,23 @@ class Execution(Value, frozen=True, kw_only=True):
         return self.original_fire_time or fire_time_from_id(
             self.retry_of
         )  # 0.1.0 did not store it.
+
+    @property
+    def first_started_attempt(self) -> Attempt | None:
+        """The first attempt whose work began; lateness and duration are measured from it."""
+        for attempt in self.attempts:
+            if attempt.error_kind is None or attempt.started:
+                return attempt
+        return None
+
+    @property
+    def duration_ms(self) -> float | None:
+        """The time from the first start to the end of the last attempt; ``None`` if none began."""
+        first = self.first_started_attempt
+        if first is None:
+            return None
+        last = self.attempts[-1]
+        return last.started_at - first.started_at + last.duration_ms
 
     @property
     def waits_for_pool(self) -> bool:

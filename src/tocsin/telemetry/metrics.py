@@ -149,8 +149,8 @@ class Metrics(Collector):
                 outcome = last.error_kind or _SUCCESS
                 if called:
                     durations.append(last.duration_ms / 1_000)
-                    if last.number == 1:
-                        late.append((lateness(execution) or 0) / 1_000)
+                    if last.number == 1 and (delay := lateness(execution)) is not None:
+                        late.append(delay / 1_000)
             by_schedule = execution.trigger is _SCHEDULE
             key = (execution.state, execution.reason, by_schedule, outcome)
             alike[key] = alike.get(key, 0) + 1

@@ -4147,7 +4147,7 @@ export interface components {
             job_id: string;
             /**
              * Success Ratio
-             * @description succeeded / (succeeded + failed) of these.
+             * @description succeeded / (succeeded + failed + missed); null without any.
              */
             success_ratio: number | null;
         };
@@ -4169,12 +4169,20 @@ export interface components {
             executions: components["schemas"]["ExecutionCounts"];
             lateness_ms: components["schemas"]["PercentilesOut"];
             /**
+             * Missed
+             * @description Skipped and cancelled runs that count against the success ratio.
+             */
+            missed: number;
+            /**
              * Since
              * Format: date-time
              * @example 2026-12-24T18:00:00Z
              */
             since: string;
-            /** Success Ratio */
+            /**
+             * Success Ratio
+             * @description succeeded / (succeeded + failed + missed); null without any.
+             */
             success_ratio: number | null;
             /**
              * Window
@@ -5217,6 +5225,11 @@ export interface components {
              * @description The newest 5 open incidents.
              */
             incidents: components["schemas"]["IncidentOut"][];
+            /**
+             * Missed
+             * @description Runs that were missed in the last hour.
+             */
+            missed: number;
             /** Monitors */
             monitors: number;
             /** Monitors Down */
@@ -6018,7 +6031,10 @@ export interface components {
              * @description Incidents that opened.
              */
             incidents: number;
-            /** Late */
+            /**
+             * Late
+             * @description Those that started later, or failed to start.
+             */
             late: number;
             /**
              * Mean Duration Ms
@@ -6035,13 +6051,16 @@ export interface components {
              * @description on_time / (on_time + late + skipped)
              */
             on_time_rate: number | null;
-            /** Skipped */
+            /**
+             * Skipped
+             * @description Missed runs: skipped, replaced or expired.
+             */
             skipped: number;
             /** Succeeded */
             succeeded: number;
             /**
              * Success Rate
-             * @description succeeded / (succeeded + failed)
+             * @description succeeded / (succeeded + failed + skipped)
              */
             success_rate: number | null;
             /** Time To Acknowledge Ms */
@@ -7536,6 +7555,11 @@ export interface components {
             lateness_ms: components["schemas"]["LatenessOut"];
             /** Minutes */
             minutes: components["schemas"]["MinuteOut"][];
+            /**
+             * Missed
+             * @description Skipped and cancelled runs that count against the success ratio.
+             */
+            missed: number;
             /** Next Fires */
             next_fires: components["schemas"]["NextFire"][];
             rates: components["schemas"]["RatesOut"];
@@ -7548,9 +7572,14 @@ export interface components {
             since: string;
             /**
              * Success Ratio
-             * @description succeeded / (succeeded + failed); null without any.
+             * @description succeeded / (succeeded + failed + missed); null without any.
              */
             success_ratio: number | null;
+            /**
+             * Waiting For Runner
+             * @description The claimed executions that no runner has taken yet.
+             */
+            waiting_for_runner: number;
             /**
              * Window
              * @example 1h30m

@@ -74,9 +74,7 @@ export function JobOverview({ job }: { job: JobOut }) {
           <Figure
             label="Success rate"
             value={data ? percent(data.success_ratio) : <Skeleton width={70} height={20} />}
-            note={
-              data ? `${data.executions.failed} failed, ${data.executions.skipped} skipped` : ""
-            }
+            note={data ? `${data.executions.failed} failed, ${data.missed} missed` : ""}
           />
           <Figure
             label="Attempt duration p50"

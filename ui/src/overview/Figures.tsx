@@ -75,15 +75,15 @@ function Known({ data, window }: { data: StatsOut; window: string }) {
       />
       <Figure
         label="In progress"
-        value={written(claimed)}
+        value={written(claimed - data.waiting_for_runner)}
         unit="running"
-        note={`${written(pending)} waiting`}
+        note={`${written(pending + data.waiting_for_runner)} waiting`}
       />
       <Figure
         label="Missed"
-        value={written(skipped)}
-        note={cancelled ? `and ${written(cancelled)} cancelled` : "none cancelled"}
-        {...(skipped ? { tone: "warn" } : {})}
+        value={written(data.missed)}
+        note={`${written(skipped)} skipped, ${written(cancelled)} cancelled`}
+        {...(data.missed ? { tone: "warn" } : {})}
       />
       <Figure
         label="Jobs"

@@ -46,7 +46,8 @@ export default function Namespaces() {
 }
 
 function Summary({ summary }: { summary: NamespaceSummaryOut }) {
-  const { name, succeeded, failed, incidents } = summary;
+  const { name, succeeded, failed, missed, incidents } = summary;
+  const runs = succeeded + failed + missed;
   const more = summary.open_incidents - incidents.length;
   const number = (n: number) => n.toLocaleString("en");
   return (
@@ -74,8 +75,8 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
         />
         <Figure
           label="Success, last hour"
-          value={percent(succeeded + failed > 0 ? succeeded / (succeeded + failed) : null)}
-          note={`${number(failed)} of ${number(succeeded + failed)} failed`}
+          value={percent(runs > 0 ? succeeded / runs : null)}
+          note={`${number(failed)} of ${number(runs)} failed${missed ? `, ${number(missed)} missed` : ""}`}
         />
         <Figure label="Jobs" value={number(summary.active_jobs)} unit="active" />
         <Figure

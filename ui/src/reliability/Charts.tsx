@@ -21,7 +21,7 @@ const JOB_RATES = [
 const UPTIME = [rate("uptime", "var(--good-fill)")];
 const OUTCOMES = [
   outcome("succeeded", "Succeeded", "var(--good-fill)"),
-  outcome("skipped", "Skipped", "var(--warn-fill)"),
+  outcome("skipped", "Missed", "var(--warn-fill)"),
   outcome("failed", "Failed", "var(--bad-fill)"),
 ];
 const INCIDENTS: Series[] = [

@@ -31,6 +31,7 @@ class NamespaceSummaryOut(TypedDict):
     active_jobs: int
     succeeded: Annotated[int, Field(description="Executions in the last hour.")]
     failed: Annotated[int, Field(description="Executions in the last hour.")]
+    missed: Annotated[int, Field(description="Runs that were missed in the last hour.")]
     monitors: int
     monitors_down: int
     open_incidents: int
@@ -79,6 +80,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             "active_jobs": stats.jobs.get(JobStatus.ACTIVE, 0),
             "succeeded": stats.totals.succeeded,
             "failed": stats.totals.failed,
+            "missed": stats.totals.missed,
             "monitors": monitors.total,
             "monitors_down": monitors.healths.get(Health.DOWN, 0),
             "open_incidents": await incidents.count_open() if newest else 0,

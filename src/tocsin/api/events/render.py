@@ -62,14 +62,13 @@ def _extract_event_fields(execution: Execution) -> tuple[Any, ...]:
     attempts = execution.attempts
     if not attempts:
         return (*_EXECUTION_ROW(execution), 0, None, None, None, None, None, None)
-    first, last = attempts[0], attempts[-1]
-    started = first.started_at
+    first, last = execution.first_started_attempt, attempts[-1]
     return (
         *_EXECUTION_ROW(execution),
         len(attempts),
-        started,
+        None if first is None else first.started_at,
         lateness(execution),
-        last.started_at - started + last.duration_ms,
+        execution.duration_ms,
         last.http_status,
         last.error_kind,
         last.error,

@@ -20,7 +20,7 @@ from tocsin.services.executions.service import OutputPage
 def summary_json(execution: Execution) -> ExecutionSummary:
     """Render an execution as JSON, without its list of attempts."""
     attempts = execution.attempts
-    last = attempts[-1] if attempts else None
+    first, last = execution.first_started_attempt, attempts[-1] if attempts else None
     return {
         "id": execution.id,
         "job_id": execution.job_id,
@@ -37,7 +37,7 @@ def summary_json(execution: Execution) -> ExecutionSummary:
         "skipped_count": execution.skipped_count,
         "retry_of": execution.retry_of,
         "attempt_count": len(attempts),
-        "started_at": format_instant(attempts[0].started_at) if attempts else None,
+        "started_at": None if first is None else format_instant(first.started_at),
         "finished_at": format_optional(execution.finished_at),
         "duration_ms": execution_duration_ms(execution),
         "lateness_ms": lateness(execution),
@@ -88,9 +88,7 @@ def output_json(page: OutputPage, offset: int) -> OutputOut:
 def execution_duration_ms(execution: Execution) -> float | None:
     """Return the milliseconds from the start of the first attempt to the end of the last.
 
-    Returns ``None`` if the execution is unfinished or has no attempts.
+    Returns ``None`` if the execution is unfinished or never started.
     """
-    if not execution.attempts or not execution.state.final:
-        return None
-    first, last = execution.attempts[0], execution.attempts[-1]
-    return round(last.started_at - first.started_at + last.duration_ms, 3)
+    duration = execution.duration_ms if execution.state.final else None
+    return None if duration is None else round(duration, 3)

@@ -74,7 +74,9 @@ class ReliabilityChange(TypedDict):
 class ReliabilityFigures(TypedDict):
     """Reliability statistics for one period. Rates are from 0 to 1, and null without data."""
 
-    success_rate: Annotated[float | None, Field(description="succeeded / (succeeded + failed)")]
+    success_rate: Annotated[
+        float | None, Field(description="succeeded / (succeeded + failed + skipped)")
+    ]
     on_time_rate: Annotated[float | None, Field(description="on_time / (on_time + late + skipped)")]
     uptime: Annotated[float | None, Field(description="up_ms / (up_ms + down_ms), of monitors")]
     incidents: Annotated[int, Field(description="Incidents that opened.")]
@@ -84,8 +86,8 @@ class ReliabilityFigures(TypedDict):
     succeeded: int
     failed: int
     on_time: Annotated[int, Field(description="Scheduled runs that started within a minute.")]
-    late: int
-    skipped: int
+    late: Annotated[int, Field(description="Those that started later, or failed to start.")]
+    skipped: Annotated[int, Field(description="Missed runs: skipped, replaced or expired.")]
     up_ms: int
     down_ms: int
 

@@ -9,7 +9,7 @@ from typing_extensions import TypedDict
 from tocsin.api.executions.render import execution_duration_ms
 from tocsin.api.http.schemas import Instant
 from tocsin.api.system.render import success_ratio
-from tocsin.api.system.schemas import PercentilesOut
+from tocsin.api.system.schemas import PercentilesOut, SuccessRatio
 from tocsin.domain.counters import lateness
 from tocsin.domain.execution import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis, format_instant
@@ -36,9 +36,7 @@ class JobRecentOut(TypedDict):
 
     job_id: str
     executions: Annotated[list[GlanceOut], Field(description="Newest first.")]
-    success_ratio: Annotated[
-        float | None, Field(description="succeeded / (succeeded + failed) of these.")
-    ]
+    success_ratio: SuccessRatio
     duration_ms: PercentilesOut
 
 
@@ -80,7 +78,7 @@ def _job_summary(one: RecentExecutions) -> JobRecentOut:
     return {
         "job_id": one.job_id,
         "executions": [_execution_summary(execution) for execution in one.executions],
-        "success_ratio": success_ratio(one.succeeded, one.failed),
+        "success_ratio": success_ratio(one.succeeded, one.failed, one.missed),
         "duration_ms": {
             "p50": one.duration.p50,
             "p95": one.duration.p95,

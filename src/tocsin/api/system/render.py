@@ -14,6 +14,7 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.execution import State
 from tocsin.domain.instant import MINUTE, Millis, format_instant
 from tocsin.domain.job import JobStatus
+from tocsin.domain.missed_runs import success_rate
 from tocsin.services.stats.service import JobStats, Overview, Percentiles
 from tocsin.store.port import StorageLimits, StorageUsage
 
@@ -49,7 +50,9 @@ def stats_json(
             "cancelled": counters.cancelled,
             "skipped": counters.skipped,
         },
-        "success_ratio": success_ratio(counters.succeeded, counters.failed),
+        "waiting_for_runner": stats.waiting_for_runner,
+        "missed": counters.missed,
+        "success_ratio": success_ratio(counters.succeeded, counters.failed, counters.missed),
         "recent": {
             "succeeded": overview.recent.succeeded,
             "failed": overview.recent.failed,
@@ -102,17 +105,18 @@ def job_stats_json(stats: JobStats, window: Millis) -> JobStatsOut:
         "complete": stats.complete,
         "executions": executions,
         "attempts": stats.attempts,
-        "success_ratio": success_ratio(counts[State.SUCCEEDED], counts[State.FAILED]),
+        "missed": stats.missed,
+        "success_ratio": success_ratio(counts[State.SUCCEEDED], counts[State.FAILED], stats.missed),
         "duration_ms": _render_percentiles(stats.duration),
         "attempt_duration_ms": _render_percentiles(stats.attempt_duration),
         "lateness_ms": _render_percentiles(stats.lateness),
     }
 
 
-def success_ratio(succeeded: int, failed: int) -> float | None:
-    """Return the share of executions that succeeded; ``None`` if none succeeded or failed."""
-    ended = succeeded + failed
-    return round(succeeded / ended, 6) if ended else None
+def success_ratio(succeeded: int, failed: int, missed: int) -> float | None:
+    """Return the success rate, rounded for a response; ``None`` without data."""
+    rate = success_rate(succeeded, failed, missed)
+    return None if rate is None else round(rate, 6)
 
 
 def _merge_into_buckets(

@@ -1,6 +1,6 @@
 """Response schemas for statistics and health."""
 
-from typing import Annotated, Literal
+from typing import Annotated, Literal, TypeAlias
 
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -15,6 +15,14 @@ class JobCounts(TypedDict):
     paused: int
     completed: int
     cancelled: int
+
+
+MissedRuns: TypeAlias = Annotated[
+    int, Field(description="Skipped and cancelled runs that count against the success ratio.")
+]
+SuccessRatio: TypeAlias = Annotated[
+    float | None, Field(description="succeeded / (succeeded + failed + missed); null without any.")
+]
 
 
 class ExecutionCounts(TypedDict):
@@ -95,9 +103,11 @@ class StatsOut(TypedDict):
     since: Instant
     jobs: JobCounts
     executions: ExecutionCounts
-    success_ratio: Annotated[
-        float | None, Field(description="succeeded / (succeeded + failed); null without any.")
+    waiting_for_runner: Annotated[
+        int, Field(description="The claimed executions that no runner has taken yet.")
     ]
+    missed: MissedRuns
+    success_ratio: SuccessRatio
     recent: FailureRateOut
     rates: RatesOut
     lateness_ms: LatenessOut
@@ -128,7 +138,8 @@ class JobStatsOut(TypedDict):
     ]
     executions: ExecutionCounts
     attempts: int
-    success_ratio: float | None
+    missed: MissedRuns
+    success_ratio: SuccessRatio
     duration_ms: PercentilesOut
     attempt_duration_ms: Annotated[
         PercentilesOut, Field(description="Of single attempts, without the waits between them.")

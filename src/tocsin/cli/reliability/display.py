@@ -21,6 +21,7 @@ _COLUMNS = {
     "on_time_rate": "ON TIME",
     "uptime": "UPTIME",
     "failed": "FAILED",
+    "skipped": "MISSED",
     "incidents": "INCIDENTS",
     "time_to_recover_ms": "RECOVERY",
 }
@@ -130,7 +131,7 @@ def _print_report_table(rows: Sequence[Item], title: str, *, all_namespaces: boo
         *columns.values(),
         *(["HISTORY"] if strips else []),
         flexible=(title,),
-        spare=[one for one in ("RECOVERY", "FAILED") if one in columns.values()],
+        spare=[one for one in ("RECOVERY", "MISSED", "FAILED") if one in columns.values()],
         right=[*columns.values()],
     )
     for row in rows:

@@ -14,6 +14,7 @@ from tocsin.domain.alerts.lifecycle import (
     apply_rules,
     close_incident,
     raise_severity,
+    record_relapse,
 )
 from tocsin.domain.alerts.policy import Alert, AlertPolicy, Rule, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
@@ -185,7 +186,8 @@ class _IncidentGrouper:
         """Add a newly failing job or monitor to a matching incident, or open a new incident."""
         previous = self._find_recent_incident(info)
         if previous is not None and not previous.open:
-            self._open_incident(previous, info, alert)
+            before = self._memberships[info.id][previous.id]
+            self._open_incident(record_relapse(previous, before, alert.subject), info, alert)
             return
         candidates = [] if previous is None else [previous]
         if (

@@ -127,6 +127,8 @@ class Incident:
     acknowledged_by: str | None = None
     unreached: tuple[tuple[str, str], ...] = ()
     """Unreachable channels, each with its error."""
+    relapse_offset: Millis = 0
+    """The correction of the downtime of an incident that was reopened."""
 
     @property
     def open(self) -> bool:
@@ -150,12 +152,18 @@ class Incident:
 
 
 def measure_downtime(
-    subjects: Sequence[Subject], opened_at: Millis, closed_at: Millis, *, all_listed: bool = True
+    subjects: Sequence[Subject],
+    opened_at: Millis,
+    closed_at: Millis,
+    relapse_offset: Millis,
+    *,
+    all_listed: bool = True,
 ) -> Millis:
     """Return the time from a closed incident's first failure to its last recovery.
 
     Both can be earlier than its opening and closing, such as when they were reported late.
+    The time between a recovery and a relapse does not count.
     """
     began = min([opened_at, *(one.since for one in subjects)])
     ends = [one.recovered_at or closed_at for one in subjects]
-    return max(0, (max(ends) if ends and all_listed else closed_at) - began)
+    return max(0, (max(ends) if ends and all_listed else closed_at) - began + relapse_offset)

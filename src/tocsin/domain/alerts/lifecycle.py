@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import Closing, Severity
+from tocsin.domain.alerts.incident import Closing, Severity, Subject
 from tocsin.domain.alerts.policy import SEVERITY_RANK, Alert, AlertPolicy, Rule
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.instant import DAY, HOUR, Millis
@@ -21,7 +21,23 @@ REVIEW_INTERVAL: Millis = HOUR
 
 def acknowledge_incident(state: IncidentState, now: Millis, *, by: str) -> IncidentState:
     """Record that a user is handling the incident."""
-    return replace(state, acknowledged_at=now, acknowledged_by=by, updated_at=now)
+    first = state.first_acknowledged_at or state.acknowledged_at or now
+    return replace(
+        state, acknowledged_at=now, acknowledged_by=by, first_acknowledged_at=first, updated_at=now
+    )
+
+
+def record_relapse(state: IncidentState, before: Subject, after: Subject) -> IncidentState:
+    """Keep the downtime of a closed incident right when ``after`` replaces ``before`` in it.
+
+    The time since the recovery is no downtime. The time that the only job or monitor was down
+    before the incident opened is, and its entry forgets that.
+    """
+    alone, opened = state.subjects == 1, state.opened_at
+    recovered = (before.recovered_at if alone else state.closed_at) or after.since
+    forgotten = min(after.since, opened) - min(before.since, opened) if alone else 0
+    offset = max(0, forgotten) - max(0, after.since - recovered)
+    return replace(state, relapse_offset=state.relapse_offset + offset)
 
 
 def close_incident(state: IncidentState, closing: Closing, now: Millis) -> IncidentState:

@@ -33,6 +33,10 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     closing: Closing | None = None
     acknowledged_at: Millis | None = None
     acknowledged_by: str | None = None
+    first_acknowledged_at: Millis | None = None
+    """Kept when a relapse or a higher severity clears the acknowledgement."""
+    relapse_offset: Millis = 0
+    """What to add to the time since ``opened_at`` to get the downtime; see ``record_relapse``."""
     down: int = 0
     """The number of the incident's jobs and monitors that are down."""
     subjects: int = 0
@@ -110,4 +114,5 @@ def build_incident(state: IncidentState, subjects: Sequence[Subject]) -> Inciden
         acknowledged_at=state.acknowledged_at,
         acknowledged_by=state.acknowledged_by,
         unreached=state.unreached,
+        relapse_offset=state.relapse_offset,
     )

@@ -6,16 +6,14 @@ from typing import TypeAlias
 
 from msgspec import Struct
 
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind
-from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
+from tocsin.domain.execution import Execution, State, TriggerKind
+from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.job import Job
+from tocsin.domain.missed_runs import ON_TIME, count_missed, success_rate
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import Outage, Transition
 from tocsin.domain.reliability.period import Day
 from tocsin.domain.reliability.subjects import group_key
-
-ON_TIME: Millis = MINUTE
-"""A scheduled run is on time if its first attempt starts at most this long after it was due."""
 
 
 class Counts(Struct, gc=False):
@@ -28,6 +26,7 @@ class Counts(Struct, gc=False):
     failed: int = 0
     late: int = 0
     skipped: int = 0
+    """The missed runs: skipped or cancelled ones that count against their job."""
     up: Millis = 0
     down: Millis = 0
 
@@ -45,12 +44,12 @@ class Counts(Struct, gc=False):
 
     @property
     def success_rate(self) -> float | None:
-        """Successful executions divided by the sum of successful and failed ones."""
-        return _success_ratio(self.succeeded, self.failed)
+        """The share of the runs that neither failed nor were missed."""
+        return success_rate(self.succeeded, self.failed, self.skipped)
 
     @property
     def on_time_rate(self) -> float | None:
-        """The share of the scheduled runs that were neither late nor skipped."""
+        """The share of the scheduled runs that were neither late nor missed."""
         return _success_ratio(self.on_time, self.late + self.skipped)
 
     @property
@@ -96,15 +95,13 @@ class ResultGroup(Struct, array_like=True, gc=False):
     """Whether the ids of one-off jobs were already replaced with the keys of their tag groups."""
     jobs: list[str]
     amounts: list[int]
-    """For each job: the duration of the last attempt, or the number of skipped runs."""
+    """For each job: the duration of the last attempt, or the number of missed runs."""
 
 
 JobLookup: TypeAlias = Callable[[str], Job | None]
 CountsBySubject: TypeAlias = dict[str, Counts]
 DailyCounts: TypeAlias = dict[tuple[str, Day], CountsBySubject]
 """Counts by namespace and day, then by the id of a job or monitor."""
-
-_UNWANTED_SKIPS = frozenset({Reason.MISFIRE, Reason.OVERLAP, Reason.QUEUE_FULL})
 
 # Enum members bound to module names for speed: see domain/value.py.
 _SUCCEEDED, _FAILED, _SKIPPED = State.SUCCEEDED, State.FAILED, State.SKIPPED
@@ -117,7 +114,7 @@ def group_results(
 ) -> list[ResultGroup]:
     """Group finished executions by outcome for reports. This runs for every fire, so keep it fast.
 
-    Cancelled executions are left out, as are runs that were skipped because of a user's action.
+    Missed runs are grouped as skipped, and other skipped or cancelled ones are left out.
     ``known`` looks up jobs that are already in memory, which saves a database query later.
     """
     groups: dict[tuple[str, Day, int, State, Punctuality, bool], ResultGroup] = {}
@@ -125,13 +122,15 @@ def group_results(
         state, attempts = one.state, one.attempts
         if state is _SUCCEEDED or state is _FAILED:
             amount = int(attempts[-1].duration_ms + 0.5) if attempts else 0
-        elif state is _SKIPPED and one.reason in _UNWANTED_SKIPS:
-            amount = one.skipped_count or 1
+        elif amount := count_missed(one):
+            state = _SKIPPED
         else:
             continue
         if one.trigger is not _SCHEDULE:
             punctuality = _UNSCHEDULED
-        elif attempts and attempts[0].started_at - one.due <= ON_TIME:
+        elif state is _SKIPPED or (first := one.first_started_attempt) is None:
+            punctuality = _LATE
+        elif first.started_at - one.due <= ON_TIME:
             punctuality = _ON_TIME
         else:
             punctuality = _LATE

@@ -18,7 +18,6 @@ from tocsin.services.common.validation import STRICT, require_object, validate_i
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
-from tocsin.services.stats.service import execution_duration
 from tocsin.services.stats.timeline import TimelineService
 
 MAX_JOBS: Final = 1_000
@@ -147,7 +146,7 @@ async def _last_durations(jobs: JobService, changes: Sequence[ProposedChange]) -
         if one.before is not None and one.after is not None:
             last = (await jobs.get(one.before.id)).last_execution
             if last is not None and last.attempts:
-                found[one.after.name] = round(execution_duration(last))
+                found[one.after.name] = round(last.duration_ms or 0)
     return found
 
 

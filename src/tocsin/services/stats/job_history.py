@@ -9,9 +9,10 @@ from datetime import UTC, date, datetime, timedelta
 
 from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import Millis
+from tocsin.domain.missed_runs import count_missed
 from tocsin.domain.schedule.zones import to_local_datetime, zone_offsets
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.stats.service import Percentiles, execution_duration, percentiles
+from tocsin.services.stats.service import Percentiles, percentiles
 from tocsin.store.port import ExecutionQuery, Store
 
 DAY_SAMPLE = 100
@@ -26,6 +27,7 @@ class RecentExecutions:
     executions: Sequence[Execution]
     succeeded: int
     failed: int
+    missed: int
     duration: Percentiles
 
 
@@ -58,13 +60,14 @@ class JobHistoryService(ScopedService):
     async def _summarize_recent(self, job_id: str, count: int) -> RecentExecutions:
         query = ExecutionQuery(namespace=self._scope.namespace, job_id=job_id, limit=count)
         page = (await self._store.list_executions(query)).items
-        ended = [one for one in page if one.state.final and one.attempts]
+        durations = [one.duration_ms for one in page if one.state.final]
         return RecentExecutions(
             job_id=job_id,
             executions=page,
             succeeded=sum(one.state is State.SUCCEEDED for one in page),
             failed=sum(one.state is State.FAILED for one in page),
-            duration=percentiles([execution_duration(one) for one in ended]),
+            missed=sum(map(count_missed, page)),
+            duration=percentiles([one for one in durations if one is not None]),
         )
 
     @property

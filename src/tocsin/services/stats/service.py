@@ -4,8 +4,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from tocsin.domain.counters import floor_to_minute, lateness
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.execution import State
 from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.missed_runs import count_missed
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import ExecutionQuery, Stats, StorageLimits, StorageUsage, Store
 
@@ -65,6 +66,7 @@ class JobStats:
     until: Millis
     counts: dict[State, int]
     """A skipped range counts each of its fire times."""
+    missed: int
     attempts: int
     duration: Percentiles
     """From the first attempt's start to the last attempt's end."""
@@ -144,7 +146,7 @@ class StatsService(ScopedService):
         durations: list[float] = []
         attempt_durations: list[float] = []
         late: list[float] = []
-        seen = 0
+        seen = missed = 0
         oldest = now
         cursor = None
         while True:
@@ -159,13 +161,14 @@ class StatsService(ScopedService):
             )
             for execution in page.items:
                 counts[execution.state] += execution.skipped_count or 1
-                attempt_durations += (one.duration_ms for one in execution.attempts)
+                missed += count_missed(execution)
+                attempt_durations += (one.duration_ms for one in execution.attempts if one.started)
                 oldest = min(oldest, execution.fire_time)
                 delay = lateness(execution)
                 if delay is not None:
                     late.append(delay)
-                if execution.state.final and execution.attempts:
-                    durations.append(execution_duration(execution))
+                if execution.state.final and (duration := execution.duration_ms) is not None:
+                    durations.append(duration)
             seen += len(page.items)
             cursor = page.next
             if cursor is None or seen >= SAMPLE:
@@ -174,6 +177,7 @@ class StatsService(ScopedService):
             since=since if cursor is None else oldest,
             until=now,
             counts=counts,
+            missed=missed,
             attempts=len(attempt_durations),
             duration=percentiles(durations),
             attempt_duration=percentiles(attempt_durations),
@@ -200,9 +204,3 @@ def percentiles(values: Sequence[float]) -> Percentiles:
         max=ordered[-1],
         mean=sum(ordered) / len(ordered),
     )
-
-
-def execution_duration(execution: Execution) -> float:
-    """Return the milliseconds from the start of the first attempt to the end of the last."""
-    first, last = execution.attempts[0], execution.attempts[-1]
-    return last.started_at + last.duration_ms - first.started_at

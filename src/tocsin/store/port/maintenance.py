@@ -18,6 +18,8 @@ class Stats:
     jobs: dict[JobStatus, int]
     pending: int
     claimed: int
+    waiting_for_runner: int = 0
+    """How many of the claimed executions no runner has taken yet."""
     totals: ExecutionCounters
     """Executions that ended since the requested minute, across all nodes."""
     minutes: Sequence[tuple[Millis, ExecutionCounters]]

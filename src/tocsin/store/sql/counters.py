@@ -11,6 +11,11 @@ from tocsin.store.port import StorageUsage
 from tocsin.store.sql.tables import counters
 
 BYTES = "bytes"
+EXCUSED = "excused:"
+"""The prefix of the per-minute counts of executions that do not count against their jobs.
+
+They have rows of their own, because older nodes sum all rows but reject an unknown count in one.
+"""
 _JOBS = "jobs."
 COUNTED_STATUSES: tuple[JobStatus, ...] = tuple(
     status for status in JobStatus if status is not JobStatus.DELETED

@@ -23,6 +23,7 @@ from tocsin.store.sql.metadata_keys import get_metadata, set_metadata
 from tocsin.store.sql.pending_work import load_pending_work
 from tocsin.store.sql.stats import (
     count_executions,
+    count_waiting_for_runner,
     counts_by_minute,
     load_next_fires,
     other_namespaces_have_deleted_jobs,
@@ -132,6 +133,7 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
             jobs=by_status,
             pending=live - claimed,
             claimed=claimed,
+            waiting_for_runner=claimed and count_waiting_for_runner(conn, namespace),
             totals=totals,
             minutes=minutes,
             next_fires=load_next_fires(conn, self._cache, next_fires, namespace),

@@ -18,8 +18,9 @@ from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.counters import ExecutionCounters, floor_to_minute
 from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import Millis
+from tocsin.domain.missed_runs import is_excused
 from tocsin.domain.reliability.counts import JobLookup
-from tocsin.store.sql.counters import namespaced_name
+from tocsin.store.sql.counters import EXCUSED, namespaced_name
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.job_deadlines import add_skipped_run_deadlines, clear_deadlines
 from tocsin.store.sql.reliability.journal import append_results
@@ -58,7 +59,7 @@ def record_outcomes(
     lateness and duration thresholds. Pass ``now`` if the executions may have ended a while ago.
     ``cached`` looks up jobs in memory, which avoids a database query for them.
     """
-    by_minute: dict[tuple[Millis, str], ExecutionCounters] = {}
+    by_minute: dict[tuple[Millis, str, bool], ExecutionCounters] = {}
     last: dict[str, Execution] = {}
     failures: dict[str, int] = {}
     failing_since: dict[str, Millis] = {}
@@ -69,7 +70,8 @@ def record_outcomes(
     for execution in executions:
         if execution.finished_at is None:
             continue
-        key = (floor_to_minute(execution.finished_at), execution.namespace)
+        excused = execution.state is not _SUCCEEDED and is_excused(execution)
+        key = (floor_to_minute(execution.finished_at), execution.namespace, excused)
         counts = by_minute.get(key)
         if counts is None:
             counts = by_minute[key] = ExecutionCounters()
@@ -95,10 +97,10 @@ def record_outcomes(
         elif needs_deadline(execution):
             unsuccessful.append(execution)
     # Lock in a fixed order to avoid deadlocks.
-    for minute, namespace in sorted(by_minute):
-        counter = namespaced_name(node, namespace)
+    for minute, namespace, excused in sorted(by_minute):
+        counter = namespaced_name(EXCUSED * excused + node, namespace)
         stored = statements.read_minute_counts(conn, minute, counter)
-        counts = by_minute[minute, namespace]
+        counts = by_minute[minute, namespace, excused]
         if stored is not None:
             counts.merge(decode_execution_counts(stored))
         statements.write_minute_counts(conn, minute, counter, dump_json(counts.to_json()))

@@ -6,9 +6,11 @@ from typing import Any
 from sqlalchemy import Connection, false, func, select, text, true
 
 from tocsin.domain.counters import ExecutionCounters, floor_to_minute
+from tocsin.domain.deferred import Phase
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.store.sql import counters
+from tocsin.store.sql.deferred_tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.live import READ_JOB
 from tocsin.store.sql.rows import decode_execution_counts
@@ -29,6 +31,14 @@ def count_executions(conn: Connection, condition: str, namespace: str | None) ->
     return conn.execute(counted).scalar_one()
 
 
+def count_waiting_for_runner(conn: Connection, namespace: str | None) -> int:
+    """Count the claimed executions that no runner has taken yet, in one namespace or all."""
+    attempts = deferred_attempts.c
+    inside = [] if namespace is None else [attempts.namespace == namespace]
+    waiting = select(func.count()).where(text(OPEN_ATTEMPT), attempts.phase == Phase.WAITING.value)
+    return conn.execute(waiting.where(*inside)).scalar_one()
+
+
 def counts_by_minute(
     conn: Connection, since: Millis, namespace: str | None
 ) -> Sequence[tuple[Millis, ExecutionCounters]]:
@@ -41,7 +51,10 @@ def counts_by_minute(
     )
     for minute, data, counter in rows:
         if namespace in {None, counters.parse_namespace(counter)}:
-            by_minute.setdefault(minute, ExecutionCounters()).merge(decode_execution_counts(data))
+            counts = decode_execution_counts(data)
+            if counter.startswith(counters.EXCUSED):
+                counts.excused = counts.cancelled + counts.skipped
+            by_minute.setdefault(minute, ExecutionCounters()).merge(counts)
     return list(by_minute.items())
 
 

@@ -79,13 +79,15 @@ def _build_records(
             for one in subjects[state.id]
             if one.id not in named
         }
-        opened, acknowledged = state.opened_at, state.acknowledged_at
+        opened, offset = state.opened_at, state.relapse_offset
+        acknowledged = state.first_acknowledged_at or state.acknowledged_at
         recovered = state.closed_at if state.closing is Closing.RECOVERED else None
         records[state.id] = IncidentRecord(
             namespace=state.namespace,
             opened_at=opened,
             acknowledged_after=None if acknowledged is None else max(0, acknowledged - opened),
-            recovered_after=recovered and measure_downtime(subjects[state.id], opened, recovered),
+            recovered_after=recovered
+            and measure_downtime(subjects[state.id], opened, recovered, offset),
             subjects=(*own, *sorted(groups)[:MAX_GROUPS]),
         )
     return records
