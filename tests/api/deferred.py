@@ -7,7 +7,7 @@ from typing import Any
 from tests.api.harness import EXECUTIONS, JOBS, Api
 from tests.support import build
 from tests.support.no_metrics import NoMetrics
-from tocsin.domain.execution import ErrorKind
+from tocsin.domain.execution import ErrorKind, ResponseExcerpt
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.planning import plan_fires
@@ -34,6 +34,7 @@ class Lab:
         """The report URL of each call."""
         self.status: int | None = 202
         """The target's response; ``None`` is a timeout."""
+        self.body: str | None = None
         self.during_call: Callable[[str], Awaitable[object]] | None = None
         parts: dict[str, Any] = {"store": api.store, "clock": self, "bus": api.bus}
         options = EngineOptions(node_name="node-a", public_url="http://tocsin.test/")
@@ -56,7 +57,9 @@ class Lab:
         status = self.status
         kind = ErrorKind.TIMEOUT if status is None else status >= 300 and ErrorKind.HTTP_STATUS
         number = len(claim.execution.attempts) + 1
-        return CallResult(build.attempt(number, http_status=status, error_kind=kind or None), True)
+        body = None if self.body is None else ResponseExcerpt(excerpt=self.body, truncated=False)
+        attempt = build.attempt(number, http_status=status, error_kind=kind or None, response=body)
+        return CallResult(attempt, True)
 
     async def create(self, deferred: dict[str, Any], name: str = "export", **fields: Any) -> None:
         target = {"url": "https://example.com/export", "deferred": deferred}

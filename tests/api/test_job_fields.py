@@ -58,12 +58,13 @@ def test_a_field_is_in_the_example_the_response_schema_and_the_editor(path):
     for name in path.split("."):
         schema = schema.__annotations__[name]
     editor = [UI / "pages/Editor.tsx", *UI.glob("editor/*.tsx"), *UI.glob("targets/*.tsx")]
+    editor.append(UI / "alerts/ContactFields.tsx")
     source = "".join(file.read_text() for file in editor)
     # Each input names its field, to display the server's errors.
     pattern = (
         re.escape(path)
         if "." in path
-        else rf'(errorsAt.(editor.)?errors, |editor.(input|list).)"{path}"'
+        else rf'(errorsAt.(editor.)?errors, |editor.(input|list).|field === )"{path}"'
     )
     assert re.search(pattern, source), f"the editor has no input for {path}"
 
@@ -97,6 +98,7 @@ def test_every_field_has_a_cli_option():
             "--on-silence=wait",
         ],
         "target.body": ["--body", '{"a": 1}'],
+        "links": ["--link", "Runbook=https://example.com/runbook?job=full"],
         "metadata": ["--metadata", "team=ops"],
     }
     arguments = ["full"]

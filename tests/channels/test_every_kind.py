@@ -11,7 +11,7 @@ from tests.support.service import Answer, answering
 from tocsin.channels.port import NotificationError
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
-from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import Link, Severity, SubjectKind, Trouble
 from tocsin.domain.alerts.notification import (
     NotificationType,
     ReportSummary,
@@ -98,6 +98,25 @@ async def test_a_monitor_failure_has_enough_detail_to_act_on(recipient):
     texts = await recipient.receives(notice(NotificationType.OPENED, down, namespace="billing"))
     assert_mentions(
         texts, "billing", "worker7", "OSError: disk full", "left on /backup", "the time zone"
+    )
+
+
+async def test_a_job_failure_says_what_it_is_who_owns_it_and_where_to_look(recipient):
+    down = subject(
+        kind=SubjectKind.JOB,
+        description="Sends the invoices",
+        target="POST https://pay.test/invoices",
+        owner="Team Billing",
+        links=(Link(title="Runbook", url="https://wiki.test/invoices"),),
+        execution_id="run1",
+        output="copied one more file\n" * 90 + "no space left",
+        from_worker=True,
+    )
+    message = replace(notice(NotificationType.OPENED, down), public_url="https://t.example")
+    assert_mentions(
+        await recipient.receives(message),
+        *("Sends the invoices", "pay.test/invoices", "Team Billing", "wiki.test/invoices"),
+        *("https://t.example/ns/default/executions/run1", "no space left"),
     )
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.alerts import HOSTILE, NOW, notice, subject
 from tocsin.channels import texts
+from tocsin.channels.links import collect_links
 from tocsin.channels.webhook import build_payload
 from tocsin.domain.alerts.incident import Closing, Link, Trouble
 from tocsin.domain.alerts.notification import NotificationType
@@ -168,13 +169,13 @@ def test_links_are_complete_pages_each_once_and_the_incident_first() -> None:
         )
     )
     notified = notice(NotificationType.OPENED, subject(links=links))
-    assert [(link.title, link.url) for link in texts.collect_links(notified)] == [
+    assert [(link.title, link.url) for link in collect_links(notified)] == [
         ("Open in Tocsin", "https://tocsin.example/incidents/12"),
         ("Runbook", "https://runbooks.example/import"),
         ("http://logs.example", "http://logs.example"),
     ]
-    assert [link.title for link in texts.collect_links(notified, limit=1)] == ["Open in Tocsin"]
-    assert [link.title for link in texts.collect_links(notified, budget=50)] == ["Open in Tocsin"]
+    assert [link.title for link in collect_links(notified, limit=1)] == ["Open in Tocsin"]
+    assert [link.title for link in collect_links(notified, budget=50)] == ["Open in Tocsin"]
 
 
 def test_subjects_that_a_notice_only_counts_are_counted() -> None:

@@ -61,6 +61,8 @@ EXAMPLES = {
         ("channel", f"settings.{name}"): {"settings": EMAIL | OAUTH}
         for name in OAUTH.keys() - {"user"}
     },
+    ("job", "links"): {"links": [{"title": "Runbook", "url": "https://example.com"}]},
+    ("job", "owner"): {"owner": "ops"},
     ("job", "pool"): {"pool": "db"},
     ("job", "retry.on=exit"): {"retry": {"on": ["exit"]}},
     ("job", "schedule.oncalendar"): {"schedule": CALENDAR},

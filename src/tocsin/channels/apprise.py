@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from tocsin.channels import texts
+from tocsin.channels.links import format_links
 from tocsin.channels.port import ChannelKind, NotificationError, Transport
 from tocsin.channels.settings import Setting, SettingValues
 from tocsin.channels.style import MessageStyle, choose_style
@@ -101,7 +102,7 @@ class AppriseChannel:
         body = "\n".join(
             [
                 texts.disable_mentions(texts.body_text(notice, error=200)),
-                *texts.format_links(notice),
+                *format_links(notice),
                 texts.format_footer(notice),
             ]
         )

@@ -10,6 +10,7 @@ from urllib.parse import quote, urlsplit, urlunsplit
 
 from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient, ResponseError
+from tocsin.channels.links import collect_links
 from tocsin.channels.port import ChannelKind, NotificationError, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.style import COLOURS, choose_style, get_status_emoji, needs_attention
@@ -147,7 +148,7 @@ def _render_message(notice: Notification) -> dict[str, Json]:
         "footer": {"text": texts.format_footer(notice)},
     }
     link_texts = ""
-    for link in texts.collect_links(notice):
+    for link in collect_links(notice):
         more = f"{link_texts} · {_render_link(link)}" if link_texts else _render_link(link)
         link_texts = more if len(more) <= MAX_LINKS_LENGTH else link_texts
     if link_texts:

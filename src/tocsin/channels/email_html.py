@@ -5,6 +5,7 @@ from html import escape
 from typing import Final
 
 from tocsin.channels import texts
+from tocsin.channels.links import collect_links
 from tocsin.channels.style import COLOURS, choose_style
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.notification import Notification
@@ -90,7 +91,7 @@ def _render_body(notice: Notification) -> Sequence[str]:
         rows.append(_render_paragraph(f"and {omitted:,} more"))
     if incident.open and (note := texts.format_acknowledgement(notice)):
         rows.append(_render_paragraph(note))
-    notes = [*texts.format_hosts_and_hint(notice), *texts.format_channel_errors(notice)]
+    notes = [*texts.format_context(notice), *texts.format_channel_errors(notice)]
     return [*rows, *map(_render_paragraph, notes)]
 
 
@@ -129,6 +130,6 @@ def _render_links(notice: Notification) -> Sequence[str]:
     links = [
         f'<a class="link" href="{escape(link.url)}" style="color:#0969da;font-weight:600;'
         f'margin-right:20px">{escape(link.title)}</a>'
-        for link in texts.collect_links(notice)
+        for link in collect_links(notice)
     ]
     return [f'<p style="margin:20px 0 0">{" ".join(links)}</p>'] if links else []

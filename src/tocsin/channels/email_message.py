@@ -13,6 +13,7 @@ import idna
 
 from tocsin.channels import texts
 from tocsin.channels.email_html import MAX_OUTPUT, render_html
+from tocsin.channels.links import format_links
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.schedule.zones import to_local_datetime
 
@@ -102,7 +103,7 @@ def _render_plain_text(notice: Notification) -> str:
     parts = [
         texts.format_headline(notice),
         texts.body_text(notice, limit=50, error=500, excerpt=MAX_OUTPUT),
-        "\n".join(texts.format_links(notice)),
+        "\n".join(format_links(notice)),
         texts.format_footer(notice),
     ]
     return "\n\n".join(part for part in parts if part) + "\n"

@@ -14,6 +14,7 @@ from typing_extensions import override
 
 from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient, ResponseError
+from tocsin.channels.links import format_links
 from tocsin.channels.pager import PagerChannel
 from tocsin.channels.port import ChannelKind, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
@@ -91,7 +92,7 @@ class OpsgenieChannel(PagerChannel):
             [
                 texts.body_text(notice, limit=50, excerpt=2_000),
                 "",
-                *texts.format_links(notice),
+                *format_links(notice),
                 texts.format_footer(notice),
             ]
         )

@@ -10,6 +10,7 @@ from typing_extensions import override
 
 from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient
+from tocsin.channels.links import collect_links
 from tocsin.channels.pager import PagerChannel
 from tocsin.channels.port import ChannelKind, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
@@ -109,7 +110,7 @@ def _build_alert(notice: Notification) -> Mapping[str, Json]:
         details[labelled[0]] = labelled[1]
     if lines := [
         *([texts.format_incident_label(notice)] if notice.digest else []),
-        *texts.format_hosts_and_hint(notice),
+        *texts.format_context(notice),
         *texts.format_channel_errors(notice),
     ]:
         details["Context"] = "\n".join(lines)
@@ -125,7 +126,7 @@ def _build_alert(notice: Notification) -> Mapping[str, Json]:
             "class": "test" if test or first is None else str(first.trouble),
             "custom_details": {"test": "Resolve it when you have seen it."} if test else details,
         },
-        "links": [{"href": link.url, "text": link.title} for link in texts.collect_links(notice)],
+        "links": [{"href": link.url, "text": link.title} for link in collect_links(notice)],
         "client": "Tocsin",
     }
     if notice.url is not None:

@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Final
 
 from tocsin.channels import texts
+from tocsin.channels.links import collect_links
 from tocsin.channels.slack_text import (
     BulletList,
     Hyperlink,
@@ -91,7 +92,7 @@ def _render_open_incident(
     if labelled := texts.get_output_excerpt(notice, _MAX_OUTPUT):
         label, output = labelled
         parts += [Paragraph([[Text(f"{label}:")]]), Quote(output)]
-    tail: list[Line] = [[Text(line)] for line in texts.format_hosts_and_hint(notice)]
+    tail: list[Line] = [[Text(line)] for line in texts.format_context(notice)]
     if changed := _describe_common_job_edit(notice):
         tail.append([Text(f"Changed last: {changed}")])
     if (note := texts.format_acknowledgement(notice)) is not None:
@@ -204,8 +205,6 @@ def _render_failing_since(subject: Subject, notice: Notification) -> Line:
     line: list[Text | Timestamp] = [Text("Since "), _build_timestamp(subject.since, notice)]
     if subject.count > 1 and subject.last_at != subject.since:
         line += [Text(", last "), _build_timestamp(subject.last_at, notice)]
-    if owner := texts.truncate(texts.one_line(subject.owner or ""), texts.MAX_NAME):
-        line.append(Text(f" · {owner}"))
     return line
 
 
@@ -244,7 +243,7 @@ def _describe_common_job_edit(notice: Notification) -> str:
 
 def _render_links(notice: Notification, first: str = "", limit: int = 5) -> Line:
     line: list[Text | Hyperlink] = []
-    for link in texts.collect_links(notice, limit):
+    for link in collect_links(notice, limit):
         line += [Text(" · " if line else first), Hyperlink(link.title, link.url)]
     return line
 

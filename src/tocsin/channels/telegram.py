@@ -10,6 +10,7 @@ from typing import Final
 
 from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient, ResponseError
+from tocsin.channels.links import collect_links
 from tocsin.channels.port import ChannelKind, NotificationError, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.style import get_status_emoji, needs_attention
@@ -175,7 +176,7 @@ def _render_message(notice: Notification) -> str:
     parts = [_render_headline(notice), escape_text(text)]
     link_texts = [
         f'<a href="{escape(link.url)}">{escape_text(link.title)}</a>'
-        for link in texts.collect_links(notice, budget=MAX_LINKS_LENGTH)
+        for link in collect_links(notice, budget=MAX_LINKS_LENGTH)
     ]
     if link_texts:
         parts.append(" · ".join(link_texts))

@@ -14,7 +14,6 @@ from typing import Final
 
 from tocsin.domain.alerts.incident import (
     Closing,
-    Link,
     Subject,
     SubjectKind,
     Trouble,
@@ -204,21 +203,33 @@ def get_output_excerpt(notice: Notification, length: int) -> tuple[str, str] | N
         if one_line(text) in truncate(one_line(error_text(subject)), 100):
             continue
         lines = [one for one in text.splitlines() if one]
-        of = f" of {format_subject_name(subject)}" if notice.incident.subject_count > 1 else ""
-        if subject.kind is SubjectKind.JOB and _TRACEBACK not in text:
+        of = format_of_subject(subject, notice)
+        if subject.kind is SubjectKind.JOB and not subject.from_worker and _TRACEBACK not in text:
             return f"Response{of}", truncate("\n".join(lines[:_OUTPUT_LINES]), length)
         return f"Output{of}", truncate_start("\n".join(lines[-_OUTPUT_LINES:]), length)
     return None
 
 
-def format_hosts_and_hint(notice: Notification) -> list[str]:
-    """Return lines with the hosts of the failing jobs and monitors, and a troubleshooting hint."""
+def format_of_subject(subject: Subject, notice: Notification) -> str:
+    """Return `` of NAME`` for a label, or nothing if the incident has no other job or monitor."""
+    return f" of {format_subject_name(subject)}" if notice.incident.subject_count > 1 else ""
+
+
+def format_context(notice: Notification) -> list[str]:
+    """Return lines on what fails: a description, the targets, hosts and owners, and a hint."""
     down, lines = _list_failing_subjects(notice), []
-    if hosts := [
-        *dict.fromkeys(truncate(one_line(one.host), MAX_NAME) for one in down if one.host)
-    ]:
-        label = "Host" if len(hosts) == 1 else "Hosts"
-        lines.append(f"{label}: {', '.join(hosts[:3])}{' and others' if hosts[3:] else ''}")
+    if described := next((one for one in down if one_line(one.description)), None):
+        label = f"Description{format_of_subject(described, notice)}"
+        lines.append(f"{label}: {truncate(one_line(described.description), 300)}")
+    for label, values in (
+        ("Target", [one.target for one in down]),
+        ("Host", [one.host for one in down]),
+        ("Owner", [one.owner for one in down]),
+    ):
+        if texts := [*dict.fromkeys(filter(None, (one_line(one or "") for one in values)))]:
+            listed = ", ".join(truncate(one, MAX_NAME if texts[1:] else 200) for one in texts[:3])
+            plural, more = "s" if texts[1:] else "", " and others" if texts[3:] else ""
+            lines.append(f"{label}{plural}: {listed}{more}")
     if hinted := next((one for one in down if one.hint), None):
         label = (
             f"Hint for {format_subject_name(hinted)}"
@@ -328,7 +339,7 @@ def _summarize_incident(notice: Notification) -> str:
 def body_text(
     notice: Notification, *, limit: int = 10, error: int = 300, excerpt: int = 500
 ) -> str:
-    """Build the message body: a line per affected job or monitor, then hosts, hints and output.
+    """Build the message body: a line per affected job or monitor, then context and output.
 
     ``error`` and ``excerpt`` limit the length of each error and of the output; 0 omits them.
     """
@@ -352,7 +363,7 @@ def body_text(
         lines.append(f"and {omitted:,} more")
     if notice.incident.open and (note := format_acknowledgement(notice)):
         lines.append(note)
-    lines += [*format_hosts_and_hint(notice), *format_channel_errors(notice)]
+    lines += [*format_context(notice), *format_channel_errors(notice)]
     if excerpt and (labelled := get_output_excerpt(notice, excerpt)):
         lines.append(":\n".join(labelled))
     return "\n".join(lines)
@@ -381,12 +392,8 @@ def _single_subject_lines(subject: Subject, notice: Notification, error: int) ->
     lines = [_append_error(description[0].upper() + description[1:], subject, error)]
     if subject.recovered_at is not None:
         lines.append(f"Before: {_describe_failure(subject, notice)}")
-    for label, text in (
-        ("Changed last", describe_last_edit(subject, notice)),
-        ("Owner", subject.owner),
-    ):
-        if shortened := truncate(one_line(text or ""), 200):
-            lines.append(f"{label}: {shortened}")
+    if changed := describe_last_edit(subject, notice):
+        lines.append(f"Changed last: {changed}")
     return lines
 
 
@@ -420,29 +427,3 @@ def format_footer(notice: Notification) -> str:
     if notice.notification_type is NotificationType.TEST:
         return "Tocsin"
     return f"{format_incident_label(notice)}, times in {get_timezone(notice)}"
-
-
-def collect_links(notice: Notification, limit: int = 5, *, budget: int = 10_000) -> Sequence[Link]:
-    """Return the incident's link, then the distinct HTTP(S) links of its jobs and monitors.
-
-    Links that would exceed a total of ``budget`` characters are omitted.
-    """
-    found: dict[str, Link] = {}
-    if notice.url is not None:
-        found[notice.url] = Link(title="Open in Tocsin", url=notice.url)
-    for subject in notice.incident.subjects:
-        for link in subject.links:
-            if re.fullmatch(r"https?://[^\s\x00-\x1f\x7f]{1,2000}", link.url, re.IGNORECASE):
-                title = truncate(one_line(link.title), MAX_NAME) or truncate(link.url, MAX_NAME)
-                found.setdefault(link.url, Link(title=title, url=link.url))
-    fitting: list[Link] = []
-    for link in found.values():
-        if len(fitting) < limit and len(link.url) + len(link.title) <= budget:
-            budget -= len(link.url) + len(link.title)
-            fitting.append(link)
-    return fitting
-
-
-def format_links(notice: Notification) -> list[str]:
-    """Return a notification's links as lines of plain text."""
-    return [f"{link.title}: {link.url}" for link in collect_links(notice)]

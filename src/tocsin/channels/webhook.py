@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from tocsin.channels.json_client import JsonClient, encode_json
+from tocsin.channels.links import execution_url
 from tocsin.channels.port import ChannelKind, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.texts import format_headline, mask_credentials_cached
@@ -98,12 +99,12 @@ def build_payload(notice: Notification) -> dict[str, Json]:
         }
     data: dict[str, Json] = {
         "text": format_headline(notice),
-        "incident": _render_incident(notice.incident, notice.url, with_output=True),
+        "incident": _render_incident(notice, notice.incident, notice.url),
     }
     if notice.digest:
         # The URL of a digest is that of the incident list.
         data["digest"] = [
-            _render_incident(one, notice.url and f"{notice.url}/{one.number}", with_output=False)
+            _render_incident(notice, one, notice.url and f"{notice.url}/{one.number}")
             for one in notice.digest
         ]
     # Receivers get every change, so growth is not a separate event type.
@@ -117,7 +118,8 @@ def build_payload(notice: Notification) -> dict[str, Json]:
     }
 
 
-def _render_incident(incident: Incident, url: str | None, *, with_output: bool) -> Json:
+def _render_incident(notice: Notification, incident: Incident, url: str | None) -> Json:
+    with_output = incident is notice.incident  # Not for each incident of a digest.
     subjects = sorted(incident.subjects, key=lambda one: one.recovered_at is not None)
     return {
         "id": incident.id,
@@ -135,28 +137,31 @@ def _render_incident(incident: Incident, url: str | None, *, with_output: bool) 
         "subject_count": incident.subject_count,
         "down_count": incident.down_count,
         "subjects": [
-            _render_subject(one, with_output=with_output) for one in subjects[:MAX_SUBJECTS]
+            _render_subject(one, notice, with_output=with_output) for one in subjects[:MAX_SUBJECTS]
         ],
     }
 
 
-def _render_subject(subject: Subject, *, with_output: bool) -> Json:
+def _render_subject(subject: Subject, notice: Notification, *, with_output: bool) -> Json:
     return {
         "kind": subject.kind,
         "id": subject.id,
         "name": subject.name,
         "title": subject.title,
+        "description": subject.description,
         "trouble": subject.trouble,
         "since": format_instant(subject.since),
         "last_at": format_instant(subject.last_at),
         "count": subject.count,
         "error": subject.error and mask_credentials_cached(subject.error),
         "host": subject.host,
+        "target": subject.target,
         "output": mask_credentials_cached(subject.output)
         if with_output and subject.output
         else None,
         "hint": subject.hint,
         "execution_id": subject.execution_id,
+        "execution_url": execution_url(subject, notice),
         "owner": subject.owner,
         "changed": subject.changed,
         "links": [{"title": link.title, "url": link.url} for link in subject.links],

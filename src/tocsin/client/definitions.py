@@ -88,6 +88,9 @@ class JobFields(ScheduleFields, total=False):
     success: Iterable[str]
     tags: Iterable[str]
     description: str
+    owner: str | None
+    links: Iterable[Mapping[str, str]]
+    """Each has a ``title`` and a ``url``."""
     metadata: Mapping[str, Any]
 
 

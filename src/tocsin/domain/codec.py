@@ -79,28 +79,24 @@ def _field_codec(hint: Any) -> _Codec[Any] | None:
     return _with_decode_cache(_Codec(*struct_codec(hint)))
 
 
-_OMITTED_IF_NONE = frozenset({"pool"})
-"""Fields added after 0.1.0, omitted when unset so that existing jobs keep their stored text."""
-
-
 def struct_codec(
-    cls: type[S],
+    cls: type[S], *, optional: Sequence[str] = ()
 ) -> tuple[Callable[[S], dict[str, Any]], Callable[[Mapping[str, Any]], S]]:
     """Derive a JSON encoder and decoder from a struct's fields.
 
     In decoding, a missing field gets its default, and a field of a newer version is ignored.
+    The ``optional`` fields are omitted while they are empty.
     """
     codecs = {field.name: _field_codec(field.type) for field in fields(cls)}
     names = frozenset(codecs)
     converted = [(name, *codec) for name, codec in codecs.items() if codec]
-    optional = names & _OMITTED_IF_NONE
 
     def encode(value: S) -> dict[str, Any]:
         data = asdict(value)
         for name, convert, _ in converted:
             data[name] = convert(data[name])
         for name in optional:
-            if data[name] is None:
+            if not data[name]:
                 del data[name]
         return data
 
@@ -116,7 +112,8 @@ def struct_codec(
     return encode, decode
 
 
-spec_to_json, spec_from_json = struct_codec(JobSpec)
+# Fields added after 0.1.0 are optional, so that existing jobs keep their stored text.
+spec_to_json, spec_from_json = struct_codec(JobSpec, optional=("pool", "owner", "links"))
 
 
 def spec_text(spec: JobSpec) -> str:

@@ -11,7 +11,7 @@ from msgspec import convert, to_builtins
 from msgspec.structs import replace
 
 from tocsin.domain import deferred
-from tocsin.domain.deferred import DeferredRun, Phase, WorkerResult, update_attempt
+from tocsin.domain.deferred import DeferredAttempt, DeferredRun, Phase, WorkerResult, update_attempt
 from tocsin.domain.duration import format_duration
 from tocsin.domain.execution import CANCELLED_UNSTARTED, ErrorKind
 from tocsin.domain.instant import SECOND, Millis
@@ -171,6 +171,14 @@ def silent_runners(run: DeferredRun, now: Millis) -> list[str]:
     due = now - (run.attempt.deferral.heartbeat_timeout or 0)
     runners = progress_by_runner(run).items()
     return [name for name, one in runners if one.running and one.heartbeat_at <= due]
+
+
+def runners_in_trouble(attempt: DeferredAttempt) -> list[str]:
+    """Return the runners that an alert about an attempt names; none for other kinds of work."""
+    if attempt.worker != ALL_RUNNERS:
+        return [attempt.worker] if attempt.worker else []
+    runners = convert(attempt.state, dict[str, RunnerProgress]).items()
+    return [name for name, one in runners if one.result is None or one.result.error_kind]
 
 
 def heartbeat(run: DeferredRun, name: str, now: Millis) -> DeferredRun:

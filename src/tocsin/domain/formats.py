@@ -71,6 +71,8 @@ FEATURES = [
     Feature(3, "runner"),
     Feature(3, "secret", "source"),
     Feature(3, "silence", "recurring.oncalendar"),
+    Feature(4, "job", "links"),
+    Feature(4, "job", "owner"),
 ]
 """Everything added after format 1. An entry includes the fields that were released with it."""
 

@@ -48,6 +48,11 @@ def masked_url(url: str) -> str:
     return f"{scheme}{slashes}{host}{_WORD.sub(_mask_if_random, masked)}"
 
 
+def url_for_display(url: str) -> str:
+    """Return a URL without its query, and with the random-looking parts of its path masked."""
+    return masked_url(url.partition("?")[0])
+
+
 def _masked_parameter(match: re.Match[str]) -> str:
     return f"{match[1]}={mask_sensitive(match[2], unquote_plus(match[1]))}"
 

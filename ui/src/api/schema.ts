@@ -3874,6 +3874,11 @@ export interface components {
             /** Description */
             description?: string | null;
             /**
+             * Links
+             * @description Shown in alerts, such as a runbook.
+             */
+            links?: components["schemas"]["LinkIn"][] | null;
+            /**
              * Metadata
              * @description Custom data: up to 16 KiB of JSON, 16 levels.
              */
@@ -3889,6 +3894,11 @@ export interface components {
             name?: string | null;
             /** Overlap */
             overlap?: ("allow" | "skip" | "queue" | "replace") | null;
+            /**
+             * Owner
+             * @description Who is responsible; shown in alerts.
+             */
+            owner?: string | null;
             /**
              * Pool
              * @description A pool whose limits on concurrency and rate the job shares.
@@ -3967,6 +3977,8 @@ export interface components {
             /** Id */
             id: string;
             last_execution: components["schemas"]["ExecutionSummary"] | null;
+            /** Links */
+            links?: components["schemas"]["LinkOut"][];
             /** Metadata */
             metadata: {
                 [key: string]: unknown;
@@ -3980,6 +3992,8 @@ export interface components {
              */
             next_fire_at: string | null;
             overlap: components["schemas"]["Overlap"];
+            /** Owner */
+            owner?: string;
             /** Pool */
             pool?: string;
             retry: components["schemas"]["RetryOut"];
@@ -4025,6 +4039,11 @@ export interface components {
             /** Description */
             description?: string | null;
             /**
+             * Links
+             * @description Shown in alerts, such as a runbook.
+             */
+            links?: components["schemas"]["LinkIn"][] | null;
+            /**
              * Metadata
              * @description Custom data: up to 16 KiB of JSON, 16 levels.
              */
@@ -4040,6 +4059,11 @@ export interface components {
             name?: string | null;
             /** Overlap */
             overlap?: ("allow" | "skip" | "queue" | "replace") | null;
+            /**
+             * Owner
+             * @description Who is responsible; shown in alerts.
+             */
+            owner?: string | null;
             /**
              * Pool
              * @description A pool whose limits on concurrency and rate the job shares.
@@ -4072,6 +4096,11 @@ export interface components {
              */
             if_version?: number | null;
             /**
+             * Links
+             * @description Shown in alerts, such as a runbook.
+             */
+            links?: components["schemas"]["LinkIn"][] | null;
+            /**
              * Metadata
              * @description Custom data: up to 16 KiB of JSON, 16 levels.
              */
@@ -4083,6 +4112,11 @@ export interface components {
             name: string;
             /** Overlap */
             overlap?: ("allow" | "skip" | "queue" | "replace") | null;
+            /**
+             * Owner
+             * @description Who is responsible; shown in alerts.
+             */
+            owner?: string | null;
             /**
              * Pool
              * @description A pool whose limits on concurrency and rate the job shares.
@@ -4547,6 +4581,16 @@ export interface components {
             url: string;
         };
         /**
+         * LinkOut
+         * @description A titled link of a job or monitor, such as a runbook.
+         */
+        LinkOut: {
+            /** Title */
+            title: string;
+            /** Url */
+            url: string;
+        };
+        /**
          * LiveExecutions
          * @description A job's executions that have not finished yet.
          */
@@ -4709,7 +4753,10 @@ export interface components {
              * @description Keep the keywords and `unmatched`, but do not apply them.
              */
             ignore_keywords?: boolean | null;
-            /** Links */
+            /**
+             * Links
+             * @description Shown in alerts, such as a runbook.
+             */
             links?: components["schemas"]["LinkIn"][] | null;
             /**
              * Longest Run
@@ -4840,16 +4887,6 @@ export interface components {
             unmatched?: ("succeed" | "fail" | "ignore") | null;
         };
         /**
-         * MonitorLinkOut
-         * @description A titled link attached to a monitor, such as a runbook.
-         */
-        MonitorLinkOut: {
-            /** Title */
-            title: string;
-            /** Url */
-            url: string;
-        };
-        /**
          * MonitorOut
          * @description A monitor and its health.
          */
@@ -4906,7 +4943,7 @@ export interface components {
             /** Last Report At */
             last_report_at: string | null;
             /** Links */
-            links: components["schemas"]["MonitorLinkOut"][];
+            links: components["schemas"]["LinkOut"][];
             /** Longest Run */
             longest_run: string | null;
             /** Max Reports */
@@ -5048,7 +5085,10 @@ export interface components {
              * @description Keep the keywords and `unmatched`, but do not apply them.
              */
             ignore_keywords?: boolean | null;
-            /** Links */
+            /**
+             * Links
+             * @description Shown in alerts, such as a runbook.
+             */
             links?: components["schemas"]["LinkIn"][] | null;
             /**
              * Longest Run
@@ -6250,7 +6290,10 @@ export interface components {
              * @description Keep the keywords and `unmatched`, but do not apply them.
              */
             ignore_keywords?: boolean | null;
-            /** Links */
+            /**
+             * Links
+             * @description Shown in alerts, such as a runbook.
+             */
             links?: components["schemas"]["LinkIn"][] | null;
             /**
              * Longest Run
@@ -7637,6 +7680,11 @@ export interface components {
              * @description Null after a recovery, and in lists.
              */
             definition_updated_at: string | null;
+            /**
+             * Description
+             * @description The beginning of a job's description.
+             */
+            description: string;
             /** Error */
             error: string | null;
             /** Execution Id */
@@ -7648,7 +7696,7 @@ export interface components {
             hint: string | null;
             /**
              * Host
-             * @description The host that a job calls, or that a monitor reported from.
+             * @description The host that a job calls or ran on, or a monitor's.
              */
             host: string | null;
             /** Id */
@@ -7693,6 +7741,11 @@ export interface components {
             since: string;
             /** Tags */
             tags: string[];
+            /**
+             * Target
+             * @description What a job calls or runs; a URL is without its query.
+             */
+            target: string | null;
             /** Title */
             title: string;
             trouble: components["schemas"]["Trouble"];
@@ -8320,6 +8373,7 @@ export type LatenessOut = components['schemas']['LatenessOut'];
 export type LeaseCounts = components['schemas']['LeaseCounts'];
 export type LeaseOut = components['schemas']['LeaseOut'];
 export type LinkIn = components['schemas']['LinkIn'];
+export type LinkOut = components['schemas']['LinkOut'];
 export type LiveExecutions = components['schemas']['LiveExecutions'];
 export type LoadOut = components['schemas']['LoadOut'];
 export type MemberIn = components['schemas']['MemberIn'];
@@ -8329,7 +8383,6 @@ export type MisfireIn = components['schemas']['MisfireIn'];
 export type MisfireOut = components['schemas']['MisfireOut'];
 export type MisfirePolicy = components['schemas']['MisfirePolicy'];
 export type MonitorIn = components['schemas']['MonitorIn'];
-export type MonitorLinkOut = components['schemas']['MonitorLinkOut'];
 export type MonitorOut = components['schemas']['MonitorOut'];
 export type MonitorPage = components['schemas']['MonitorPage'];
 export type MonitorPatch = components['schemas']['MonitorPatch'];

@@ -23,6 +23,7 @@ export function CausePanel({ incident }: { incident: IncidentOut }) {
 
 function CauseView({ cause: { example, subjects }, named }: { cause: Cause; named: boolean }) {
   const hosts = [...new Set(subjects.flatMap((one) => one.host ?? []))];
+  const targets = [...new Set(subjects.flatMap((one) => one.target ?? []))];
   const success = latest(subjects, "last_success_at");
   const changed = latest(subjects, "definition_updated_at");
   const output = example.output?.trim();
@@ -42,6 +43,18 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
       )}
       {example.hint && <div className="note">{example.hint}</div>}
       <dl className="facts">
+        {subjects.length === 1 && example.description && (
+          <>
+            <dt>Description</dt>
+            <dd className="wrap">{example.description}</dd>
+          </>
+        )}
+        {targets.length > 0 && (
+          <>
+            <dt>{targets.length > 1 ? "Targets" : "Target"}</dt>
+            <dd className="wrap">{listed(targets)}</dd>
+          </>
+        )}
         {hosts.length > 0 && (
           <>
             <dt>{hosts.length > 1 ? "Hosts" : "Host"}</dt>

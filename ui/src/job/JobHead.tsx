@@ -11,6 +11,7 @@ import {
   IconX,
 } from "@tabler/icons-react";
 import { Link, useNavigate } from "react-router";
+import { Links } from "../alerts/Links";
 import { SilenceMenu } from "../alerts/SilenceMenu";
 import { useDoor, useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
@@ -74,6 +75,12 @@ export function JobHead({ job }: { job: Job }) {
           ))}
         </h1>
         <div className="dim">{job.description || job.schedule.description}</div>
+        {(job.links || job.owner) && (
+          <div className="subject-links">
+            <Links links={job.links ?? []} />
+            {job.owner && <span className="dim wrap">Owner: {job.owner}</span>}
+          </div>
+        )}
       </div>
       <div className="actions">
         <Guarded reason={refusal("operator")}>

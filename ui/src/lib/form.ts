@@ -1,3 +1,4 @@
+import { type ContactForm, contactForm, linksOf } from "../alerts/contact";
 import type { JobIn, ScheduleOut } from "../api/schema";
 import { TARGETS, type TargetForm, targetForm } from "../targets";
 import type { Definition, Job } from "./definition";
@@ -9,7 +10,7 @@ export { errorsAt, type Typo } from "./fields";
 export type ScheduleKind = "simple" | "cron" | "oncalendar" | "every" | "at";
 
 /** What is typed into the editor: text as it is typed, so that nothing of it is lost. */
-export interface Form {
+export interface Form extends ContactForm {
   name: string;
   description: string;
   tags: string[];
@@ -46,6 +47,8 @@ export interface Form {
 export const EMPTY: Form = {
   name: "",
   description: "",
+  owner: "",
+  links: [],
   tags: [],
   metadata: "",
   schedule: {
@@ -74,6 +77,7 @@ export function formOf(job: Job, isSimple: (cron: string) => boolean): Form {
   return {
     name: job.name,
     description: job.description,
+    ...contactForm(job),
     tags: [...job.tags],
     metadata: Object.keys(job.metadata).length ? written(job.definition.metadata) : "",
     schedule: scheduleForm(job.schedule, isSimple),
@@ -127,6 +131,7 @@ export function scheduleForm(
 export function definitionFrom(form: Form): { definition: Definition; typos: Typo[] } {
   const typos: Typo[] = [];
   const { retry, misfire } = form;
+  const links = linksOf(form);
   const definition = present({
     name: text(form.name),
     description: form.description,
@@ -149,6 +154,8 @@ export function definitionFrom(form: Form): { definition: Definition; typos: Typ
     pool: text(form.pool),
     delivery: text(form.delivery),
     success: form.success.length ? form.success : undefined,
+    owner: text(form.owner),
+    links: links.length ? links : undefined,
     tags: form.tags,
     metadata: json(form.metadata, "metadata", typos),
   });

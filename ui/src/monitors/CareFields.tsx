@@ -1,10 +1,10 @@
-import { ActionIcon, Button, Input, Select, TagsInput, TextInput } from "@mantine/core";
-import { IconPlus, IconX } from "@tabler/icons-react";
+import { Select, TagsInput, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { ContactFields } from "../alerts/ContactFields";
 import { channelsQuery } from "../alerts/queries";
 import { orChosen } from "../editor/choices";
 import { errorsAt } from "../lib/form";
-import { linkRow, type MonitorForm } from "./form";
+import type { MonitorForm } from "./form";
 import { someMonitorsQuery } from "./queries";
 
 /** Who hears of it, and what helps them. */
@@ -22,8 +22,6 @@ export function CareFields({
   const others = (monitors.data?.items ?? [])
     .map((one) => one.name)
     .filter((name) => name !== form.name);
-  const change = (id: string, part: { title?: string; url?: string }) =>
-    set({ links: form.links.map((link) => (link.id === id ? { ...link, ...part } : link)) });
   return (
     <div className="fields">
       <TagsInput
@@ -49,66 +47,13 @@ export function CareFields({
       />
       <TextInput
         style={{ gridColumn: "span 6" }}
-        label="Owner"
-        description="A person, team or email address."
-        value={form.owner}
-        error={errorsAt(errors, "owner")}
-        onChange={(event) => set({ owner: event.currentTarget.value })}
-      />
-      <TextInput
-        style={{ gridColumn: "span 6" }}
         label="Slack user"
         description="The member ID to mention, such as U024BE7LH."
         value={form.mention}
         error={errorsAt(errors, "mention")}
         onChange={(event) => set({ mention: event.currentTarget.value })}
       />
-      <Input.Wrapper
-        style={{ gridColumn: "1 / -1" }}
-        label="Links"
-        labelElement="div"
-        description="Included in alerts, such as a runbook."
-      >
-        {form.links.map((link, index) => (
-          <div key={link.id} className="link-row">
-            <TextInput
-              w="28%"
-              aria-label={`Title of link ${index + 1}`}
-              placeholder="Runbook"
-              value={link.title}
-              error={errorsAt(errors, `links.${index}.title`)}
-              onChange={(event) => change(link.id, { title: event.currentTarget.value })}
-            />
-            <TextInput
-              className="grow"
-              type="url"
-              aria-label={`URL of link ${index + 1}`}
-              placeholder="https://example.com/runbook"
-              value={link.url}
-              error={errorsAt(errors, `links.${index}.url`)}
-              onChange={(event) => change(link.id, { url: event.currentTarget.value })}
-            />
-            <ActionIcon
-              variant="subtle"
-              color="gray"
-              size={36}
-              aria-label={`Remove link ${index + 1}`}
-              onClick={() => set({ links: form.links.filter((one) => one.id !== link.id) })}
-            >
-              <IconX size={15} aria-hidden="true" />
-            </ActionIcon>
-          </div>
-        ))}
-        <Button
-          mt={6}
-          variant="default"
-          leftSection={<IconPlus size={14} aria-hidden="true" />}
-          disabled={form.links.length >= 10}
-          onClick={() => set({ links: [...form.links, linkRow()] })}
-        >
-          Add link
-        </Button>
-      </Input.Wrapper>
+      <ContactFields form={form} set={set} errors={errors} />
     </div>
   );
 }

@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
+import { linkRow } from "../alerts/contact";
 import type { MonitorOut } from "../api/schema";
 import { applyEdits } from "../forms/resource";
-import { definitionOf, formOf, linkRow, NEW_MONITOR, MONITOR as RESOURCE } from "./form";
+import { definitionOf, formOf, NEW_MONITOR, MONITOR as RESOURCE } from "./form";
 
 const MONITOR = {
   name: "nightly-import",

@@ -1,20 +1,13 @@
+import { type ContactForm, contactForm, linksOf } from "../alerts/contact";
 import type { MonitorIn, MonitorOut } from "../api/schema";
 import type { Editor, Resource } from "../forms";
 import { fromCron } from "../lib/cron";
 import { EMPTY, type Form, scheduleForm, scheduleFrom } from "../lib/form";
-import { randomUuid } from "../lib/uuid";
 import { MONITOR_READ_ONLY } from "../plan/things";
 import type { UNMATCHED } from "./filters";
 import { monitorPath } from "./paths";
 import { MONITORS } from "./queries";
 import { eachTuned, type Tuned } from "./tuning";
-
-interface LinkRow {
-  /** A key for its row. */
-  id: string;
-  title: string;
-  url: string;
-}
 
 /** What is typed about a monitor: text as it is typed. */
 export interface MonitorForm extends Record<Tuned, string> {
@@ -36,7 +29,7 @@ export interface MonitorForm extends Record<Tuned, string> {
   mention: string;
   channels: string[];
   parent: string;
-  links: LinkRow[];
+  links: ContactForm["links"];
   success_codes: string;
   shortest_run: string;
   failure_keywords: string[];
@@ -78,10 +71,6 @@ export const NEW_MONITOR: MonitorForm = {
   resume_on_report: false,
 };
 
-export function linkRow(title = "", url = ""): LinkRow {
-  return { id: randomUuid(), title, url };
-}
-
 /** The form for a monitor as it is. */
 export function formOf(monitor: MonitorOut): MonitorForm {
   const { schedule } = monitor;
@@ -100,11 +89,10 @@ export function formOf(monitor: MonitorOut): MonitorForm {
     stale_after: monitor.stale_after ?? "",
     failures: String(monitor.failures),
     misses: String(monitor.misses),
-    owner: monitor.owner ?? "",
+    ...contactForm(monitor),
     mention: monitor.mention ?? "",
     channels: [...(monitor.channels ?? [])],
     parent: monitor.parent ?? "",
-    links: monitor.links.map((link) => linkRow(link.title, link.url)),
     ...eachTuned((field) => String(monitor[field] ?? "")),
     success_codes: monitor.success_codes.join(", "),
     shortest_run: monitor.shortest_run ?? "",
@@ -136,9 +124,7 @@ export function definitionOf(form: MonitorForm): MonitorIn {
     mention: text(form.mention),
     channels: form.channels.length ? form.channels : null,
     parent: text(form.parent),
-    links: form.links
-      .filter((link) => link.title.trim() || link.url.trim())
-      .map((link) => ({ title: link.title.trim() || "Link", url: link.url.trim() })),
+    links: linksOf(form),
     ...eachTuned((field) => text(form[field])),
     max_reports: number(form.max_reports),
     success_codes: form.success_codes.split(/[\s,]+/).flatMap((code) => number(code) ?? []),

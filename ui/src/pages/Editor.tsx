@@ -3,6 +3,7 @@ import { IconSend } from "@tabler/icons-react";
 import { useMutation } from "@tanstack/react-query";
 import { useEffect, useRef } from "react";
 import { useParams, useSearchParams } from "react-router";
+import { ContactFields } from "../alerts/ContactFields";
 import { tryJob } from "../api/jobs";
 import type { JobOut } from "../api/schema";
 import { AttemptView, Explained, RequestView } from "../components/AttemptView";
@@ -107,6 +108,9 @@ function JobForm({ editor, title }: { editor: Editor<Form, JobOut>; title?: stri
       </Advanced>
       <Advanced title="Concurrency and missed runs" summary={policySummary(form)} plain>
         <PolicyFields form={form} set={set} errors={errors} />
+      </Advanced>
+      <Advanced title="Owner and links" summary={form.owner || "Shown in alerts"}>
+        <ContactFields form={form} set={set} errors={errors} />
       </Advanced>
     </FormPage>
   );

@@ -60,6 +60,8 @@ def _subject_json(
         "count": subject.count,
         "error": subject.error and mask_credentials(subject.error),
         "host": subject.host,
+        "target": subject.target,
+        "description": subject.description,
         "output": mask_credentials(subject.output) if with_output and subject.output else None,
         "hint": subject.hint,
         "execution_id": subject.execution_id,

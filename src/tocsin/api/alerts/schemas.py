@@ -24,8 +24,12 @@ class SubjectOut(TypedDict):
     count: Annotated[int, Field(description="Consecutive failures or misses.")]
     error: str | None
     host: Annotated[
-        str | None, Field(description="The host that a job calls, or that a monitor reported from.")
+        str | None, Field(description="The host that a job calls or ran on, or a monitor's.")
     ]
+    target: Annotated[
+        str | None, Field(description="What a job calls or runs; a URL is without its query.")
+    ]
+    description: Annotated[str, Field(description="The beginning of a job's description.")]
     output: Annotated[
         str | None,
         Field(description="Excerpt of the response or the reported output; null in lists."),

@@ -44,3 +44,10 @@ def page_schema(name: str, item: Any, description: str) -> Any:
     schema = cast("Any", TypedDict)(name, fields)
     schema.__doc__ = description
     return schema
+
+
+class LinkOut(TypedDict):
+    """A titled link of a job or monitor, such as a runbook."""
+
+    title: str
+    url: str

@@ -6,7 +6,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.executions.schemas import ExecutionSummary
-from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant, page_schema
+from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant, LinkOut, page_schema
 from tocsin.domain.job import DeliveryMode, JobStatus, MisfirePolicy, Overlap
 from tocsin.services.jobs.targets.registry import SCHEMAS
 
@@ -75,6 +75,8 @@ class JobOut(TypedDict):
     tags: list[str]
     metadata: dict[str, Any]
     pool: NotRequired[str]
+    owner: NotRequired[str]
+    links: NotRequired[list[LinkOut]]
     status: JobStatus
     version: Annotated[int, Field(description="Increases with each change; also the ETag.")]
     created_at: Instant

@@ -5,17 +5,10 @@ from typing import Annotated, Any, Literal, NotRequired, TypeAlias
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.http.schemas import Instant, page_schema
+from tocsin.api.http.schemas import Instant, LinkOut, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.monitors.model import Health
-
-
-class MonitorLinkOut(TypedDict):
-    """A titled link attached to a monitor, such as a runbook."""
-
-    title: str
-    url: str
 
 
 class RunOut(TypedDict):
@@ -63,7 +56,7 @@ class MonitorOut(TypedDict):
     ignore_keywords: bool
     owner: str | None
     mention: str | None
-    links: list[MonitorLinkOut]
+    links: list[LinkOut]
     channels: list[str] | None
     parent: str | None
     tags: list[str]

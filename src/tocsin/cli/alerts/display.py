@@ -53,7 +53,7 @@ def _print_affected_resource(subject: Item, now: int) -> None:
     table.add("Since", format_timestamp(subject["since"], now))
     if at := subject["recovered_at"]:
         table.add("Set aside" if subject["set_aside"] else "Recovered", format_timestamp(at, now))
-    for field in ("error", "host", "hint", "changed", "owner"):
+    for field in ("error", "host", "target", "hint", "changed", "description", "owner"):
         if subject.get(field):
             table.add(field.capitalize(), single_line(subject[field]))
     for index, line in enumerate((subject.get("output") or "").splitlines()):

@@ -182,6 +182,11 @@ class DetailView:
         """Add a labelled value; with an empty label, the value continues the previous row."""
         self._rows.append((name, Text(value) if isinstance(value, str) else value))
 
+    def add_links(self, item: Item) -> None:
+        """Add a row for each link of a job or monitor."""
+        for index, link in enumerate(item.get("links") or ()):
+            self.add("" if index else "Links", single_line(f"{link['title']}: {link['url']}"))
+
     def add_identity(self, item: Item, now: Millis) -> None:
         """Add a resource's id, version and creation time."""
         updated = format_timestamp(item.get("updated_at"), now)

@@ -35,6 +35,7 @@ _target = partial(
 )
 _command = partial(typer.Option, rich_help_panel="Command")
 _policy = partial(typer.Option, rich_help_panel="Policies")
+_detail = partial(typer.Option, rich_help_panel=DETAILS_PANEL)
 
 
 def create(
@@ -262,6 +263,16 @@ def create(
         ),
     ] = None,
     description: Description = None,
+    owner: Annotated[
+        str | None, _detail(help="Responsible person or team; '' for none.", metavar="TEXT")
+    ] = None,
+    link: Annotated[
+        list[str] | None,
+        _detail(
+            help="A URL for alerts, such as a runbook; repeatable; '' for none.",
+            metavar="TITLE=URL",
+        ),
+    ] = None,
     tag: Tags = None,
     metadata: Metadata = None,
     idempotency_key: Annotated[

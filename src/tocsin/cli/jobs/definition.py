@@ -76,6 +76,8 @@ OPTIONS = {
     "delivery": "--delivery",
     "success": "--success",
     "description": "--description",
+    "owner": "--owner",
+    "links": "--link",
     "tags": "--tag",
     "metadata": "--metadata",
 }
@@ -215,6 +217,12 @@ def parse_pairs(option: str, values: Sequence[str] | None, separator: str) -> di
     return result
 
 
+def parse_links(option: str, values: Sequence[str]) -> list[dict[str, str]]:
+    """Parse a repeated ``TITLE=URL`` option; an empty value stands for no link."""
+    pairs = (parse_pairs(option, [value], "=") or {} for value in values if value)
+    return [{"title": title, "url": url} for pair in pairs for title, url in pair.items()]
+
+
 def build_target_auth(bearer: str | None, basic: str | None) -> dict[str, str] | None:
     """Build a job's ``auth`` object from ``--bearer`` or ``--basic``, which name a secret."""
     if bearer is not None and basic is not None:
@@ -258,6 +266,7 @@ _PARSERS: dict[str, Callable[[str, Any], Any]] = {
     "--retry-on": lambda _, values: split_commas(values),
     "--success": lambda _, values: split_commas(values),
     "--delivery": lambda _, text: text.replace("-", "_"),
+    "--link": parse_links,
     "--metadata": partial(parse_pairs, separator="="),
 }
 
@@ -282,8 +291,9 @@ def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) 
         for parent in parents:
             part = part.setdefault(parent, {})
         part[name] = value
-    if definition.get("pool") == "":
-        definition["pool"] = None
+    for name in ("pool", "owner"):
+        if definition.get(name) == "":
+            definition[name] = None
     if options["deferred"] == "off":
         definition["target"]["deferred"] = None
     return definition

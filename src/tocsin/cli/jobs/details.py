@@ -23,6 +23,7 @@ from tocsin.cli.display.output import (
     format_target,
     format_timestamp,
     print_json,
+    single_line,
 )
 from tocsin.cli.runners.results import is_command_result, print_command_result
 from tocsin.domain.instant import Millis
@@ -69,6 +70,9 @@ def print_job(job: Item) -> None:
         table.add(*line)
     _add_target_rows(table, job.get("target") or {})
     _add_policy_rows(table, job)
+    if owner := job.get("owner"):
+        table.add("Owner", single_line(owner))
+    table.add_links(job)
     if tags := job.get("tags"):
         table.add("Tags", ", ".join(tags))
     if metadata := job.get("metadata"):

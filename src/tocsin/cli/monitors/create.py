@@ -29,7 +29,7 @@ from tocsin.cli.common.parameters import (
 from tocsin.cli.common.signatures import keyword_parameter, with_parameters
 from tocsin.cli.display.output import print_note
 from tocsin.cli.jobs.definition import OPTIONS as JOB_OPTIONS
-from tocsin.cli.jobs.definition import ScheduleOptions, parse_pairs, without_none
+from tocsin.cli.jobs.definition import ScheduleOptions, parse_links, parse_pairs, without_none
 from tocsin.cli.monitors.details import print_confirmation
 from tocsin.cli.monitors.parameters import DURATIONS, MonitorRef
 from tocsin.cli.remote.api import connect, resource_path
@@ -268,7 +268,6 @@ update = with_parameters(_update, _build_update_parameters())
 def build_monitor_definition(options: Mapping[str, Any]) -> dict[str, Any]:
     """Build a monitor definition from command options; raise ``CommandFailed`` if invalid."""
     schedule = ScheduleOptions.from_options(options)
-    links = parse_pairs("--link", options["link"], "=") or {}
     keywords = {f"{kind}_keywords": options[f"{kind}_keyword"] or None for kind in _KEYWORDS}
     resettable = keywords | {
         name: options[name] for name in (*DURATIONS, "unmatched", "success_codes")
@@ -280,7 +279,7 @@ def build_monitor_definition(options: Mapping[str, Any]) -> dict[str, Any]:
             "schedule": schedule.to_json(as_patch=True) or None,
             **keywords,
             "success_codes": _read_success_codes(options["success_codes"]),
-            "links": [{"title": title, "url": url} for title, url in links.items()] or None,
+            "links": parse_links("--link", options["link"]) if options["link"] else None,
             "channels": options["channel"] or None,
             "tags": options["tag"] or None,
             "metadata": parse_pairs("--metadata", options["metadata"], "="),

@@ -145,8 +145,7 @@ def _add_contact_and_tag_rows(table: DetailView, monitor: Item) -> None:
             table.add(label, str(value))
     if (channels := monitor.get("channels")) is not None:
         table.add("Channels", ", ".join(channels) or "none")
-    for index, link in enumerate(monitor.get("links") or ()):
-        table.add("" if index else "Links", f"{link.get('title')}: {link.get('url')}")
+    table.add_links(monitor)
     if tags := monitor.get("tags"):
         table.add("Tags", ", ".join(tags))
     if metadata := monitor.get("metadata"):

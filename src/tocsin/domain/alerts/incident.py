@@ -80,8 +80,14 @@ class Subject:
     """The last error, as it was reported: plain text of any characters, up to 500."""
     host: str | None = None
     """The host that a job calls, or the machine that a monitor's report came from."""
+    target: str | None = None
+    """What a job calls or runs, such as a method and a URL; without credentials."""
+    description: str = ""
+    """The beginning of a job's description."""
     output: str | None = None
     """The response excerpt or the body of the failure report, up to 2,000 characters."""
+    from_worker: bool = False
+    """Whether a job's ``output`` is the end of a worker's output, not the start of a response."""
     hint: str | None = None
     """One sentence that suggests what to check."""
     execution_id: str | None = None

@@ -51,6 +51,8 @@ class Notification:
     at: Millis
     url: str | None = None
     """The incident's page; ``None`` if no public URL is configured."""
+    public_url: str = ""
+    """The address of the web UI, for links to other pages."""
     timezone: str = "UTC"
     """The time zone in which the message shows times."""
     notified: bool = False

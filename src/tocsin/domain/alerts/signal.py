@@ -36,9 +36,10 @@ class Signal:
     error: str | None = None
     host: str | None = None
     output: str | None = None
+    from_worker: bool = False
     hint: str | None = None
     execution_id: str | None = None
-    """The failed execution. Like the four fields above, it is shown in the incident."""
+    """The failed execution. Like the five fields above, it is shown in the incident."""
     late: Millis | None = None
     lasted: Millis | None = None
     """The start delay and duration of a successful run, to compare with its alert rule's limits."""

@@ -7,7 +7,11 @@ from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.state import REOPEN_QUIET, REOPEN_WITHIN
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.masking import mask_credentials
 from tocsin.domain.monitors.model import Monitor
+
+MAX_DETAIL = 500
+"""How many characters of a job's description and of its target an incident keeps."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -27,6 +31,8 @@ class SubjectInfo:
     parent: str | None = None
     """The id of the monitor that this monitor depends on."""
     host: str | None = None
+    target: str | None = None
+    description: str = ""
     one_off: bool = False
     reopen_within: Millis = REOPEN_WITHIN
     reopen_quiet: Millis = REOPEN_QUIET
@@ -60,6 +66,8 @@ class SubjectInfo:
             error=signal.error,
             host=signal.host or self.host,
             output=signal.output,
+            from_worker=signal.from_worker,
+            target=self.target,
             hint=signal.hint,
             execution_id=signal.execution_id,
             changed=self.changed,
@@ -72,6 +80,7 @@ class SubjectInfo:
             subject,
             name=self.name,
             title=self.title,
+            description=self.description,
             owner=self.owner,
             mention=self.mention,
             links=self.links,
@@ -90,7 +99,11 @@ def job_info(job: Job) -> SubjectInfo | None:
         namespace=job.namespace,
         name=job.name,
         tags=spec.tags,
+        description=mask_credentials(spec.description)[:MAX_DETAIL],
+        owner=spec.owner,
+        links=spec.links,
         host=spec.target.host,
+        target=mask_credentials(spec.target.label)[:MAX_DETAIL] or None,
         one_off=spec.schedule.is_once,
         edited_at=job.updated_at if job.updated_at > job.created_at else None,
     )

@@ -58,6 +58,11 @@ class Target(Value, frozen=True):
         """The remote host, used to group failures into incidents and to detect bursts of calls."""
         return None
 
+    @property
+    def label(self) -> str:
+        """What the target calls or runs, for alerts. It has no credentials, and may be empty."""
+        return ""
+
     def secret_refs(self) -> Iterator[tuple[str, str]]:
         """Yield the field path and the secret's name for each reference to a secret."""
         for name, value in self.to_json().items():

@@ -102,6 +102,11 @@ class CommandTarget(Target, frozen=True, kw_only=True):
             on_silence=OnSilence(data["on_silence"]),
         )
 
+    @property
+    @override
+    def label(self) -> str:
+        return self.command if self.shell is None else ""  # A script may contain anything.
+
     @override
     def secret_refs(self) -> Iterator[tuple[str, str]]:
         for index, argument in enumerate(self.args):

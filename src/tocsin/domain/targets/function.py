@@ -51,6 +51,12 @@ class FunctionTarget(Target, frozen=True, kw_only=True):
     def required_capability(self) -> str:
         return function_capability(self.function)
 
+    @property
+    @override
+    def label(self) -> str:
+        route = self.request.label.replace(ORIGIN, "", 1)
+        return f"{self.function} ({route})" if self.path else self.function
+
     @override
     def secret_refs(self) -> Iterator[tuple[str, str]]:
         for field, name in self.request.secret_refs():

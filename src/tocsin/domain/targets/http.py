@@ -14,7 +14,7 @@ from tocsin.domain.credentials import CAPABILITY, CredentialUse
 from tocsin.domain.deferral import DEFERRED_CAPABILITY, Deferral
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.instant import Millis
-from tocsin.domain.redaction import SENSITIVE_URL, mask_sensitive, masked_url
+from tocsin.domain.redaction import SENSITIVE_URL, mask_sensitive, masked_url, url_for_display
 from tocsin.domain.secrets import SIGNING_FIELD, find_secret_refs
 from tocsin.domain.targets.base import Target
 from tocsin.domain.value import Json, Value
@@ -151,6 +151,11 @@ class HttpTarget(Target, frozen=True, kw_only=True):
             return urlsplit(self.concurrency_key).hostname
         except ValueError:  # An invalid URL that an older version accepted.
             return None
+
+    @property
+    @override
+    def label(self) -> str:
+        return f"{self.method} {url_for_display(self.url)}"
 
     @override
     def secret_refs(self) -> Iterator[tuple[str, str]]:

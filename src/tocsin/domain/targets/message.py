@@ -5,6 +5,7 @@ from typing import Any
 
 from typing_extensions import override
 
+from tocsin.domain.redaction import url_for_display
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.http import HttpTarget
 
@@ -34,6 +35,11 @@ class MessageTarget(Target, frozen=True, kw_only=True):
     @override
     def host(self) -> str | None:
         return self.request.host
+
+    @property
+    @override
+    def label(self) -> str:
+        return url_for_display(self.request.url)
 
     @override
     def secret_refs(self) -> Iterator[tuple[str, str]]:

@@ -14,6 +14,8 @@ Duration: TypeAlias = Annotated[
     WithJsonSchema({"anyOf": [*DURATION_SCHEMA["anyOf"], {"type": "null"}]}),
 ]
 
+ShortText: TypeAlias = Annotated[str, Field(min_length=1, max_length=200)]
+
 INSTANT_SCHEMA: Final = {"type": "string", "format": "date-time", "maxLength": 64}
 
 OptionalInstant: TypeAlias = Annotated[

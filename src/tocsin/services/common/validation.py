@@ -104,7 +104,9 @@ def validate_partial(
 def _copy_nested(value: Any, *, depth: int) -> Any:
     if depth and isinstance(value, dict):
         return {name: _copy_nested(part, depth=depth - 1) for name, part in value.items()}
-    return list(value) if depth and isinstance(value, list) else value
+    if depth and isinstance(value, list):
+        return [_copy_nested(part, depth=depth - 1) for part in value]
+    return value
 
 
 def _remove_invalid(
@@ -115,7 +117,7 @@ def _remove_invalid(
     field_path = tuple("*" if isinstance(part, int) else part for part in path)
     if field_path in fallbacks:
         value[path[-1]] = fallbacks[field_path]
-    else:
+    elif isinstance(value, dict):
         value.pop(path[-1], None)
 
 

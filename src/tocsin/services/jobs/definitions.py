@@ -26,6 +26,7 @@ from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.registry import UnknownTarget
 from tocsin.services.common.durations import read_duration
 from tocsin.services.common.ids import looks_like_uuid
+from tocsin.services.common.links import read_links
 from tocsin.services.common.validation import add_problem, drop_redundant_problems, validate_partial
 from tocsin.services.jobs.frequency import LOWEST_MIN_INTERVAL, require_min_interval
 from tocsin.services.jobs.schemas import (
@@ -102,6 +103,7 @@ def read_definition(
         "retry": _read_retry(job.get("retry"), defaults.retry, problems),
         "success": _read_success(job.get("success"), defaults.success, problems),
         "tags": read_tags(job.get("tags"), problems),
+        "links": read_links(job.get("links"), problems),
         "metadata": read_metadata(job.get("metadata"), problems),
     }
     if schema_problems or problems:

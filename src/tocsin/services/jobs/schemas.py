@@ -8,11 +8,13 @@ from typing import Annotated, Any, Final, Literal, Required, TypeAlias
 from pydantic import Field, WithJsonSchema, with_config
 from typing_extensions import TypedDict
 
+from tocsin.services.common.links import LinksIn
 from tocsin.services.common.schemas import (
     DURATION_SCHEMA,
     INSTANT_SCHEMA,
     Duration,
     OptionalInstant,
+    ShortText,
     Tag,
 )
 from tocsin.services.common.validation import STRICT
@@ -208,6 +210,8 @@ class JobIn(TypedDict, total=False):
             description="A pool whose limits on concurrency and rate the job shares.",
         ),
     ]
+    owner: Annotated[ShortText | None, Field(description="Who is responsible; shown in alerts.")]
+    links: LinksIn
 
 
 class JobPatch(JobIn, total=False):

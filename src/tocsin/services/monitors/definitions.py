@@ -3,12 +3,10 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
-from urllib.parse import urlsplit
 from uuid import UUID
 
 from msgspec.structs import replace
 
-from tocsin.domain.alerts.incident import Link
 from tocsin.domain.duration import MAX_DURATION
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
@@ -17,6 +15,7 @@ from tocsin.domain.monitors.model import SHORTEST_OUTAGE, Monitor, MonitorSpec, 
 from tocsin.domain.schedule import Schedule, parse_schedule
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.ids import looks_like_uuid
+from tocsin.services.common.links import read_links
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.jobs.definitions import merge_objects, read_metadata, read_tags
 from tocsin.services.monitors.schemas import READ_ONLY, MonitorIn
@@ -75,12 +74,7 @@ def read_monitor(
     if shortest and longest and shortest >= longest:
         message = "must be shorter than longest_run, or no run could succeed"
         add_problem(problems, "shortest_run", message, "out_of_range")
-    links = []
-    for index, link in enumerate(monitor.get("links") or ()):
-        if not _is_web_url(link["url"]):
-            message = "must be an http or https URL, such as https://example.com/runbook"
-            add_problem(problems, f"links.{index}.url", message)
-        links.append(Link(title=link["title"], url=link["url"]))
+    links = read_links(monitor.get("links"), problems)
     tags = read_tags(monitor.get("tags"), problems)
     metadata = read_metadata(monitor.get("metadata"), problems)
     if problems:
@@ -109,7 +103,7 @@ def read_monitor(
             description=monitor.get("description") or "",
             owner=monitor.get("owner"),
             mention=monitor.get("mention"),
-            links=tuple(links),
+            links=links,
             channels=None if channels is None else tuple(dict.fromkeys(channels)),
             parent=monitor.get("parent"),
             tags=tags,
@@ -160,11 +154,3 @@ def _normalize_utc(spec: MonitorSpec) -> MonitorSpec:
     if spec.schedule is None or spec.schedule.timezone != "Etc/UTC":
         return spec
     return replace(spec, schedule=replace(spec.schedule, timezone="UTC"))
-
-
-def _is_web_url(url: str) -> bool:
-    try:
-        parts = urlsplit(url)
-    except ValueError:
-        return False
-    return parts.scheme.lower() in {"http", "https"} and bool(parts.hostname) and url.isprintable()

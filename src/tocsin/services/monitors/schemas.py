@@ -1,26 +1,17 @@
 """Request schemas for monitors and reports."""
 
-from typing import Annotated, Any, Final, Literal, Required, TypeAlias
+from typing import Annotated, Any, Final, Literal, Required
 
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.services.common.schemas import Duration, OptionalInstant, Tag
+from tocsin.services.common.links import LinksIn
+from tocsin.services.common.schemas import Duration, OptionalInstant, ShortText, Tag
 from tocsin.services.common.validation import STRICT
 from tocsin.services.jobs.schemas import MAX_DESCRIPTION, NAME_PATTERN, ScheduleIn
 
 MAX_BODY: Final = 100_000
 """Maximum stored bytes of a report's body."""
-
-ShortText: TypeAlias = Annotated[str, Field(min_length=1, max_length=200)]
-
-
-@with_config(STRICT)
-class LinkIn(TypedDict):
-    """A related URL, such as a runbook."""
-
-    title: Annotated[str, Field(min_length=1, max_length=100)]
-    url: Annotated[str, Field(min_length=1, max_length=2_000, examples=["https://example.com"])]
 
 
 @with_config(STRICT)
@@ -160,7 +151,7 @@ class MonitorIn(TypedDict, total=False):
     mention: Annotated[
         str | None, Field(max_length=100, description="A Slack user id to mention in alerts.")
     ]
-    links: Annotated[list[LinkIn] | None, Field(max_length=10)]
+    links: LinksIn
     channels: Annotated[
         list[ShortText] | None,
         Field(

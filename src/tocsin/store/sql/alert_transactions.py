@@ -30,6 +30,7 @@ from tocsin.store.sql.signals import (
     store_signals,
 )
 from tocsin.store.sql.statements import Statements
+from tocsin.store.sql.worker_failures import with_worker_details
 
 log = structlog.stdlib.get_logger("tocsin.alerts")
 
@@ -113,7 +114,7 @@ def process_signals(
     done = True
     try:
         last = lock_incidents(conn)
-        if found := [*pop_deferred_signals(conn, ids), *new]:
+        if found := with_worker_details(conn, [*pop_deferred_signals(conn, ids), *new]):
             stored = load_grouping_input(conn, statements, cache, found)
             result = apply_signals(
                 found, stored, now, ids=_generate_incident_ids(last, now, ids[0])

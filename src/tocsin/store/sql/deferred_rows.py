@@ -1,6 +1,7 @@
 """Reading and writing the rows of deferred attempts."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 
 import msgspec
 from sqlalchemy import Connection, bindparam, select, text
@@ -10,6 +11,7 @@ from tocsin.domain.deferred_timeouts import next_check, rewind_attempt
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.deferred_tables import OPEN_ATTEMPT, deferred_attempts
+from tocsin.store.sql.ids import id_chunks
 from tocsin.store.sql.rows import dump_json, load_json
 from tocsin.store.sql.upsert import upsert_rows
 
@@ -44,6 +46,18 @@ def load_attempt(conn: Connection, execution_id: str, number: int) -> DeferredAt
 def load_attempts(conn: Connection, execution_ids: Sequence[str]) -> list[DeferredAttempt]:
     """Return all deferred attempts of the given executions."""
     return [decode_attempt(data) for data in conn.scalars(_OF_EXECUTIONS, {"ids": execution_ids})]
+
+
+def load_last_attempts(
+    conn: Connection, execution_ids: Iterable[str]
+) -> dict[str, DeferredAttempt]:
+    """Return the last deferred attempt of each execution that has a readable one."""
+    found = []
+    for part in id_chunks(execution_ids):
+        for data in conn.scalars(_OF_EXECUTIONS, {"ids": part}).all():
+            with suppress(StoreCorrupt):
+                found.append(decode_attempt(data))
+    return {one.execution_id: one for one in sorted(found, key=lambda one: one.number)}
 
 
 def write_attempt(conn: Connection, *attempts: DeferredAttempt) -> None:

@@ -49,6 +49,13 @@ def append_output(conn: Connection, execution_id: str, attempt: int, new: NewOut
         conn.execute(_TRIM, {"of": execution_id, "tail": offset - KEPT_TAIL})
 
 
+def read_output_end(conn: Connection, execution_id: str, attempt: int) -> str:
+    """Return the text of the last two chunks of an execution's output, if an attempt wrote them."""
+    rows = conn.execute(_LAST.limit(2), {"of": execution_id}).all()
+    data = b"".join(bytes(row.data) for row in reversed(rows) if row.attempt == attempt)
+    return data.decode(errors="replace")
+
+
 def read_output(conn: Connection, execution_id: str, offset: int, limit: int) -> list[OutputChunk]:
     """Return up to ``limit`` chunks of an execution's output, starting at byte ``offset``."""
     query = _CHUNKS.where(_c.end_offset > offset).order_by(_c.start_offset).limit(limit)
