@@ -10,6 +10,8 @@ from tocsin.client import Event as Event
 from tocsin.client import Execution as Execution
 from tocsin.client import FieldError as FieldError
 from tocsin.client import Forbidden as Forbidden
+from tocsin.client import Incident as Incident
+from tocsin.client import IncidentEvent as IncidentEvent
 from tocsin.client import Invalid as Invalid
 from tocsin.client import Job as Job
 from tocsin.client import Monitor as Monitor

@@ -100,6 +100,58 @@ def test_an_operator_finishes_an_incident_on_a_phone(
     page.wait_for_url("**/ns/default/executions/*")
 
 
+@pytest.mark.exhaustive
+def test_notes_appear_in_the_timeline_and_a_closed_incident_shows_what_is_left(
+    visit: VisitFactory, node: Tocsin, service: Service
+) -> None:
+    job = {
+        "schedule": {"every": "1d"},
+        "target": {"url": service.url},
+        "retry": {"max_attempts": 1},
+    }
+    put(node, "/jobs/export", job)
+    service.first += [Answer(503, "down")] * 4
+    for _ in range(3):
+        run(node, "export")
+    (incident,) = node.get("/incidents", subject="export")["items"]
+    path = f"/incidents/{incident['number']}"
+    look = visit(key=node.post("/keys", {"name": "ana", "role": "operator"})["key"])
+    page = look.open(path)
+
+    def submit(note: str) -> None:
+        page.get_by_role("dialog").get_by_label("Note").fill(note)
+        page.keyboard.press("Enter")
+        expect(page.get_by_role("dialog")).to_have_count(0)
+
+    page.get_by_role("button", name="Add a note").click()
+    submit("Asked <b>the vendor</b>")
+    page.get_by_role("button", name="Silence").click()
+    page.get_by_role("menuitem", name="With a note…").click()
+    page.get_by_label("Duration").select_option("For 4 hours")
+    submit("Known outage")
+    page.get_by_role("button", name="Close", exact=True).click()
+    submit("The vendor has fixed it")
+    expect(page.get_by_role("heading", level=1)).to_contain_text("Closed")
+    service.first.clear()
+    node.post(f"{path}/retry", {"interval": "1m"}, expect=200)
+
+    page = look.open(path)
+    expect(page.get_by_test_id("retries")).to_contain_text("not finished")
+    expect(page.get_by_test_id("timeline").get_by_role("blockquote")).to_have_text(
+        ["Asked <b>the vendor</b>", "Known outage", "The vendor has fixed it"]
+    )
+    page.get_by_role("button", name="End now").click()
+    expect(page.get_by_test_id("silence")).to_have_count(0)
+    expect(page.get_by_test_id("timeline")).to_contain_text("Ended the silence of export · by ana")
+
+    look.navigate("/jobs/export")
+    page.get_by_role("button", name="Pause", exact=True).click()
+    page.get_by_role("button", name="Add note").click()
+    submit("Until the audit is over")
+    expect(page.get_by_test_id("pause")).to_contain_text("Paused by ana")
+    expect(page.get_by_test_id("pause")).to_contain_text("Until the audit is over")
+
+
 def test_a_monitor_shows_its_output_and_why_nobody_was_notified(
     visit: VisitFactory, node: Tocsin, service: Service
 ) -> None:

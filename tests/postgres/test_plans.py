@@ -165,6 +165,11 @@ def plans(request: pytest.FixtureRequest) -> Iterator[Plans]:
                 rows = [ended(one.job, OLD + number * DAY + place) for place, one in enumerate(of)]
                 STATEMENTS.insert_executions(conn, rows)
             Within(conn, STATEMENTS).register(node())
+            raw_connection(conn).execute(
+                "INSERT INTO audit (id, at, namespace, actor_type, actor_name, action,"
+                " subject_type, subject_name) SELECT gen_random_uuid(), 0, 'default', 'key', 'ci',"
+                " 'job.create', 'job', n FROM generate_series(1, 2000) AS n"
+            )
         if request.param == "with statistics":
             # Also of the days to come, which are empty: so they look free to be read whole.
             raw_connection(conn).execute("VACUUM ANALYZE")
@@ -357,6 +362,11 @@ def test_the_sweep_reads_no_healthy_job_or_monitor(plans: Plans) -> None:
 
 
 # --- what people ask for ------------------------------------------------------------------------
+
+
+def test_a_timeline_reads_only_the_actions_on_its_subjects(plans: Plans) -> None:
+    found = plans.of(lambda conn: watch_work.read_timeline(Within(conn, STATEMENTS)), read=True)
+    uses(without_full_reads(found), "audit_subject_id", "audit_subject_name")
 
 
 def test_jobs_are_created_read_changed_and_triggered_by_key(plans: Plans) -> None:

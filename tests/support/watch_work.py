@@ -10,6 +10,7 @@ from tocsin.domain.monitors.deadlines import check_deadlines
 from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.services.common.ids import Uuid7
+from tocsin.store.port.access import ActionQuery
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT, MonitorWithState
 from tocsin.store.sql import sweep
@@ -41,6 +42,26 @@ def find_unreported(conn):
     for name, find in vars(sweep).items():
         if name.startswith("find_"):
             find(conn, NOW)
+
+
+def read_timeline(store: Any) -> None:
+    """Run the queries behind an incident's timeline, its retries and the reason for a pause."""
+    ids = [one.id for one in MONITORS]
+    for subject_type, subjects in (
+        ("job", ids),
+        ("job", ids[:1]),
+        ("execution", ["a", "b"]),
+        ("silence", None),
+    ):
+        query = ActionQuery(
+            namespace="default",
+            subject_type=subject_type,
+            subjects=subjects,
+            actions=[f"{subject_type}.cancel"],
+            limit=20,
+        )
+        store.list_actions(query)
+    store.count_unfinished_retries(ids, NOW)
 
 
 def work(store: Any) -> None:

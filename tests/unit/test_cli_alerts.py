@@ -37,6 +37,52 @@ def test_an_incident_is_taken_care_of(api: FakeApi, capsys: pytest.CaptureFixtur
     assert "acknowledged incident 7: Nightly import and 2 more" in capsys.readouterr().out
 
 
+@pytest.mark.parametrize(
+    ("command", "path"),
+    [
+        ("incidents acknowledge 7", "/incidents/7/acknowledge"),
+        ("incidents close 7", "/incidents/7/close"),
+        ("jobs pause a b", "/jobs/b/pause"),
+        ("jobs cancel b", "/jobs/b/cancel"),
+        ("executions cancel b", "/executions/b/cancel"),
+        ("monitors pause b", "/monitors/b/pause"),
+        ("monitors cancel b", "/monitors/b/cancel"),
+    ],
+)
+def test_a_note_is_sent(api: FakeApi, command: str, path: str) -> None:
+    for one in (path, "/jobs/a/pause"):
+        api.on("POST", one, INCIDENT)
+    assert api.tocsin(*command.split(), "--note", "Disk swap") == 0
+    assert api.asked[-1].path == path
+    assert all(one.body == {"note": "Disk swap"} for one in api.asked)
+
+
+def test_an_incident_is_shown_with_its_timeline_and_what_is_left(
+    api: FakeApi, capsys: pytest.CaptureFixture[str]
+) -> None:
+    at = "2026-01-01T02:00:00.250Z"
+    silence = {"name": "quick-incident-7-ab", "until": at, "quick": True}
+    closed = {"closing": "recovered", "closed_at": at, "channels": ["ops"], "subjects": []}
+    left = {"unfinished_retries": 5, "silences": [silence]}
+    api.on("GET", "/incidents/7", {**INCIDENT, **closed, **left})
+    assert api.tocsin("incidents", "show", "7") == 0  # An older server has no timeline.
+    shown = capsys.readouterr().out
+    assert "5 waiting or running" in shown
+    assert "tocsin silences end quick-incident-7-ab" in shown
+    api.on("POST", "/silences/quick-incident-7-ab/end", {})
+    assert api.tocsin("silences", "end", "quick-incident-7-ab") == 0
+
+    event = {"at": at, "kind": "paused", "summary": "Paused a", "detail": None, "until": None}
+    event |= {"by": "ana", "note": "[red]Disk\x1b\nswap"}
+    api.on("GET", "/incidents/7/timeline", {"items": [event], "truncated": False})
+    assert api.tocsin("incidents", "show", "7") == 0
+    assert capsys.readouterr().out.splitlines()[-3:] == [
+        "Timeline",
+        "2026-01-01T02:00:00Z  Paused a, by ana",
+        '                      "[red]Disk  swap"',
+    ]
+
+
 def test_a_channel_is_set_up_from_a_file_and_tried(
     api: FakeApi, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

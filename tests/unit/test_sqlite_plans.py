@@ -282,6 +282,11 @@ def test_the_sweep_reads_no_healthy_job_or_monitor(plans: Plans) -> None:
 # --- what people ask for ------------------------------------------------------------------------
 
 
+def test_a_timeline_reads_only_the_actions_on_its_subjects(plans: Plans) -> None:
+    found = plans.of(lambda conn: watch_work.read_timeline(Within(conn, STATEMENTS)))
+    uses(without_full_reads(found), "audit_subject_id", "audit_subject_name")
+
+
 def test_jobs_are_created_read_changed_and_triggered_by_key(plans: Plans) -> None:
     cache = JobCache(10)
     new = job("new", tags=("a", "b"))

@@ -16,6 +16,8 @@ __all__ = [
     "Execution",
     "FieldError",
     "Forbidden",
+    "Incident",
+    "IncidentEvent",
     "Invalid",
     "Job",
     "Monitor",

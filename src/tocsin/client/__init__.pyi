@@ -18,6 +18,8 @@ from .errors import Unreachable as Unreachable
 from .models import Attempt as Attempt
 from .models import Event as Event
 from .models import Execution as Execution
+from .models import Incident as Incident
+from .models import IncidentEvent as IncidentEvent
 from .models import Job as Job
 from .models import Monitor as Monitor
 from .models import Pool as Pool

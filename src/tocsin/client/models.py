@@ -179,6 +179,60 @@ class Pool:
 
 
 @dataclass(frozen=True, kw_only=True)
+class Incident:
+    """An open or closed incident."""
+
+    id: str
+    number: int
+    severity: str
+    opened_at: datetime
+    closed_at: datetime | None
+    acknowledged_by: str | None
+    subjects: Sequence[str]
+    """The names of its first 50 jobs and monitors."""
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "Incident":
+        """Build an incident from its JSON object in an API response."""
+        return cls(
+            id=data["id"],
+            number=data["number"],
+            severity=data["severity"],
+            opened_at=datetime.fromisoformat(data["opened_at"]),
+            closed_at=instant(data["closed_at"]),
+            acknowledged_by=data["acknowledged_by"],
+            subjects=tuple(one["name"] for one in data["subjects"]),
+            data=data,
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
+class IncidentEvent:
+    """An entry of an incident's timeline."""
+
+    at: datetime
+    kind: str
+    """``opened``, ``notified``, ``acknowledged``, ``paused``, ``closed`` and others."""
+    summary: str
+    by: str | None
+    note: str | None
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "IncidentEvent":
+        """Build an entry from its JSON object in an API response."""
+        return cls(
+            at=datetime.fromisoformat(data["at"]),
+            kind=data["kind"],
+            summary=data["summary"],
+            by=data["by"],
+            note=data["note"],
+            data=data,
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
 class Event:
     """An event from the server's stream."""
 

@@ -54,6 +54,12 @@ class AuditEntry(Value, frozen=True, kw_only=True):
     """The previous value, if any, with secrets masked."""
     after: Json = None
 
+    @property
+    def note(self) -> str | None:
+        """Why the actor did it, in their words."""
+        note = self.after.get("note") if isinstance(self.after, dict) else None
+        return note if isinstance(note, str) else None
+
     def with_count(self, count: int) -> "AuditEntry":
         """Return a copy with the number of affected items added to the ``before`` data."""
         before = self.before if isinstance(self.before, dict) else {}

@@ -14,6 +14,7 @@ from tocsin.services.alerts.active_silences import ActiveSilenceService
 from tocsin.services.alerts.boards import BoardService
 from tocsin.services.alerts.channels import ChannelKind, ChannelService, SendTest
 from tocsin.services.alerts.incident_retries import IncidentRetryService
+from tocsin.services.alerts.incident_timeline import IncidentTimelineService
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.alerts.owners import OwnerService
 from tocsin.services.alerts.quick_silences import QuickSilenceService
@@ -80,6 +81,7 @@ class Services:
     schedulers: RegistrationService
     incidents: IncidentService
     incident_retries: IncidentRetryService
+    incident_timeline: IncidentTimelineService
     search: SearchService
     pings: PingService
     channels: ChannelService
@@ -208,6 +210,7 @@ def make_services(
         incident_retries=IncidentRetryService(
             store=store, incidents=incidents, scheduler=retry_scheduler
         ),
+        incident_timeline=IncidentTimelineService(store=store, incidents=incidents),
         search=SearchService(store=store),
         channels=ChannelService(
             store=store,

@@ -1,4 +1,4 @@
-import { Button, Menu } from "@mantine/core";
+import { Button, Menu, NativeSelect } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { IconBellOff, IconChevronDown } from "@tabler/icons-react";
 import { useMutation } from "@tanstack/react-query";
@@ -7,6 +7,7 @@ import { api, take } from "../api/client";
 import { messageOf } from "../api/problem";
 import type { SubjectKind } from "../api/schema";
 import { useSession } from "../api/session";
+import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
@@ -32,11 +33,11 @@ export function SilenceMenu({ target, subjects }: Props) {
   const morning = useTicking(() => nextMorning(serverTime.now(), zone));
   const end = useEndSilences();
   const silence = useMutation({
-    mutationFn: (duration: number) =>
+    mutationFn: ({ duration, note }: { duration: number; note: string | null }) =>
       take(
         api.POST(`/api/v1/${target.kind}s/{ref}/silence`, {
           params: { path: { ref: target.id } },
-          body: { duration: Math.ceil(duration / 1_000) },
+          body: { duration: Math.ceil(duration / 1_000), note },
         }),
       ),
     onSuccess: ({ items }) => {
@@ -71,6 +72,21 @@ export function SilenceMenu({ target, subjects }: Props) {
     onSettled: useRefreshSilences(),
   });
   const today = dateOf(morning, zone) === dateOf(serverTime.now(), zone);
+  const choices: Record<string, () => number> = {
+    "For 1 hour": () => HOUR,
+    "For 4 hours": () => 4 * HOUR,
+    // A little longer, because the server's clock is known only to the second.
+    [`Until ${today ? "" : "tomorrow "}08:00`]: () => morning + 2_000 - serverTime.now(),
+  };
+  const start = (choice: string, note: string | null) =>
+    silence.mutate({ duration: choices[choice]?.() ?? HOUR, note });
+  const askWithNote = () =>
+    askForNote({
+      title: "Silence with a note",
+      fields: <NativeSelect name="choice" label="Duration" data={Object.keys(choices)} />,
+      labels: { confirm: "Silence" },
+      onConfirm: (note, form) => start(String(form.get("choice")), note),
+    });
   const kinds = [...new Set(subjects.map((one) => one.kind))];
   const custom = new URLSearchParams([
     ...(kinds.length === 1 ? [["kind", kinds[0] as string]] : []),
@@ -92,12 +108,12 @@ export function SilenceMenu({ target, subjects }: Props) {
             </Button>
           </Menu.Target>
           <Menu.Dropdown>
-            <Menu.Item onClick={() => silence.mutate(HOUR)}>For 1 hour</Menu.Item>
-            <Menu.Item onClick={() => silence.mutate(4 * HOUR)}>For 4 hours</Menu.Item>
-            {/* A little longer, because the server's clock is known only to the second. */}
-            <Menu.Item onClick={() => silence.mutate(morning + 2_000 - serverTime.now())}>
-              Until {today ? "" : "tomorrow "}08:00
-            </Menu.Item>
+            {Object.keys(choices).map((choice) => (
+              <Menu.Item key={choice} onClick={() => start(choice, null)}>
+                {choice}
+              </Menu.Item>
+            ))}
+            <Menu.Item onClick={askWithNote}>With a note…</Menu.Item>
             {refusal("editor") === null && tags === null && (
               <>
                 <Menu.Divider />

@@ -59,13 +59,27 @@ export function toldQuery(ref: string) {
   });
 }
 
+export function incidentTimelineQuery(ref: string) {
+  return queryOptions({
+    queryKey: ["incidents", "timeline", ref],
+    queryFn: ({ signal }) =>
+      take(api.GET("/api/v1/incidents/{ref}/timeline", { params: { path: { ref } }, signal })),
+    refetchInterval: oftenIfThere,
+  });
+}
+
 export const incidentChanges = {
-  acknowledge: (ref: string) =>
-    take(api.POST("/api/v1/incidents/{ref}/acknowledge", { params: { path: { ref } } })),
+  acknowledge: (ref: string, note: string | null = null) =>
+    take(
+      api.POST("/api/v1/incidents/{ref}/acknowledge", {
+        params: { path: { ref } },
+        body: { note },
+      }),
+    ),
   retry: (ref: string, body: IncidentRetriesIn) =>
     take(api.POST("/api/v1/incidents/{ref}/retry", { params: { path: { ref } }, body })),
-  close: (ref: string) =>
-    take(api.POST("/api/v1/incidents/{ref}/close", { params: { path: { ref } } })),
+  close: (ref: string, note: string | null) =>
+    take(api.POST("/api/v1/incidents/{ref}/close", { params: { path: { ref } }, body: { note } })),
 };
 
 // --- channels

@@ -1,9 +1,8 @@
-import { Text } from "@mantine/core";
-import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { messageOf } from "../api/problem";
 import type { IncidentOut } from "../api/schema";
+import { askForNote } from "../components/askForNote";
 import { incidentChanges, incidentQuery } from "./queries";
 
 /** What can be done with an incident. */
@@ -24,24 +23,30 @@ export function useIncident(incident: IncidentOut) {
     mutationFn: () => incidentChanges.acknowledge(incident.id),
     ...options,
   });
+  const acknowledgeWithNote = useMutation({
+    mutationFn: (note: string | null) => incidentChanges.acknowledge(incident.id, note),
+    ...options,
+  });
   const close = useMutation({
-    mutationFn: () => incidentChanges.close(incident.id),
+    mutationFn: (note: string | null) => incidentChanges.close(incident.id, note),
     ...options,
   });
   return {
     acknowledge,
     closing: close.isPending,
+    askToAcknowledge: () =>
+      askForNote({
+        title: `Acknowledge incident ${incident.number} with a note`,
+        text: "Reminders and escalations are suspended for 24 hours.",
+        labels: { confirm: "Acknowledge" },
+        onConfirm: (note) => acknowledgeWithNote.mutate(note),
+      }),
     askToClose: () =>
-      modals.openConfirmModal({
+      askForNote({
         title: `Close incident ${incident.number}?`,
-        children: (
-          <Text size="sm">
-            Reminders stop, and all channels show it as closed. Another failure opens a new
-            incident.
-          </Text>
-        ),
-        labels: { confirm: "Close incident", cancel: "Cancel" },
-        onConfirm: () => close.mutate(),
+        text: "Reminders stop, and all channels show it as closed. Another failure opens a new incident.",
+        labels: { confirm: "Close incident" },
+        onConfirm: (note) => close.mutate(note),
       }),
   };
 }

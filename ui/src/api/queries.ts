@@ -3,7 +3,16 @@ import { randomUuid } from "../lib/uuid";
 import type { ChunkSource } from "./chunks";
 import { api, ask, take, takeWhole } from "./client";
 import { ApiError } from "./problem";
-import type { ErrorKind, ExecutionOut, JobIn, JobOut, KeyOut, operations, State } from "./schema";
+import type {
+  ErrorKind,
+  ExecutionOut,
+  JobIn,
+  JobOut,
+  KeyOut,
+  NoteIn,
+  operations,
+  State,
+} from "./schema";
 
 /** The first part of each key; events name what has become old by these. */
 export const keys = {
@@ -257,7 +266,8 @@ export const changes = {
         params: { path: { ref }, header: { "Idempotency-Key": randomUuid() } },
       }),
     ),
-  pause: (ref: string) => take(api.POST("/api/v1/jobs/{ref}/pause", { params: { path: { ref } } })),
+  pause: (ref: string, body: NoteIn = {}) =>
+    take(api.POST("/api/v1/jobs/{ref}/pause", { params: { path: { ref } }, body })),
   resume: (ref: string) =>
     take(api.POST("/api/v1/jobs/{ref}/resume", { params: { path: { ref } } })),
   remove: async (ref: string) => {
@@ -269,9 +279,12 @@ export const changes = {
         params: { path: { ref }, header: { "Idempotency-Key": randomUuid() } },
       }),
     ),
-  cancel: (ref: string, force?: true) =>
+  cancel: (ref: string, force?: true, note: string | null = null) =>
     take(
-      api.POST("/api/v1/executions/{ref}/cancel", { params: { path: { ref }, query: { force } } }),
+      api.POST("/api/v1/executions/{ref}/cancel", {
+        params: { path: { ref }, query: { force } },
+        body: { note },
+      }),
     ),
 };
 

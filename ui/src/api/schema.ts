@@ -602,6 +602,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/incidents/{ref}/timeline": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get an incident's timeline
+         * @description What happened to it and to its jobs and monitors, who did it, and why.
+         */
+        get: operations["getIncidentTimeline"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/jobs": {
         parameters: {
             query?: never;
@@ -3739,6 +3759,57 @@ export interface components {
             timestamp: string;
         };
         /**
+         * IncidentEventKind
+         * @description What happened.
+         * @enum {string}
+         */
+        IncidentEventKind: "down" | "opened" | "notified" | "notification_failed" | "acknowledged" | "silenced" | "silence_ended" | "paused" | "resumed" | "skipped" | "cancelled" | "purged" | "triggered" | "retried" | "edited" | "deleted" | "recovered" | "closed";
+        /**
+         * IncidentEventOut
+         * @description Something that happened to an incident, or to its jobs and monitors.
+         */
+        IncidentEventOut: {
+            /**
+             * At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            at: string;
+            /**
+             * By
+             * @description A key, a user, or `rule NAME`.
+             */
+            by: string | null;
+            /**
+             * Count
+             * @description Like events within a minute of each other are one.
+             */
+            count: number;
+            /**
+             * Detail
+             * @description The problem, the type of message or its error, or why it closed.
+             */
+            detail: string | null;
+            kind: components["schemas"]["IncidentEventKind"];
+            /**
+             * Names
+             * @description The first 50 jobs, monitors, pools or channels concerned.
+             */
+            names: string[];
+            /** Note */
+            note: string | null;
+            /**
+             * Summary
+             * @example Retried 6 runs of backup, export
+             */
+            summary: string;
+            /**
+             * Until
+             * @description The end of a silence.
+             */
+            until: string | null;
+        };
+        /**
          * IncidentOut
          * @description An open or closed incident.
          */
@@ -3776,7 +3847,7 @@ export interface components {
             severity: components["schemas"]["Severity"];
             /**
              * Silences
-             * @description Those of the listed subjects that are down.
+             * @description Those of the listed subjects that are down. Once it is closed, the quick silences of its subjects that began before then and have not ended.
              */
             silences: components["schemas"]["ActiveSilenceOut"][];
             /** Subject Count */
@@ -3801,6 +3872,11 @@ export interface components {
              * @description Whether it is open and has no working channel.
              */
             undeliverable: boolean;
+            /**
+             * Unfinished Retries
+             * @description Manual retries that wait or run; absent in lists.
+             */
+            unfinished_retries?: number;
             /**
              * Updated At
              * Format: date-time
@@ -3841,6 +3917,19 @@ export interface components {
              * @description Only each job's last failure.
              */
             latest_only?: boolean | null;
+        };
+        /**
+         * IncidentTimelineOut
+         * @description The events of an incident, oldest first.
+         */
+        IncidentTimelineOut: {
+            /** Items */
+            items: components["schemas"]["IncidentEventOut"][];
+            /**
+             * Truncated
+             * @description Whether some of the oldest may be missing.
+             */
+            truncated: boolean;
         };
         /**
          * JobBatchOut
@@ -3994,6 +4083,7 @@ export interface components {
             overlap: components["schemas"]["Overlap"];
             /** Owner */
             owner?: string;
+            pause?: components["schemas"]["PauseOut"];
             /** Pool */
             pool?: string;
             retry: components["schemas"]["RetryOut"];
@@ -4966,6 +5056,7 @@ export interface components {
             owner: string | null;
             /** Parent */
             parent: string | null;
+            pause?: components["schemas"]["PauseOut"];
             /** Paused Until */
             paused_until: string | null;
             /**
@@ -5380,6 +5471,22 @@ export interface components {
             zone_rules: string | null;
         };
         /**
+         * NoteIn
+         * @description Why a user takes an action.
+         */
+        NoteIn: {
+            /**
+             * Note
+             * @description Why. Shown in the timeline of incidents.
+             */
+            note?: string | null;
+            /**
+             * Reason
+             * @description Another name of `note`.
+             */
+            reason?: string | null;
+        };
+        /**
          * NotificationType
          * @description The reason for a notification.
          * @enum {string}
@@ -5620,14 +5727,38 @@ export interface components {
         };
         /**
          * PauseIn
-         * @description How long a pause lasts.
+         * @description How long a pause lasts, and why.
          */
         PauseIn: {
+            /**
+             * Note
+             * @description Why. Shown in the timeline of incidents.
+             */
+            note?: string | null;
             /**
              * Until
              * @description By default until it is resumed.
              */
             until?: string | null;
+        };
+        /**
+         * PauseOut
+         * @description Who paused it, when and why. Absent from lists, and once the audit entry has expired.
+         */
+        PauseOut: {
+            /**
+             * At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            at: string;
+            /**
+             * By
+             * @description A key, a user, or `rule NAME`.
+             */
+            by: string;
+            /** Note */
+            note: string | null;
         };
         /**
          * PercentilesOut
@@ -5866,7 +5997,7 @@ export interface components {
         };
         /**
          * QuickSilenceIn
-         * @description How long to silence alerts, starting now.
+         * @description How long to silence alerts, starting now, and why.
          */
         QuickSilenceIn: {
             /**
@@ -5875,8 +6006,13 @@ export interface components {
              */
             duration: string | number | null;
             /**
+             * Note
+             * @description Why. Shown in the timeline of incidents.
+             */
+            note?: string | null;
+            /**
              * Reason
-             * @description By default, who silenced.
+             * @description Another name of `note`.
              */
             reason?: string | null;
         };
@@ -8344,9 +8480,12 @@ export type Health = components['schemas']['Health'];
 export type HealthCountOut = components['schemas']['HealthCountOut'];
 export type HealthOut = components['schemas']['HealthOut'];
 export type HeartbeatOut = components['schemas']['HeartbeatOut'];
+export type IncidentEventKind = components['schemas']['IncidentEventKind'];
+export type IncidentEventOut = components['schemas']['IncidentEventOut'];
 export type IncidentOut = components['schemas']['IncidentOut'];
 export type IncidentPage = components['schemas']['IncidentPage'];
 export type IncidentRetriesIn = components['schemas']['IncidentRetriesIn'];
+export type IncidentTimelineOut = components['schemas']['IncidentTimelineOut'];
 export type JobBatchOut = components['schemas']['JobBatchOut'];
 export type JobCounts = components['schemas']['JobCounts'];
 export type JobIn = components['schemas']['JobIn'];
@@ -8392,6 +8531,7 @@ export type NamespaceSummaryList = components['schemas']['NamespaceSummaryList']
 export type NamespaceSummaryOut = components['schemas']['NamespaceSummaryOut'];
 export type NextFire = components['schemas']['NextFire'];
 export type NodeOut = components['schemas']['NodeOut'];
+export type NoteIn = components['schemas']['NoteIn'];
 export type NotificationType = components['schemas']['NotificationType'];
 export type OnCalendarIn = components['schemas']['OnCalendarIn'];
 export type OpenAttemptOut = components['schemas']['OpenAttemptOut'];
@@ -8405,6 +8545,7 @@ export type PartyOut = components['schemas']['PartyOut'];
 export type PastSpanOut = components['schemas']['PastSpanOut'];
 export type PastStepOut = components['schemas']['PastStepOut'];
 export type PauseIn = components['schemas']['PauseIn'];
+export type PauseOut = components['schemas']['PauseOut'];
 export type PercentilesOut = components['schemas']['PercentilesOut'];
 export type PeriodOut = components['schemas']['PeriodOut'];
 export type Phase = components['schemas']['Phase'];
@@ -11993,7 +12134,16 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: never;
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "note": "The database is being restored."
+                 *     }
+                 */
+                "application/json": components["schemas"]["NoteIn"];
+            };
+        };
         responses: {
             /** @description The updated execution */
             200: {
@@ -12002,6 +12152,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ExecutionOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             /** @description Missing or invalid key */
@@ -12033,6 +12192,24 @@ export interface operations {
             };
             /** @description Conflict with the current state */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -12524,7 +12701,16 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: never;
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "note": "The database is being restored."
+                 *     }
+                 */
+                "application/json": components["schemas"]["NoteIn"];
+            };
+        };
         responses: {
             /** @description The updated incident */
             200: {
@@ -12533,6 +12719,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["IncidentOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             /** @description Missing or invalid key */
@@ -12564,6 +12759,24 @@ export interface operations {
             };
             /** @description Conflict with the current state */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -12613,7 +12826,16 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: never;
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "note": "The database is being restored."
+                 *     }
+                 */
+                "application/json": components["schemas"]["NoteIn"];
+            };
+        };
         responses: {
             /** @description The updated incident */
             200: {
@@ -12622,6 +12844,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["IncidentOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             /** @description Missing or invalid key */
@@ -12653,6 +12884,24 @@ export interface operations {
             };
             /** @description Conflict with the current state */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -13019,6 +13268,86 @@ export interface operations {
             };
             /** @description A limit is reached, or the disk is full */
             507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    getIncidentTimeline: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or number of an incident. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Events, oldest first */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncidentTimelineOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -14789,7 +15118,16 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: never;
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "note": "The database is being restored."
+                 *     }
+                 */
+                "application/json": components["schemas"]["NoteIn"];
+            };
+        };
         responses: {
             /** @description The updated job */
             200: {
@@ -14800,6 +15138,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["JobOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             /** @description Missing or invalid key */
@@ -14840,6 +15187,24 @@ export interface operations {
             };
             /** @description The If-Match or If-None-Match precondition failed */
             412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -14995,7 +15360,16 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: never;
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "note": "The database is being restored."
+                 *     }
+                 */
+                "application/json": components["schemas"]["NoteIn"];
+            };
+        };
         responses: {
             /** @description The updated job */
             200: {
@@ -15006,6 +15380,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["JobOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             /** @description Missing or invalid key */
@@ -15046,6 +15429,24 @@ export interface operations {
             };
             /** @description The If-Match or If-None-Match precondition failed */
             412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -17105,7 +17506,16 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: never;
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "note": "The database is being restored."
+                 *     }
+                 */
+                "application/json": components["schemas"]["NoteIn"];
+            };
+        };
         responses: {
             /** @description The monitor as it is now */
             200: {
@@ -17114,6 +17524,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["MonitorOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             /** @description Missing or invalid key */
@@ -17145,6 +17564,24 @@ export interface operations {
             };
             /** @description Conflict with the current state */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };

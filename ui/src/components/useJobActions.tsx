@@ -5,8 +5,10 @@ import { useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { messageOf } from "../api/problem";
 import { changes, keys } from "../api/queries";
+import type { NoteIn } from "../api/schema";
 import { count } from "../lib/text";
 import { askBefore } from "./askBefore";
+import { askForNote } from "./askForNote";
 
 export interface Named {
   id: string;
@@ -45,7 +47,11 @@ export function useJobActions(after?: (verb: Verb, done: readonly Named[]) => vo
   }
 
   /** Does it to each; what failed is said once, with the first reason. */
-  async function run(verb: Verb, jobs: readonly Named[], { quiet = false } = {}): Promise<void> {
+  async function run(
+    verb: Verb,
+    jobs: readonly Named[],
+    { quiet = false, pause }: { quiet?: boolean; pause?: NoteIn } = {},
+  ): Promise<void> {
     const failures: { job: Named; error: unknown }[] = [];
     const done: Named[] = [];
     let execution: string | undefined;
@@ -55,7 +61,9 @@ export function useJobActions(after?: (verb: Verb, done: readonly Named[]) => vo
       Array.from({ length: Math.min(AT_ONCE, waiting.length) }, async () => {
         for (let job = waiting.shift(); job; job = waiting.shift()) {
           try {
-            const result = await changes[verb](job.id);
+            const result = await (verb === "pause"
+              ? changes.pause(job.id, pause)
+              : changes[verb](job.id));
             if (verb === "trigger" && result) execution = result.id;
             done.push(job);
           } catch (error) {
@@ -108,6 +116,24 @@ export function useJobActions(after?: (verb: Verb, done: readonly Named[]) => vo
           <span className="grow">
             {what} {DONE[verb]}
           </span>
+          {verb === "pause" && (
+            <button
+              type="button"
+              className="sort"
+              style={{ fontWeight: 600, textDecoration: "underline" }}
+              onClick={() => {
+                notifications.hide(id);
+                askForNote({
+                  title: `Note on the pause of ${what}`,
+                  labels: { confirm: "Save" },
+                  onConfirm: (note) =>
+                    note && void run(verb, done, { quiet: true, pause: { note } }),
+                });
+              }}
+            >
+              Add note
+            </button>
+          )}
           {undo && (
             <button
               type="button"

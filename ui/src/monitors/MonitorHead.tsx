@@ -6,6 +6,7 @@ import type { MonitorOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
+import { PauseNote } from "../components/PauseNote";
 import { useKeys } from "../components/shortcuts";
 import { PauseMenu } from "./PauseMenu";
 import { monitorPath } from "./paths";
@@ -15,7 +16,7 @@ import { useMonitorActions } from "./useMonitorActions";
 export function MonitorHead({ monitor }: { monitor: MonitorOut }) {
   const navigate = useNavigate();
   const { refusal } = useSession();
-  const { pause, resume, askToCancel, askToRemove } = useMonitorActions(
+  const { pause, explainPause, resume, askToCancel, askToRemove } = useMonitorActions(
     monitor,
     () => void navigate("/monitors"),
   );
@@ -27,91 +28,94 @@ export function MonitorHead({ monitor }: { monitor: MonitorOut }) {
     e: () => refusal("editor") === null && void navigate(edit),
   });
   return (
-    <div className="page-head">
-      <div className="grow" style={{ minWidth: 240 }}>
-        <h1 style={{ display: "flex", gap: "4px 10px", alignItems: "center", flexWrap: "wrap" }}>
-          {monitor.title || monitor.name}
-          {monitor.tags.map((tag) => (
-            <Link key={tag} className="tag" to={`/monitors?tag=${encodeURIComponent(tag)}`}>
-              {tag}
-            </Link>
-          ))}
-        </h1>
-        <div className="dim">
-          {[monitor.title && monitor.name, monitor.description].filter(Boolean).join(" · ") ||
-            (monitor.schedule?.description ?? "No schedule")}
+    <>
+      <div className="page-head">
+        <div className="grow" style={{ minWidth: 240 }}>
+          <h1 style={{ display: "flex", gap: "4px 10px", alignItems: "center", flexWrap: "wrap" }}>
+            {monitor.title || monitor.name}
+            {monitor.tags.map((tag) => (
+              <Link key={tag} className="tag" to={`/monitors?tag=${encodeURIComponent(tag)}`}>
+                {tag}
+              </Link>
+            ))}
+          </h1>
+          <div className="dim">
+            {[monitor.title && monitor.name, monitor.description].filter(Boolean).join(" · ") ||
+              (monitor.schedule?.description ?? "No schedule")}
+          </div>
         </div>
-      </div>
-      <div className="actions">
-        {monitor.runs.length > 0 && (
+        <div className="actions">
+          {monitor.runs.length > 0 && (
+            <Guarded reason={refusal("operator")}>
+              {(disabled) => (
+                <Button
+                  variant="default"
+                  leftSection={<IconBan size={15} aria-hidden="true" />}
+                  disabled={disabled}
+                  onClick={askToCancel}
+                >
+                  {monitor.runs.length > 1 ? "Cancel runs" : "Cancel run"}
+                </Button>
+              )}
+            </Guarded>
+          )}
           <Guarded reason={refusal("operator")}>
+            {(disabled) =>
+              paused ? (
+                <Button
+                  leftSection={<IconPlayerPlay size={15} aria-hidden="true" />}
+                  disabled={disabled}
+                  loading={resume.isPending}
+                  onClick={() => resume.mutate()}
+                >
+                  Resume
+                </Button>
+              ) : (
+                <PauseMenu
+                  disabled={disabled}
+                  pending={pause.isPending}
+                  onPause={(until) => pause.mutate(until)}
+                />
+              )
+            }
+          </Guarded>
+          <SilenceMenu
+            target={{ kind: "monitor", id: monitor.id }}
+            subjects={[{ kind: "monitor", name: monitor.name }]}
+          />
+          <Guarded reason={refusal("editor")}>
             {(disabled) => (
-              <Button
+              <LinkButton
                 variant="default"
-                leftSection={<IconBan size={15} aria-hidden="true" />}
+                leftSection={<IconPencil size={15} aria-hidden="true" />}
                 disabled={disabled}
-                onClick={askToCancel}
+                to={edit}
               >
-                {monitor.runs.length > 1 ? "Cancel runs" : "Cancel run"}
-              </Button>
+                Edit
+              </LinkButton>
             )}
           </Guarded>
-        )}
-        <Guarded reason={refusal("operator")}>
-          {(disabled) =>
-            paused ? (
-              <Button
-                leftSection={<IconPlayerPlay size={15} aria-hidden="true" />}
-                disabled={disabled}
-                loading={resume.isPending}
-                onClick={() => resume.mutate()}
-              >
-                Resume
-              </Button>
-            ) : (
-              <PauseMenu
-                disabled={disabled}
-                pending={pause.isPending}
-                onPause={(until) => pause.mutate(until)}
-              />
-            )
-          }
-        </Guarded>
-        <SilenceMenu
-          target={{ kind: "monitor", id: monitor.id }}
-          subjects={[{ kind: "monitor", name: monitor.name }]}
-        />
-        <Guarded reason={refusal("editor")}>
-          {(disabled) => (
-            <LinkButton
-              variant="default"
-              leftSection={<IconPencil size={15} aria-hidden="true" />}
-              disabled={disabled}
-              to={edit}
-            >
-              Edit
-            </LinkButton>
+          {refusal("editor") === null && (
+            <Menu position="bottom-end" width={180}>
+              <Menu.Target>
+                <Button variant="default" px={8} aria-label="More">
+                  <IconDots size={16} aria-hidden="true" />
+                </Button>
+              </Menu.Target>
+              <Menu.Dropdown>
+                <Menu.Item
+                  c="var(--bad)"
+                  leftSection={<IconTrash size={15} aria-hidden="true" />}
+                  onClick={askToRemove}
+                >
+                  Delete
+                </Menu.Item>
+              </Menu.Dropdown>
+            </Menu>
           )}
-        </Guarded>
-        {refusal("editor") === null && (
-          <Menu position="bottom-end" width={180}>
-            <Menu.Target>
-              <Button variant="default" px={8} aria-label="More">
-                <IconDots size={16} aria-hidden="true" />
-              </Button>
-            </Menu.Target>
-            <Menu.Dropdown>
-              <Menu.Item
-                c="var(--bad)"
-                leftSection={<IconTrash size={15} aria-hidden="true" />}
-                onClick={askToRemove}
-              >
-                Delete
-              </Menu.Item>
-            </Menu.Dropdown>
-          </Menu>
-        )}
+        </div>
       </div>
-    </div>
+      <PauseNote pause={monitor.pause} onNote={(note) => explainPause.mutate(note)} />
+    </>
   );
 }

@@ -101,17 +101,17 @@ export function outputQuery(monitor: string, report: string) {
 }
 
 export const monitorChanges = {
-  pause: (ref: string, until?: string) =>
+  pause: (ref: string, until?: string, note: string | null = null) =>
     take(
       api.POST("/api/v1/monitors/{ref}/pause", {
         params: { path: { ref } },
-        body: until ? { until } : {},
+        body: until ? { until, note } : { note },
       }),
     ),
   resume: (ref: string) =>
     take(api.POST("/api/v1/monitors/{ref}/resume", { params: { path: { ref } } })),
-  cancel: (ref: string) =>
-    take(api.POST("/api/v1/monitors/{ref}/cancel", { params: { path: { ref } } })),
+  cancel: (ref: string, note: string | null) =>
+    take(api.POST("/api/v1/monitors/{ref}/cancel", { params: { path: { ref } }, body: { note } })),
   remove: async (ref: string) => {
     await takeWhole(api.DELETE("/api/v1/monitors/{ref}", { params: { path: { ref } } }));
   },

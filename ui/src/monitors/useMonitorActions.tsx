@@ -4,6 +4,7 @@ import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { messageOf } from "../api/problem";
 import type { MonitorOut } from "../api/schema";
+import { askForNote } from "../components/askForNote";
 import { MONITORS, monitorChanges, monitorQuery } from "./queries";
 
 /** What can be done with a monitor. */
@@ -20,13 +21,19 @@ export function useMonitorActions(monitor: MonitorOut, onRemoved: () => void) {
     onSuccess: learn,
     onError: complain,
   });
+  const explainPause = useMutation({
+    mutationFn: (note: string) =>
+      monitorChanges.pause(monitor.id, monitor.paused_until ?? undefined, note),
+    onSuccess: learn,
+    onError: complain,
+  });
   const resume = useMutation({
     mutationFn: () => monitorChanges.resume(monitor.id),
     onSuccess: learn,
     onError: complain,
   });
   const cancel = useMutation({
-    mutationFn: () => monitorChanges.cancel(monitor.id),
+    mutationFn: (note: string | null) => monitorChanges.cancel(monitor.id, note),
     onSuccess: learn,
     onError: complain,
   });
@@ -42,18 +49,14 @@ export function useMonitorActions(monitor: MonitorOut, onRemoved: () => void) {
   });
   return {
     pause,
+    explainPause,
     resume,
     askToCancel: () =>
-      modals.openConfirmModal({
+      askForNote({
         title: `Stop waiting for ${monitor.name}?`,
-        children: (
-          <Text size="sm">
-            The current run will not trigger an alert. The program is not stopped, and its next run
-            is expected as usual.
-          </Text>
-        ),
+        text: "The current run will not trigger an alert. The program is not stopped, and its next run is expected as usual.",
         labels: { confirm: "Stop waiting", cancel: "Keep waiting" },
-        onConfirm: () => cancel.mutate(),
+        onConfirm: (note) => cancel.mutate(note),
       }),
     askToRemove: () =>
       modals.openConfirmModal({

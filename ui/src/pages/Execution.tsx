@@ -1,7 +1,6 @@
-import { Button, Text } from "@mantine/core";
-import { modals } from "@mantine/modals";
+import { Button } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
-import { IconArrowBack, IconBan, IconRefresh } from "@tabler/icons-react";
+import { IconArrowBack, IconBan, IconNote, IconRefresh } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "react-router";
 import { jobQuery } from "../api/jobs";
@@ -11,6 +10,7 @@ import type { ExecutionOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { AttemptView, Explained, KindLabel, RequestView } from "../components/AttemptView";
 import { askBefore } from "../components/askBefore";
+import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { Figure, Lines, Panel } from "../components/Panel";
 import { Problem } from "../components/Problem";
@@ -271,21 +271,27 @@ function Actions({ one }: { one: ExecutionOut }) {
     onError: complain,
   });
   const cancel = useMutation({
-    mutationFn: (force?: true) => changes.cancel(one.id, force),
+    mutationFn: ({ force, note }: { force?: true; note?: string | null }) =>
+      changes.cancel(one.id, force, note),
     onSuccess: (after) =>
       after.finished_at && client.setQueryData(executionQuery(one.id).queryKey, after),
     onError: complain,
     onSettled: () => client.invalidateQueries({ queryKey: [keys.execution] }),
   });
+  const askToCancel = () =>
+    askForNote({
+      title: "Cancel this execution?",
+      labels: { confirm: "Cancel execution", cancel: "Keep it" },
+      danger: true,
+      onConfirm: (note) => cancel.mutate({ note }),
+    });
   const confirmForce = () =>
-    modals.openConfirmModal({
+    askForNote({
       title: "End this execution without confirmation?",
-      children: (
-        <Text size="sm">The work may still be running, and the next run may overlap with it.</Text>
-      ),
+      text: "The work may still be running, and the next run may overlap with it.",
       labels: { confirm: "End execution", cancel: "Keep waiting" },
-      confirmProps: { color: "red.8" },
-      onConfirm: () => cancel.mutate(true),
+      danger: true,
+      onConfirm: (note) => cancel.mutate({ force: true, note }),
     });
   return (
     <div className="actions">
@@ -300,15 +306,29 @@ function Actions({ one }: { one: ExecutionOut }) {
       <Guarded reason={refusal("operator")}>
         {(disabled) =>
           live ? (
-            <Button
-              color="red.8"
-              leftSection={<IconBan size={15} aria-hidden="true" />}
-              loading={cancel.isPending}
-              disabled={disabled}
-              onClick={() => (one.reason ? confirmForce() : cancel.mutate(undefined))}
-            >
-              {one.reason ? "Force cancel" : "Cancel"}
-            </Button>
+            <Button.Group>
+              <Button
+                color="red.8"
+                leftSection={<IconBan size={15} aria-hidden="true" />}
+                loading={cancel.isPending}
+                disabled={disabled}
+                onClick={() => (one.reason ? confirmForce() : cancel.mutate({}))}
+              >
+                {one.reason ? "Force cancel" : "Cancel"}
+              </Button>
+              {!one.reason && (
+                <Button
+                  variant="default"
+                  px={8}
+                  aria-label="Stop with a note"
+                  data-tip="Cancel with a note"
+                  disabled={disabled}
+                  onClick={askToCancel}
+                >
+                  <IconNote size={16} aria-hidden="true" />
+                </Button>
+              )}
+            </Button.Group>
           ) : (
             <Button
               leftSection={<IconRefresh size={15} aria-hidden="true" />}

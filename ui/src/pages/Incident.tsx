@@ -1,7 +1,7 @@
 import { Button } from "@mantine/core";
-import { IconCheck, IconChecks } from "@tabler/icons-react";
+import { IconCheck, IconChecks, IconRefresh } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { useParams } from "react-router";
+import { Link, useParams } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { incidentQuery } from "../alerts/queries";
 import { SeverityBadge } from "../alerts/Severity";
@@ -21,6 +21,7 @@ import { CausePanel } from "../incident/CausePanel";
 import { NotifiedPanel } from "../incident/NotifiedPanel";
 import { RetryAll } from "../incident/RetryAll";
 import { SubjectRow } from "../incident/SubjectRow";
+import { TimelinePanel } from "../incident/TimelinePanel";
 import { serverTime } from "../lib/clock";
 import { count } from "../lib/text";
 import { DAY } from "../lib/time";
@@ -55,14 +56,20 @@ function Found({ incident }: { incident: IncidentOut }) {
       <Head incident={incident} />
       <div className="grid">
         <Acknowledged incident={incident} />
+        <UnfinishedRetries incident={incident} />
         {incident.silences.map((one) => (
-          <SilenceNote key={one.name} silence={one} of={down} />
+          <SilenceNote
+            key={one.name}
+            silence={one}
+            of={incident.closed_at ? incident.subject_count : down}
+          />
         ))}
         <DeliveryWarning incident={incident} />
         <div className="grid cols-main incident">
           <div className="grid">
             <CausePanel incident={incident} />
             <Affected incident={incident} />
+            <TimelinePanel incident={incident} />
           </div>
           <div className="grid">
             <NotifiedPanel incident={incident} />
@@ -152,6 +159,22 @@ function Acknowledged({ incident }: { incident: IncidentOut }) {
           Reminders and escalations are suspended until{" "}
           <ClockTime at={new Date(Date.parse(at) + DAY).toISOString()} />.
         </span>
+      </div>
+    </div>
+  );
+}
+
+function UnfinishedRetries({ incident }: { incident: IncidentOut }) {
+  const retries = incident.unfinished_retries;
+  if (!retries) return null;
+  return (
+    <div className="note warn" data-testid="retries">
+      <IconRefresh size={17} className="tone-warn" aria-hidden="true" />
+      <div className="wrap">
+        <strong>{count(retries, "retry has", "retries have")} not finished.</strong>{" "}
+        <Link className="link" to="/executions?state=pending&state=claimed">
+          View unfinished executions
+        </Link>
       </div>
     </div>
   );

@@ -6,7 +6,9 @@ import { jobQuery } from "../api/jobs";
 import { ApiError } from "../api/problem";
 import { History } from "../components/History";
 import { Lines } from "../components/Panel";
+import { PauseNote } from "../components/PauseNote";
 import { Problem } from "../components/Problem";
+import { useJobActions } from "../components/useJobActions";
 import { JobDefinition } from "../job/JobDefinition";
 import { JobHead } from "../job/JobHead";
 import { JobOverview } from "../job/JobOverview";
@@ -40,10 +42,15 @@ export default function Job() {
 
 function Found({ job }: { job: JobRead }) {
   const [params, change] = useUrlState();
+  const { run } = useJobActions();
   const tab = oneOf(params.get("tab"), TABS);
   return (
     <>
       <JobHead job={job} />
+      <PauseNote
+        pause={job.pause}
+        onNote={(note) => void run("pause", [job], { quiet: true, pause: { note } })}
+      />
       <SubjectSilences kind="job" id={job.id} />
       <JobTrouble job={job} />
       <Tabs

@@ -6,13 +6,20 @@ from typing import Annotated, TypeAlias
 from fastapi import FastAPI, Path, Query, Request, Response
 from pydantic import BaseModel, Field
 
-from tocsin.api.alerts.render import alerting_json, delivery_json, incident_json
-from tocsin.api.alerts.schemas import AlertingOut, DeliveryPage, IncidentOut, IncidentPage
+from tocsin.api.alerts.render import alerting_json, delivery_json, incident_json, timeline_json
+from tocsin.api.alerts.schemas import (
+    AlertingOut,
+    DeliveryPage,
+    IncidentOut,
+    IncidentPage,
+    IncidentTimelineOut,
+)
 from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
 from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.executions.schemas import RetriesOut
 from tocsin.api.http.body import read_optional_json
+from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.paging import DEFAULT_LIMIT, id_cursor, read_id_cursor
 from tocsin.api.http.parameters import CursorText, Limit
@@ -58,7 +65,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def incident_response(request: Request, incident: IncidentView) -> Response:
         active = await silences(request).list_for_incidents([incident])
         histories = await scoped(request).subject_histories(incident)
-        return json_response(incident_json(incident, active[incident.state.id], histories))
+        rendered = incident_json(incident, active[incident.state.id], histories)
+        rendered["unfinished_retries"] = await scoped(request).count_unfinished_retries(incident)
+        return json_response(rendered)
 
     @app.get(
         "/api/v1/alerting",
@@ -109,25 +118,40 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         found = await scoped(request).deliveries(ref)
         return json_response(items_json(map(delivery_json, found), None))
 
+    @app.get(
+        f"{PREFIX}/{{ref}}/timeline",
+        summary="Get an incident's timeline",
+        description="What happened to it and to its jobs and monitors, who did it, and why.",
+        responses=response_docs(200, IncidentTimelineOut, "Events, oldest first", 404),
+    )
+    @requires(Action.READ)
+    async def get_incident_timeline(ref: IncidentRef, request: Request) -> Response:
+        timelines = context.services.incident_timeline.with_scope(get_caller_scope(request))
+        return json_response(timeline_json(await timelines.get(ref)))
+
     @app.post(
         f"{PREFIX}/{{ref}}/acknowledge",
         summary="Acknowledge an incident",
         description="Suspends reminders and escalations for 24 hours.",
         responses=response_docs(200, IncidentOut, "The updated incident", 404, 409),
+        openapi_extra=note_docs(),
     )
     @requires(Action.ACKNOWLEDGE)
     async def acknowledge_incident(ref: IncidentRef, request: Request) -> Response:
-        return await incident_response(request, await scoped(request).acknowledge(ref))
+        incidents = scoped(request).with_note(await read_note(request))
+        return await incident_response(request, await incidents.acknowledge(ref))
 
     @app.post(
         f"{PREFIX}/{{ref}}/close",
         summary="Close an incident",
         description="Another failure opens a new incident.",
         responses=response_docs(200, IncidentOut, "The updated incident", 404, 409),
+        openapi_extra=note_docs(),
     )
     @requires(Action.ACKNOWLEDGE)
     async def close_incident(ref: IncidentRef, request: Request) -> Response:
-        return await incident_response(request, await scoped(request).close(ref))
+        incidents = scoped(request).with_note(await read_note(request))
+        return await incident_response(request, await incidents.close(ref))
 
     @app.post(
         f"{PREFIX}/{{ref}}/retry",

@@ -11,8 +11,9 @@ from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.masking import mask_credentials
 from tocsin.services.alerts.active_silences import ActiveSilence
 from tocsin.services.alerts.channels import ChannelState
+from tocsin.services.alerts.incident_timeline import IncidentTimeline
 from tocsin.services.alerts.incidents import AlertingStatus, SubjectHistory
-from tocsin.store.port.alerts import Delivery, IncidentView
+from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery, IncidentView
 from tocsin.store.port.documents import Document
 
 
@@ -74,6 +75,25 @@ def _subject_json(
         "recovered_at": format_optional(subject.recovered_at),
         "set_aside": subject.set_aside,
     }
+
+
+def timeline_json(timeline: IncidentTimeline) -> dict[str, Any]:
+    """Render the timeline of an incident as JSON in the ``IncidentTimelineOut`` schema."""
+    items = [
+        {
+            "at": format_instant(event.at),
+            "kind": event.kind,
+            "summary": event.summary,
+            "names": event.names[:MAX_LISTED_SUBJECTS],
+            "count": event.count,
+            "by": event.by,
+            "note": event.note,
+            "detail": event.detail,
+            "until": format_optional(event.until),
+        }
+        for event in timeline.events
+    ]
+    return {"items": items, "truncated": timeline.truncated}
 
 
 def active_silence_json(active: ActiveSilence) -> dict[str, Any]:

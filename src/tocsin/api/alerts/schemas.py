@@ -9,6 +9,7 @@ from tocsin.api.http.schemas import DurationText, Instant, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.domain.alerts.incident import Closing, Severity, SubjectKind, Trouble
 from tocsin.domain.alerts.notification import NotificationType
+from tocsin.domain.alerts.timeline import IncidentEventKind
 
 
 class SubjectOut(TypedDict):
@@ -92,7 +93,14 @@ class IncidentOut(TypedDict):
         bool, Field(description="Whether silences hold back all its alerts, or did when it closed.")
     ]
     silences: Annotated[
-        list[ActiveSilenceOut], Field(description="Those of the listed subjects that are down.")
+        list[ActiveSilenceOut],
+        Field(
+            description="Those of the listed subjects that are down. Once it is closed, the quick "
+            "silences of its subjects that began before then and have not ended."
+        ),
+    ]
+    unfinished_retries: NotRequired[
+        Annotated[int, Field(description="Manual retries that wait or run; absent in lists.")]
     ]
     told_at: Annotated[
         Instant | None,
@@ -106,6 +114,32 @@ class IncidentOut(TypedDict):
 
 
 IncidentPage = page_schema("IncidentPage", IncidentOut, "Incidents, newest first.")
+
+
+class IncidentEventOut(TypedDict):
+    """Something that happened to an incident, or to its jobs and monitors."""
+
+    at: Instant
+    kind: IncidentEventKind
+    summary: Annotated[str, Field(examples=["Retried 6 runs of backup, export"])]
+    names: Annotated[
+        list[str], Field(description="The first 50 jobs, monitors, pools or channels concerned.")
+    ]
+    count: Annotated[int, Field(description="Like events within a minute of each other are one.")]
+    by: Annotated[str | None, Field(description="A key, a user, or `rule NAME`.")]
+    note: str | None
+    detail: Annotated[
+        str | None,
+        Field(description="The problem, the type of message or its error, or why it closed."),
+    ]
+    until: Annotated[Instant | None, Field(description="The end of a silence.")]
+
+
+class IncidentTimelineOut(TypedDict):
+    """The events of an incident, oldest first."""
+
+    items: list[IncidentEventOut]
+    truncated: Annotated[bool, Field(description="Whether some of the oldest may be missing.")]
 
 
 class FailingChannelOut(TypedDict):

@@ -12,6 +12,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.executions.render import execution_json, open_attempt_json, output_json
 from tocsin.api.executions.schemas import ExecutionOut, ExecutionPage, OutputOut, RetriesOut
 from tocsin.api.http.body import read_json, read_optional_json
+from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IDEMPOTENCY_KEY, REPLAYED, request_docs, response_docs
 from tocsin.api.http.paging import encode_cursor, read_id_cursor
 from tocsin.api.http.parameters import (
@@ -190,12 +191,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         description="A deferred execution stays `claimed`, with a `reason`, until its target "
         "confirms or times out.",
         responses=response_docs(200, ExecutionOut, "The updated execution", 404, 409, 507),
+        openapi_extra=note_docs(),
     )
     @requires(Action.CANCEL)
     async def cancel_execution(
         ref: ExecutionRef, request: Request, force: _Force = False
     ) -> Response:
-        return json_response(execution_json(await scoped(request).cancel(ref, force=force)))
+        service = scoped(request).with_note(await read_note(request))
+        return json_response(execution_json(await service.cancel(ref, force=force)))
 
     @app.post(
         f"{PREFIX}/{{ref}}/retry",

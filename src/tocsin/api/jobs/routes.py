@@ -7,6 +7,7 @@ from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import is_ndjson, mark_body_read, parse_json, read_json, read_json_bytes
 from tocsin.api.http.conditions import is_create_only, parse_if_match, prefers_minimal
+from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import (
     ETAG,
     IDEMPOTENCY_KEY,
@@ -151,7 +152,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def get_job(ref: JobRef, request: Request) -> Response:
-        return job_response(await scoped(request).get(ref))
+        view = await scoped(request).get(ref)
+        return job_response(view, pause=await scoped(request).find_pause(view.job))
 
     @app.put(
         f"{PREFIX}/{{ref}}",
@@ -209,11 +211,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{PREFIX}/{{ref}}/pause",
         summary="Pause a job",
         responses=response_docs(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
-        openapi_extra=request_docs(headers=[IF_MATCH]),
+        openapi_extra=note_docs(headers=[IF_MATCH]),
     )
     @requires(Action.PAUSE)
     async def pause_job(ref: JobRef, request: Request) -> Response:
-        return job_response(await scoped(request).pause(ref, match=parse_if_match(request)))
+        jobs = scoped(request).with_note(await read_note(request))
+        view = await jobs.pause(ref, match=parse_if_match(request))
+        return job_response(view, pause=await jobs.find_pause(view.job))
 
     @app.post(
         f"{PREFIX}/{{ref}}/resume",
@@ -229,8 +233,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{PREFIX}/{{ref}}/cancel",
         summary="Cancel a job and its live executions",
         responses=response_docs(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
-        openapi_extra=request_docs(headers=[IF_MATCH]),
+        openapi_extra=note_docs(headers=[IF_MATCH]),
     )
     @requires(Action.CANCEL)
     async def cancel_job(ref: JobRef, request: Request) -> Response:
-        return job_response(await scoped(request).cancel(ref, match=parse_if_match(request)))
+        jobs = scoped(request).with_note(await read_note(request))
+        return job_response(await jobs.cancel(ref, match=parse_if_match(request)))

@@ -12,6 +12,7 @@ from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json, read_optional_json
 from tocsin.api.http.conditions import parse_if_match
+from tocsin.api.http.notes import note_docs, pause_json, read_note
 from tocsin.api.http.openapi import IF_MATCH, request_docs, response_docs
 from tocsin.api.http.paging import (
     DEFAULT_LIMIT,
@@ -98,6 +99,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         rendered = monitor_json(record, context.now(), ping_base=ping_base_url(request))
         return json_response(rendered, status, headers)
 
+    async def response_with_pause(record: MonitorWithState, request: Request) -> Response:
+        rendered = monitor_json(record, context.now(), ping_base=ping_base_url(request))
+        return json_response(rendered | pause_json(await scoped(request).find_pause(record)))
+
     @app.post(
         PREFIX,
         status_code=201,
@@ -150,7 +155,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def get_monitor(ref: MonitorRef, request: Request) -> Response:
-        return monitor_response(await scoped(request).get(ref), request)
+        return await response_with_pause(await scoped(request).get(ref), request)
 
     @app.put(
         _ONE,
@@ -214,9 +219,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.PAUSE)
     async def pause_monitor(ref: MonitorRef, request: Request) -> Response:
         data = await read_optional_json(request, limits.body)
-        text = validate_input(PauseIn, data).get("until")
+        fields = validate_input(PauseIn, data)
+        text = fields.get("until")
         until = None if text is None else require_instant(text, "until")
-        return monitor_response(await scoped(request).pause(ref, until=until), request)
+        paused = await scoped(request).with_note(fields.get("note")).pause(ref, until=until)
+        return await response_with_pause(paused, request)
 
     @app.post(
         f"{_ONE}/resume",
@@ -232,12 +239,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         summary="Stop waiting for the live runs of a monitor",
         description="They raise no alarm any more. The program is not stopped; the health stays.",
         responses=response_docs(200, MonitorOut, "The monitor as it is now", 404, 409),
+        openapi_extra=note_docs(),
     )
     @requires(Action.CANCEL)
     async def cancel_monitor_runs(
         ref: MonitorRef, request: Request, run: RunQuery = None
     ) -> Response:
-        return monitor_response(await scoped(request).cancel(ref, run=run), request)
+        monitors = scoped(request).with_note(await read_note(request))
+        return monitor_response(await monitors.cancel(ref, run=run), request)
 
     @app.post(
         f"{_ONE}/reports",

@@ -37,12 +37,43 @@ def print_incident(incident: Item) -> None:
         table.add(
             "Acknowledged", f"by {incident['acknowledged_by']}, {format_relative_time(at, now)}"
         )
+    if retries := incident.get("unfinished_retries"):
+        table.add("Retries", Text(f"{retries:,} waiting or running", style="yellow"))
+    for silence in incident.get("silences", ()):
+        until = f"until {format_timestamp(silence['until'], now)}" if silence["until"] else "always"
+        table.add("Silenced", Text(until, style="yellow"))
+        if silence["quick"]:
+            table.add("", f"end it: tocsin silences end {silence['name']}")
     table.print()
     for subject in incident["subjects"]:
         out.print()
         _print_affected_resource(subject, now)
     if more := incident["subject_count"] - len(incident["subjects"]):
         out.print(f"\nand {more:,} more")
+
+
+def print_timeline(timeline: Item) -> None:
+    """Print the events of an incident, oldest first, each with its note."""
+    table = DetailView()
+    for event in timeline["items"]:
+        line = event["summary"]
+        if event["until"]:
+            line += f" until {_format_seconds(event['until'])}"
+        if event["detail"]:
+            line += f" ({event['detail']})"
+        if event["by"]:
+            line += f", by {event['by']}"
+        style = "red" if event["kind"] == "notification_failed" else ""
+        table.add(_format_seconds(event["at"]), Text(single_line(line), style=style))
+        if event["note"]:
+            table.add("", Text(single_line(f'"{event["note"]}"'), style="italic"))
+    title = "Timeline, without its oldest events" if timeline["truncated"] else "Timeline"
+    console().print(Text(f"\n{title}", style="bold"))
+    table.print()
+
+
+def _format_seconds(instant: str) -> str:
+    return f"{instant[:19]}Z"
 
 
 def _print_affected_resource(subject: Item, now: int) -> None:

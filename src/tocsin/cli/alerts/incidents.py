@@ -6,19 +6,19 @@ from typing import Annotated, Any
 import typer
 from rich.text import Text
 
-from tocsin.cli.alerts.display import print_incident
+from tocsin.cli.alerts.display import print_incident, print_timeline
 from tocsin.cli.common.groups import create_command_group
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Note, Server, note_body
 from tocsin.cli.common.times import now_ms
 from tocsin.cli.display.output import (
     ListTable,
     format_age,
+    print_json,
     print_json_lines,
     print_line,
     single_line,
 )
-from tocsin.cli.remote.api import call_api, resource_path
-from tocsin.cli.remote.operations import show_item
+from tocsin.cli.remote.api import call_api, connect, resource_path
 
 app = create_command_group("Inspect, acknowledge, silence, retry and close incidents.")
 
@@ -57,21 +57,30 @@ def list_incidents(
 
 @app.command("show")
 def show(ref: IncidentRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
-    """Show what is down in an incident, since when, and why."""
-    show_item(server, resource_path("incidents", ref), print_incident, as_json=as_json)
+    """Show what is down in an incident and why, and its timeline."""
+    with connect(server) as client:
+        incident = client.get(resource_path("incidents", ref))
+        # Older servers have no timelines.
+        timeline = client.get_optional(resource_path("incidents", ref, "timeline"))
+    if as_json:
+        print_json(incident if timeline is None else {**incident, "timeline": timeline})
+        return
+    print_incident(incident)
+    if timeline is not None:
+        print_timeline(timeline)
 
 
 @app.command("acknowledge")
-def acknowledge(ref: IncidentRef, server: Server = DEFAULT_SERVER) -> None:
+def acknowledge(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) -> None:
     """Acknowledge an incident: suspend reminders and escalations for a day."""
-    incident = _post_action(server, ref, "acknowledge")
+    incident = _post_action(server, ref, "acknowledge", note_body(note))
     print_line(f"acknowledged incident {incident['number']}: {incident_title(incident)}")
 
 
 @app.command("close")
-def close(ref: IncidentRef, server: Server = DEFAULT_SERVER) -> None:
+def close(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) -> None:
     """Close an incident. Another failure opens a new one."""
-    incident = _post_action(server, ref, "close")
+    incident = _post_action(server, ref, "close", note_body(note))
     print_line(f"closed incident {incident['number']}: {incident_title(incident)}")
 
 
@@ -81,7 +90,9 @@ def silence(
     duration: Annotated[
         str, typer.Option("--for", metavar="DURATION", help="How long; up to 7d.")
     ] = "1h",
-    reason: Annotated[str | None, typer.Option(help="Why it is silenced.")] = None,
+    reason: Annotated[
+        str | None, typer.Option("--note", "--reason", metavar="TEXT", help="Why it is silenced.")
+    ] = None,
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Silence the alerts of everything that is down in an incident."""

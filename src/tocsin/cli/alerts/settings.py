@@ -95,6 +95,13 @@ def channel_history(name: Name, server: Server = DEFAULT_SERVER, as_json: AsJson
     table.print("no messages yet")
 
 
+@GROUPS["silences"].command("end")
+def end_silence(name: Name, server: Server = DEFAULT_SERVER) -> None:
+    """End a quick silence now."""
+    call_api(server, "POST", resource_path("silences", name, "end"))
+    print_line(f"ended {name}")
+
+
 @GROUPS["silences"].command("mute")
 def mute(
     name: Name,
@@ -115,7 +122,9 @@ def mute(
             metavar="SEVERITY", help="Lowest severity that is still sent, such as `critical`."
         ),
     ] = None,
-    reason: Annotated[str | None, typer.Option()] = None,
+    reason: Annotated[
+        str | None, typer.Option("--note", "--reason", metavar="TEXT", help="Why it is silenced.")
+    ] = None,
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Suppress alerts for a time, starting now."""

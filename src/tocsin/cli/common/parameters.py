@@ -160,3 +160,14 @@ Jitter: TypeAlias = Annotated[
         rich_help_panel=SCHEDULE_PANEL,
     ),
 ]
+
+
+Note = Annotated[
+    str | None,
+    typer.Option("--note", metavar="TEXT", help="Why; shown in the timeline of incidents."),
+]
+
+
+def note_body(note: str | None) -> dict[str, str] | None:
+    """Return the request body for the option ``--note``."""
+    return None if note is None else {"note": note}

@@ -194,6 +194,14 @@ class DetailView:
         self.add("Version", f"{item.get('version')}, of {updated}")
         self.add("Created", format_timestamp(item.get("created_at"), now))
 
+    def add_pause(self, item: Item, now: Millis) -> None:
+        """Add who paused a resource, when and why, if that is known."""
+        if pause := item.get("pause"):
+            when = format_relative_time(pause["at"], now)
+            self.add("Paused", single_line(f"by {pause['by']}, {when}"))
+            if pause["note"]:
+                self.add("", single_line(f'"{pause["note"]}"'))
+
     def print(self) -> None:
         """Print the rows, wrapping long values."""
         out = console()

@@ -12,10 +12,12 @@ from tocsin.cli.common.parameters import (
     ExecutionRefs,
     IdempotencyKey,
     Limit,
+    Note,
     Server,
     ShowAll,
     Wait,
     complete_choices,
+    note_body,
 )
 from tocsin.cli.common.times import format_elapsed, format_relative_time
 from tocsin.cli.display.output import (
@@ -128,6 +130,7 @@ def cancel(
         bool,
         typer.Option("--force", help="Do not wait for a deferred target or a runner to confirm."),
     ] = False,
+    note: Note = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
@@ -135,8 +138,8 @@ def cancel(
     with connect(server) as client:
 
         def cancel_one(ref: str) -> None:
-            params = {"force": force or None}
-            ended = client.call("POST", resource_path("executions", ref, "cancel"), params=params)
+            path, params = resource_path("executions", ref, "cancel"), {"force": force or None}
+            ended = client.call("POST", path, params=params, body=note_body(note))
             if as_json:
                 print_json(ended)
             elif ended.get("state") == "claimed":

@@ -33,6 +33,7 @@ READ_ONLY_FIELDS = {
         "next_fire_at",
         "last_execution",
         "failing_since",
+        "pause",
         "failures_in_a_row",
     ),
     MONITORS: (
@@ -45,6 +46,7 @@ READ_ONLY_FIELDS = {
         "due_at",
         "deadline_at",
         "paused_until",
+        "pause",
         "ignored_fields",
         "last_report_at",
         "last_duration_ms",

@@ -13,12 +13,14 @@ from tocsin.cli.common.parameters import (
     AsJson,
     IdempotencyKey,
     Limit,
+    Note,
     Server,
     ShowAll,
     TagFilter,
     Wait,
     Yes,
     complete_choices,
+    note_body,
 )
 from tocsin.cli.common.times import format_relative_time
 from tocsin.cli.display.output import (
@@ -146,9 +148,11 @@ app.command("import", rich_help_panel=WRITE_PANEL)(import_jobs)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
-def pause(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
+def pause(
+    jobs: JobRefs, note: Note = None, server: Server = DEFAULT_SERVER, as_json: AsJson = False
+) -> None:
     """Pause jobs and cancel their pending executions."""
-    _post_job_action(server, jobs, "pause", "paused", as_json)
+    _post_job_action(server, jobs, "pause", "paused", as_json, body=note_body(note))
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
@@ -158,9 +162,11 @@ def resume(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = Fal
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
-def cancel(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
+def cancel(
+    jobs: JobRefs, note: Note = None, server: Server = DEFAULT_SERVER, as_json: AsJson = False
+) -> None:
     """Cancel jobs and their pending executions. Definitions and history are kept."""
-    _post_job_action(server, jobs, "cancel", "cancelled", as_json)
+    _post_job_action(server, jobs, "cancel", "cancelled", as_json, body=note_body(note))
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)
@@ -225,13 +231,15 @@ def wait_for_execution(client: "Client", execution: dict[str, Any]) -> dict[str,
     return execution
 
 
-def _post_job_action(server: str, refs: list[str], action: str, verb: str, as_json: bool) -> None:
+def _post_job_action(
+    server: str, refs: list[str], action: str, verb: str, as_json: bool, *, body: Any = None
+) -> None:
 
     with connect(server) as client:
 
         def post_action(ref: str) -> None:
             try:
-                job = client.call("POST", resource_path("jobs", ref, action))
+                job = client.call("POST", resource_path("jobs", ref, action), body=body)
             except ApiError as error:
                 if action == "resume" and error.problem.get("code") == "wrong_status":
                     error.hint = (

@@ -63,6 +63,7 @@ def print_job(job: Item) -> None:
         out.print(description, markup=False)
     out.print()
     table = DetailView()
+    table.add_pause(job, now)
     schedule = job.get("schedule") or {}
     table.add("Schedule", schedule.get("description") or format_schedule(schedule))
     table.add("", Text(_format_schedule_details(schedule), style="dim"))

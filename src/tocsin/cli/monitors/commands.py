@@ -11,11 +11,13 @@ from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     AsJson,
     Limit,
+    Note,
     Server,
     ShowAll,
     TagFilter,
     Yes,
     complete_choices,
+    note_body,
 )
 from tocsin.cli.common.times import format_relative_time
 from tocsin.cli.display.output import (
@@ -157,11 +159,13 @@ def pause(
             metavar="INSTANT", help="Resume automatically: 18:00, 'in 2h', 2026-12-24T18:00:00Z."
         ),
     ] = None,
+    note: Note = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Pause monitors: expect no reports and send no alerts."""
     body = {} if until is None else {"until": parse_time_option("--until", until, None)}
+    body |= note_body(note) or {}
     _post_monitor_action(server, monitors, "pause", "paused", body=body, as_json=as_json)
 
 
@@ -175,12 +179,15 @@ def resume(monitors: MonitorRefs, server: Server = DEFAULT_SERVER, as_json: AsJs
 def cancel(
     monitors: MonitorRefs,
     run: Annotated[str | None, typer.Option(metavar="ID", help="Only this run.")] = None,
+    note: Note = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
     """Stop waiting for live runs, so that they raise no alarm; the program is not stopped."""
     verb = "cancelled the live runs of" if run is None else "cancelled a run of"
-    _post_monitor_action(server, monitors, "cancel", verb, body=None, as_json=as_json, run=run)
+    _post_monitor_action(
+        server, monitors, "cancel", verb, body=note_body(note), as_json=as_json, run=run
+    )
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)

@@ -73,6 +73,7 @@ def print_monitor(monitor: Item) -> None:
         out.print(str(text), markup=False)
     out.print()
     table = DetailView()
+    table.add_pause(monitor, now)
     if error := monitor.get("error"):
         table.add("Error", Text(str(error), style="red"))
     if (failures := monitor.get("failures_in_a_row") or 0) > 1:

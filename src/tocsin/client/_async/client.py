@@ -6,6 +6,7 @@ from typing import Any
 import httpx
 
 from ..models import Event
+from .incidents import AsyncIncidents
 from .resources import AsyncExecutions, AsyncJobs, AsyncMonitors, AsyncPools
 from .transport import AsyncTransport
 
@@ -31,6 +32,7 @@ class AsyncClient:
         self.jobs = AsyncJobs(transport)
         self.executions = AsyncExecutions(transport)
         self.monitors = AsyncMonitors(transport)
+        self.incidents = AsyncIncidents(transport)
         self.pools = AsyncPools(transport)
 
     async def __aenter__(self) -> "AsyncClient":
@@ -51,5 +53,5 @@ class AsyncClient:
             yield event
 
     async def request(self, method: str, path: str, body: Any = None, **params: Any) -> Any:
-        """Call any path below ``/api/v1``: ``request("GET", "/incidents", open="true")``."""
+        """Call any path below ``/api/v1``: ``request("GET", "/audit", action="job")``."""
         return await self._transport.call(method, path, body=body, params=params)

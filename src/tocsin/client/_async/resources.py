@@ -59,17 +59,19 @@ class AsyncJobs:
         """Update the given fields of a job; nested objects are merged rather than replaced."""
         return Job.of(await self._transport.call("PATCH", _path("jobs", ref), body=job_of(fields)))
 
-    async def pause(self, ref: str) -> Job:
+    async def pause(self, ref: str, *, note: str | None = None) -> Job:
         """Pause a job, so that it does not run until it is resumed."""
-        return Job.of(await self._transport.call("POST", _path("jobs", ref, "pause")))
+        body = given({"note": note})
+        return Job.of(await self._transport.call("POST", _path("jobs", ref, "pause"), body=body))
 
     async def resume(self, ref: str) -> Job:
         """Resume a paused job."""
         return Job.of(await self._transport.call("POST", _path("jobs", ref, "resume")))
 
-    async def cancel(self, ref: str) -> Job:
+    async def cancel(self, ref: str, *, note: str | None = None) -> Job:
         """Cancel a job and its unfinished executions."""
-        return Job.of(await self._transport.call("POST", _path("jobs", ref, "cancel")))
+        body = given({"note": note})
+        return Job.of(await self._transport.call("POST", _path("jobs", ref, "cancel"), body=body))
 
     async def delete(self, ref: str) -> None:
         """Delete a job."""
@@ -124,10 +126,13 @@ class AsyncExecutions:
                 text += item["text"]
         return text
 
-    async def cancel(self, execution_id: str, *, force: bool = False) -> Execution:
+    async def cancel(
+        self, execution_id: str, *, force: bool = False, note: str | None = None
+    ) -> Execution:
         """Cancel an execution; ``force`` ends it without waiting for its target to confirm."""
         path, params = _path("executions", execution_id, "cancel"), {"force": force or None}
-        return Execution.of(await self._transport.call("POST", path, params=params))
+        body = given({"note": note})
+        return Execution.of(await self._transport.call("POST", path, params=params, body=body))
 
     async def retry(self, execution_id: str) -> Execution:
         """Run a finished execution again, and return the new execution."""
@@ -208,9 +213,11 @@ class AsyncMonitors:
             await self._transport.call("POST", path, body=body, headers=headers, once=bool(run))
         )
 
-    async def pause(self, ref: str, until: Instant | None = None) -> Monitor:
+    async def pause(
+        self, ref: str, until: Instant | None = None, *, note: str | None = None
+    ) -> Monitor:
         """Pause a monitor, optionally until a given time."""
-        body = given({"until": until})
+        body = given({"until": until, "note": note})
         return Monitor.of(
             await self._transport.call("POST", _path("monitors", ref, "pause"), body=body)
         )
@@ -219,13 +226,13 @@ class AsyncMonitors:
         """Resume a monitor."""
         return Monitor.of(await self._transport.call("POST", _path("monitors", ref, "resume")))
 
-    async def cancel(self, ref: str, run: str | None = None) -> Monitor:
+    async def cancel(self, ref: str, run: str | None = None, *, note: str | None = None) -> Monitor:
         """Stop expecting an end report for one or all of a monitor's runs in progress.
 
         Raises ``Conflict`` if there is no such run.
         """
-        path = _path("monitors", ref, "cancel")
-        return Monitor.of(await self._transport.call("POST", path, params=given({"run": run})))
+        path, body = _path("monitors", ref, "cancel"), given({"note": note})
+        return Monitor.of(await self._transport.call("POST", path, params={"run": run}, body=body))
 
     async def delete(self, ref: str) -> None:
         """Delete a monitor with its history."""

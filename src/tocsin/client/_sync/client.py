@@ -6,6 +6,7 @@ from typing import Any
 import httpx
 
 from ..models import Event
+from .incidents import Incidents
 from .resources import Executions, Jobs, Monitors, Pools
 from .transport import Transport
 
@@ -31,6 +32,7 @@ class Client:
         self.jobs = Jobs(transport)
         self.executions = Executions(transport)
         self.monitors = Monitors(transport)
+        self.incidents = Incidents(transport)
         self.pools = Pools(transport)
 
     def __enter__(self) -> "Client":
@@ -49,5 +51,5 @@ class Client:
             yield event
 
     def request(self, method: str, path: str, body: Any = None, **params: Any) -> Any:
-        """Call any path below ``/api/v1``: ``request("GET", "/incidents", open="true")``."""
+        """Call any path below ``/api/v1``: ``request("GET", "/audit", action="job")``."""
         return self._transport.call(method, path, body=body, params=params)

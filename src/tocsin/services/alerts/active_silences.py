@@ -8,6 +8,7 @@ from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.policy import Silence
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
+from tocsin.services.alerts.incidents import load_all_subjects
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import Store
 from tocsin.store.port.alerts import IncidentView
@@ -53,14 +54,26 @@ class ActiveSilenceService(ScopedService):
     async def list_for_incidents(
         self, incidents: Sequence[IncidentView]
     ) -> Mapping[str, Sequence[ActiveSilence]]:
-        """Return, by incident id, the active silences of its jobs and monitors that are down."""
-        active = await self._load_active() if any(one.state.open for one in incidents) else []
-        return {
-            one.state.id: _covering_silences(
-                active, [s for s in one.subjects if one.state.open and s.recovered_at is None]
-            )
-            for one in incidents
-        }
+        """Return, by incident id, the active silences of its jobs and monitors that are down.
+
+        Those of a closed incident are the quick silences that it has left behind.
+        """
+        active = await self._load_active()
+        found = {}
+        for one in incidents:
+            closed_at = one.state.closed_at
+            if closed_at is None:
+                down = [subject for subject in one.subjects if subject.recovered_at is None]
+                found[one.state.id] = _covering_silences(active, down)
+                continue
+            left = [
+                (silence, until)
+                for silence, until in active
+                if silence.is_quick_silence and (silence.starts_at or 0) <= closed_at
+            ]
+            subjects = await load_all_subjects(self._store, self._scope, one) if left else ()
+            found[one.state.id] = _covering_silences(left, subjects)
+        return found
 
     async def _load_active(self) -> Sequence[tuple[Silence, Millis]]:
         documents = await self._store.list_documents(self._scope.namespace, DocumentKind.SILENCE)

@@ -6,13 +6,14 @@ from functools import partial
 
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind
 from tocsin.domain.alerts.lifecycle import acknowledge_incident, close_manually
+from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.audit import AuditSubject
 from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
-from tocsin.services.common.scope import AuditedService
-from tocsin.store.port import ExecutionQuery
+from tocsin.services.common.scope import AuditedService, CallerScope
+from tocsin.store.port import ExecutionQuery, Store
 from tocsin.store.port.alerts import Delivery, IncidentQuery, IncidentView
 from tocsin.store.port.documents import DocumentKind
 
@@ -34,6 +35,16 @@ class SubjectHistory:
 
     last_success_at: Millis | None
     updated_at: Millis
+
+
+async def load_all_subjects(
+    store: Store, scope: CallerScope, incident: IncidentView
+) -> Sequence[Subject]:
+    """Return every job and monitor of an incident that the caller may see, ordered by id."""
+    subjects = sorted(incident.subjects, key=lambda one: one.id)
+    if len(subjects) < incident.state.subjects:
+        subjects = list(await store.incident_subjects(incident.state.id))
+    return [one for one in subjects if scope.grant.allows_tags(one.tags)]
 
 
 class IncidentService(AuditedService):
@@ -70,9 +81,16 @@ class IncidentService(AuditedService):
 
     async def get_with_all_subjects(self, ref: str) -> tuple[IncidentState, Sequence[Subject]]:
         """Return an incident with every job and monitor that the caller may see."""
-        state = (await self.get(ref)).state
-        subjects = await self._store.incident_subjects(state.id)
-        return state, [one for one in subjects if self._scope.grant.allows_tags(one.tags)]
+        incident = await self.get(ref)
+        return incident.state, await load_all_subjects(self._store, self._scope, incident)
+
+    async def count_unfinished_retries(self, incident: IncidentView) -> int:
+        """Count its jobs' waiting and running retries of runs that were due before it closed."""
+        subjects = await load_all_subjects(self._store, self._scope, incident)
+        return await self._store.count_unfinished_retries(
+            [one.id for one in subjects if one.kind is SubjectKind.JOB],
+            incident.state.closed_at or FOREVER,
+        )
 
     async def subject_histories(self, incident: IncidentView) -> Mapping[str, SubjectHistory]:
         """Return when each failing job or monitor of an incident last succeeded and was edited."""
@@ -149,15 +167,15 @@ class IncidentService(AuditedService):
         now = self._now()
 
         def decide(state: IncidentState) -> IncidentState:
+            if not state.open:
+                raise Conflict(f"incident {state.number} is already closed")
             if self._scope.any_tags is not None and state.down > found.state.down:
                 raise Forbidden(
                     f"incident {state.number} includes jobs or monitors outside this key's tags; "
                     "use a key that covers all of them"
                 )
-            return change(state, now) if state.open else state
+            return change(state, now)
 
-        if not found.state.open:
-            raise Conflict(f"incident {found.state.number} is already closed")
         subject = AuditSubject(type="incident", id=found.state.id, name=str(found.state.number))
         after = await self._store.change_incident(
             found.state.id, decide, audit=[self._new_audit_entry(action, subject)]

@@ -6,16 +6,18 @@ from dataclasses import replace
 from typing import Annotated, Required
 
 from pydantic import Field, with_config
-from typing_extensions import TypedDict, override
+from typing_extensions import override
 
 from tocsin.domain.alerts.codec import silence_definition, silence_from_json
 from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.policy import Silence
-from tocsin.domain.errors import Conflict, Forbidden, NotFound
+from tocsin.domain.alerts.timeline import default_silence_reason
+from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.instant import DAY, MINUTE, Millis, format_instant
 from tocsin.services.alerts.documents import MAX_DOCUMENTS
 from tocsin.services.alerts.rules import SilenceService
 from tocsin.services.common.durations import require_duration
+from tocsin.services.common.notes import NoteIn
 from tocsin.services.common.schemas import Duration
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.store.port.documents import Document
@@ -30,11 +32,10 @@ KEPT_SILENCES = MAX_DOCUMENTS // 2
 
 
 @with_config(STRICT)
-class QuickSilenceIn(TypedDict, total=False):
-    """How long to silence alerts, starting now."""
+class QuickSilenceIn(NoteIn, total=False):
+    """How long to silence alerts, starting now, and why."""
 
     duration: Required[Annotated[Duration, Field(description="From 1m to 7d.")]]
-    reason: Annotated[str | None, Field(max_length=500, description="By default, who silenced.")]
 
 
 class QuickSilenceService(SilenceService):
@@ -53,6 +54,9 @@ class QuickSilenceService(SilenceService):
         """
         fields = validate_input(QuickSilenceIn, data)
         duration = require_duration(fields["duration"], "duration", MINUTE, MAX_DURATION)
+        note = fields.get("note") or fields.get("reason")
+        if (fields.get("reason") or note) != note:
+            raise InvalidInput.of("reason", "is another name of note; send only one", "conflict")
         if not subjects:
             raise Conflict("nothing is down in this incident; silence the job or monitor instead")
         now = self._now()
@@ -66,7 +70,7 @@ class QuickSilenceService(SilenceService):
                     "when": {"kinds": [kind.value], "names": names[start : start + MAX_NAMES]},
                     "starts_at": format_instant(now),
                     "ends_at": format_instant(now + duration),
-                    "reason": fields.get("reason") or f"Silenced by {self._scope.actor.name}",
+                    "reason": note or default_silence_reason(self._scope.actor.name),
                 }
                 created.append(await self.create(body))
         return created

@@ -3,6 +3,8 @@
 from collections.abc import Callable, Iterable
 from typing import Self
 
+from msgspec.structs import replace
+
 from tocsin.domain.access import DEFAULT_NAMESPACE, UNLIMITED, Action, Grant
 from tocsin.domain.audit import SYSTEM, Actor, AuditEntry, AuditSubject
 from tocsin.domain.errors import Forbidden
@@ -13,6 +15,10 @@ from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.value import Value
 from tocsin.store.port import Store
+from tocsin.store.port.access import ActionQuery
+
+MAX_PAUSE_ENTRIES = 20
+"""How many repetitions of a pause are searched for a note."""
 
 
 class CallerScope(Value, frozen=True, kw_only=True):
@@ -25,6 +31,8 @@ class CallerScope(Value, frozen=True, kw_only=True):
     address: str | None = None
     key: ApiKey | None = None
     """The caller's key; ``None`` for a user, and without authentication."""
+    note: str | None = None
+    """Why the caller acts; it is added to the audit entries of their actions."""
 
     @property
     def any_tags(self) -> tuple[str, ...] | None:
@@ -68,6 +76,8 @@ class CallerScope(Value, frozen=True, kw_only=True):
         namespace: str | None = None,
     ) -> AuditEntry:
         """Build an audit entry for an action of the caller."""
+        if self.note is not None:
+            after = {**(after if isinstance(after, dict) else {}), "note": self.note}
         return AuditEntry(
             id=entry_id,
             at=at,
@@ -93,6 +103,10 @@ class ScopedService:
         bound._scope = scope
         return bound
 
+    def with_note(self, note: str | None) -> Self:
+        """Return a copy of the service that records why the caller acts."""
+        return self.with_scope(replace(self._scope, note=(note or "").strip() or None))
+
 
 class AuditedService(ScopedService):
     """Base class for services that record their changes in the audit log."""
@@ -103,6 +117,34 @@ class AuditedService(ScopedService):
         self._store = store
         self._now = now
         self._new_id = new_id
+
+    async def _record_note(self, action: str, subject: AuditSubject) -> None:
+        """Store the caller's note, if there is one, for an action that changed nothing."""
+        if self._scope.note is not None:
+            await self._store.add_audit([self._new_audit_entry(action, subject)])
+
+    async def _find_pause(self, subject_type: str, key: str) -> AuditEntry | None:
+        """Return the audit entry that explains the current pause of a job, monitor or pool.
+
+        If the pause was repeated, that is the last one with a note, or else the first.
+        """
+        pause = f"{subject_type}.pause"
+        query = ActionQuery(
+            namespace=self._scope.namespace,
+            subject_type=subject_type,
+            subjects=[key],
+            actions=(pause, f"{subject_type}.resume"),
+            limit=MAX_PAUSE_ENTRIES,
+        )
+        found = None
+        for entry in await self._store.list_actions(query):
+            if entry.action != pause:
+                break
+            found = entry
+            # A pause can end without an entry, but each begins with a change of status.
+            if entry.note or (isinstance(entry.before, dict) and "status" in entry.before):
+                break
+        return found
 
     def _new_audit_entry(
         self,

@@ -262,6 +262,7 @@ class ExecutionService(AuditedService):
                 f"execution {after.id} has ended as {after.state.value}; it cannot be cancelled",
                 code="already_ended",
             )
+        await self._record_note(entry.action, entry.subject)
         return after
 
     def _audit_entry(

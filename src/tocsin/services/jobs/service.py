@@ -100,6 +100,10 @@ class JobService(AuditedService):
             raise _job_not_found(ref)
         return view
 
+    async def find_pause(self, job: Job) -> AuditEntry | None:
+        """Return the audit entry that says who paused a job and why; ``None`` if it is unknown."""
+        return await self._find_pause("job", job.id) if job.status is JobStatus.PAUSED else None
+
     async def resolve_id(self, ref: str) -> str:
         """Resolve a job's id or name to its id; raises ``NotFound`` if it is unknown.
 
@@ -299,6 +303,7 @@ class JobService(AuditedService):
     ) -> JobView | None:
         """Store a job change; return ``None`` if a user or the engine changed the job first."""
         if change is None:
+            await self._record_note(action, _audit_subject(view.job))
             return view
         now = self._now()
         stored: JobChange | None = change
@@ -334,9 +339,7 @@ class JobService(AuditedService):
             before, after = masked_definition(job_fields(old)), None
         else:
             before, after = masked_diff(job_fields(old), job_fields(new))
-        return self._new_audit_entry(
-            action, AuditSubject(type="job", id=new.id, name=new.name), before, after
-        )
+        return self._new_audit_entry(action, _audit_subject(new), before, after)
 
     def _publish_change(self, change: JobChange, ended: Sequence[Execution]) -> None:
         due_at = None if change.timer is None else change.timer.due_at
@@ -399,6 +402,10 @@ class JobService(AuditedService):
 def job_fields(job: Job) -> dict[str, Any]:
     """Return a job's name, status and definition as JSON, for comparing versions of the job."""
     return {"name": job.name, "status": job.status.value, **spec_to_json(job.spec)}
+
+
+def _audit_subject(job: Job) -> AuditSubject:
+    return AuditSubject(type="job", id=job.id, name=job.name)
 
 
 def _require_version(view: JobView, match: VersionCondition | None) -> None:

@@ -6,6 +6,7 @@ from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.services.common.links import LinksIn
+from tocsin.services.common.notes import Note
 from tocsin.services.common.schemas import Duration, OptionalInstant, ShortText, Tag
 from tocsin.services.common.validation import STRICT
 from tocsin.services.jobs.schemas import MAX_DESCRIPTION, NAME_PATTERN, ScheduleIn
@@ -232,9 +233,10 @@ class ReportIn(TypedDict, total=False):
 
 @with_config(STRICT)
 class PauseIn(TypedDict, total=False):
-    """How long a pause lasts."""
+    """How long a pause lasts, and why."""
 
     until: Annotated[OptionalInstant, Field(description="By default until it is resumed.")]
+    note: Note
 
 
 class RegistrationIn(TypedDict, total=False):
@@ -286,6 +288,7 @@ READ_ONLY: Final = frozenset(
         "error",
         "failures_in_a_row",
         "paused_until",
+        "pause",
         "ignored_fields",
     }
 )

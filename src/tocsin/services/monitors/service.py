@@ -225,11 +225,17 @@ class MonitorService(AuditedService):
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             state = current.state
             if state.health is Health.PAUSED and state.wait_until == until:
-                return None
+                unchanged = current.monitor, MonitorUpdate(state=state)
+                return None if self._scope.note is None else unchanged
             by = self._scope.actor.name
             return current.monitor, pause(current.monitor, state, now, until=until, by=by)
 
         return await self._apply_change(ref, decide, "monitor.pause")
+
+    async def find_pause(self, found: MonitorWithState) -> AuditEntry | None:
+        """Return the audit entry that says who paused a monitor and why; ``None`` if unknown."""
+        paused = found.state.health is Health.PAUSED
+        return await self._find_pause("monitor", found.monitor.id) if paused else None
 
     async def resume(self, ref: str) -> MonitorWithState:
         """Resume a paused monitor."""

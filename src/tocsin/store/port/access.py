@@ -1,6 +1,6 @@
 """The store contract for keys, sessions and the audit log."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -28,6 +28,22 @@ class AuditQuery:
     limit: int = 100
     before: str | None = None
     """The cursor: only entries with a lower id."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ActionQuery:
+    """Selects the audit entries of some actions, other than ``job.create``, on some subjects."""
+
+    namespace: str
+    subject_type: str
+    subjects: Collection[str] | None
+    """The ids of jobs, monitors or incidents; the names of pools or silences; for executions, the
+    names of their jobs. ``None`` matches all."""
+    actions: Sequence[str]
+    since: Millis = 0
+    until: Millis | None = None
+    """The latest instant, inclusive."""
+    limit: int
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -99,6 +115,9 @@ class AccessStore(Protocol):
 
     async def list_audit(self, query: AuditQuery) -> Sequence[AuditEntry]:
         """Return the audit entries that match a query, newest first."""
+
+    async def list_actions(self, query: ActionQuery) -> Sequence[AuditEntry]:
+        """Return the newest matching audit entries first, reading none about other subjects."""
 
     async def list_pauses(
         self, namespace: str, *, until: Millis, limit: int

@@ -128,6 +128,9 @@ class AlertStore(Protocol):
         ``periods`` maps each job id to the start and end of its period, both inclusive.
         """
 
+    async def count_unfinished_retries(self, job_ids: Sequence[str], until: Millis) -> int:
+        """Count the jobs' waiting and running manual retries of fire times up to ``until``."""
+
     async def change_incident(
         self,
         incident_id: str,

@@ -28,6 +28,7 @@ from tocsin.store.sql import counters
 from tocsin.store.sql.access_rows import key_from_row, key_row
 from tocsin.store.sql.audit import (
     delete_oldest_entries,
+    find_actions,
     find_entries,
     find_pause_entries,
     write_audit,
@@ -188,6 +189,7 @@ class SqlAccess(StoreBase, AccessStore):
         write_audit(conn, self._statements, audit)
 
     list_audit = read_method(find_entries)
+    list_actions = read_method(find_actions)
     list_pauses = read_method(find_pause_entries)
 
     @override

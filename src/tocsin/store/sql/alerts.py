@@ -74,7 +74,7 @@ from tocsin.store.sql.signals import (
     request_full_sweep,
     subjects_with_deferred_signals,
 )
-from tocsin.store.sql.tables import executions, jobs
+from tocsin.store.sql.tables import LIVE, executions, jobs
 
 BATCH = 500
 """Maximum subjects whose stored signals one transaction processes."""
@@ -214,6 +214,20 @@ class SqlAlerts(StoreBase, AlertStore):
             for job_id, period in periods.items()
             for candidate in load_retry_candidates(conn, job_id, *period)
         ]
+
+    @override
+    @read_transaction
+    def count_unfinished_retries(
+        self, conn: Connection, job_ids: Sequence[str], until: Millis
+    ) -> int:
+        row = executions.c
+        retries = select(func.count()).where(
+            text(LIVE), row.retry_of.is_not(None), row.original_fire_time <= until
+        )
+        return sum(
+            conn.scalar(retries.where(row.job_id.in_(chunk))) or 0
+            for chunk in sorted_chunks(job_ids)
+        )
 
     @override
     @write_transaction

@@ -1,17 +1,19 @@
 """Writing, querying and purging the audit log."""
 
 from collections.abc import Sequence
+from heapq import nlargest
 
 from sqlalchemy import ColumnElement, Connection, delete, or_, select, text
 
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis
 from tocsin.store.port import AuditQuery
+from tocsin.store.port.access import ActionQuery
 from tocsin.store.sql.access_rows import audit_from_row, audit_row
-from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.rows import sanitize_text
 from tocsin.store.sql.statements import Statements
-from tocsin.store.sql.tables import PAUSING, audit
+from tocsin.store.sql.tables import KNOWN_BY_ID, KNOWN_BY_NAME, PAUSING, audit
 
 
 def write_audit(conn: Connection, statements: Statements, entries: Sequence[AuditEntry]) -> None:
@@ -57,6 +59,35 @@ def find_entries(conn: Connection, query: AuditQuery) -> list[AuditEntry]:
         conditions.append(table.id < query.before)
     page = select(audit).where(*conditions).order_by(table.id.desc()).limit(query.limit)
     return [audit_from_row(row._asdict()) for row in conn.execute(page)]
+
+
+def find_actions(conn: Connection, query: ActionQuery) -> list[AuditEntry]:
+    """Return the entries of some actions on some subjects, newest first."""
+    table = audit.c
+    if query.subject_type in {"job", "monitor", "incident"}:
+        key, indexed, index = table.subject_id, KNOWN_BY_ID, "audit_subject_id"
+    else:
+        key, indexed, index = table.subject_name, KNOWN_BY_NAME, "audit_subject_name"
+    page = (
+        select(audit)
+        .where(
+            text(indexed),
+            table.namespace == query.namespace,
+            table.subject_type == query.subject_type,
+            table.action.in_(query.actions),
+            table.id >= min_id_at_time(query.since),
+        )
+        .order_by(table.id.desc())
+        .limit(query.limit)
+        .with_hint(audit, f"INDEXED BY {index}", "sqlite")
+    )
+    if query.until is not None:
+        page = page.where(table.id < min_id_at_time(query.until + 1))
+    pages = [page]
+    if query.subjects is not None:
+        pages = [page.where(key.in_(chunk)) for chunk in sorted_chunks(query.subjects)]
+    found = (audit_from_row(row._asdict()) for one in pages for row in conn.execute(one))
+    return nlargest(query.limit, found, key=lambda entry: entry.id)
 
 
 def find_pause_entries(

@@ -322,6 +322,18 @@ audit = Table(
 )
 PAUSING = "action IN ('job.pause', 'job.resume')"
 partial_index("audit_pauses", audit.c.namespace, audit.c.id, where=PAUSING)
+# Jobs are created far too often to index that as well.
+KNOWN_BY_ID = "subject_type IN ('job', 'monitor', 'incident') AND action <> 'job.create'"
+partial_index("audit_subject_id", audit.c.subject_id, audit.c.id, where=KNOWN_BY_ID)
+KNOWN_BY_NAME = "subject_type IN ('execution', 'pool', 'silence')"
+partial_index(
+    "audit_subject_name",
+    audit.c.namespace,
+    audit.c.subject_type,
+    audit.c.subject_name,
+    audit.c.id,
+    where=KNOWN_BY_NAME,
+)
 
 # --- secrets ------------------------------------------------------------------------------------
 

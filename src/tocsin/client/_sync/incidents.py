@@ -1,0 +1,52 @@
+"""API operations on incidents."""
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+from urllib.parse import quote
+
+from ..definitions import Duration, given
+from ..models import Incident, IncidentEvent
+from .transport import Transport
+
+
+class Incidents:
+    """Operations on incidents, which are addressed by number or id."""
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    def get(self, ref: int | str) -> Incident:
+        """Return an incident; raise ``NotFound`` if it does not exist."""
+        return Incident.of(self._transport.get(_path(ref)))
+
+    def list(self, **filters: Any) -> Iterator[Incident]:
+        """Yield incidents newest first, matching API query ``filters`` such as ``open``."""
+        for one in self._transport.pages("/incidents", **filters):
+            yield Incident.of(one)
+
+    def timeline(self, ref: int | str) -> Sequence[IncidentEvent]:
+        """Return what happened to an incident and to its jobs and monitors, oldest first."""
+        found = self._transport.get(f"{_path(ref)}/timeline")
+        return [IncidentEvent.of(one) for one in found["items"]]
+
+    def acknowledge(self, ref: int | str, *, note: str | None = None) -> Incident:
+        """Suspend an incident's reminders and escalations for a day."""
+        return Incident.of(self._post(ref, "acknowledge", note=note))
+
+    def close(self, ref: int | str, *, note: str | None = None) -> Incident:
+        """Close an incident. Another failure opens a new one."""
+        return Incident.of(self._post(ref, "close", note=note))
+
+    def silence(
+        self, ref: int | str, duration: Duration, *, note: str | None = None
+    ) -> Sequence[str]:
+        """Silence what is down in an incident, and return the names of the new silences."""
+        created = self._post(ref, "silence", duration=duration, note=note)
+        return [one["name"] for one in created["items"]]
+
+    def _post(self, ref: int | str, action: str, **fields: Any) -> Any:
+        return self._transport.call("POST", f"{_path(ref)}/{action}", body=given(fields))
+
+
+def _path(ref: int | str) -> str:
+    return f"/incidents/{quote(str(ref), safe='')}"

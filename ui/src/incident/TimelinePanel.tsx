@@ -1,0 +1,86 @@
+import { Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { incidentTimelineQuery } from "../alerts/queries";
+import { useIncident } from "../alerts/useIncident";
+import { closingWords, tellingLabel } from "../alerts/words";
+import type { IncidentEventOut, IncidentOut } from "../api/schema";
+import { useSession } from "../api/session";
+import { Lines, Panel } from "../components/Panel";
+import { Problem } from "../components/Problem";
+import { ClockTime } from "../components/Time";
+import { count } from "../lib/text";
+
+/** How many of the newest events are shown at first; those with a note are always shown. */
+const NEWEST = 20;
+
+/** What happened to an incident and to its jobs and monitors, oldest first. */
+export function TimelinePanel({ incident }: { incident: IncidentOut }) {
+  const timeline = useQuery(incidentTimelineQuery(String(incident.number)));
+  const { refusal } = useSession();
+  const { askToAcknowledge } = useIncident(incident);
+  const [all, setAll] = useState(false);
+  const items = timeline.data?.items ?? [];
+  const shown = [...items.entries()].filter(
+    ([index, event]) => all || event.note !== null || index >= items.length - NEWEST,
+  );
+  const hidden = items.length - shown.length;
+  return (
+    <Panel title="Timeline" flush>
+      {timeline.error && !timeline.data ? (
+        <Problem error={timeline.error} retry={() => void timeline.refetch()} />
+      ) : !timeline.data ? (
+        <Lines count={3} />
+      ) : (
+        <>
+          {timeline.data.truncated && <p className="panel-note">The oldest events are left out.</p>}
+          {hidden > 0 && (
+            <Button variant="subtle" color="gray" fullWidth onClick={() => setAll(true)}>
+              Show {count(hidden, "earlier event")}
+            </Button>
+          )}
+          <ol className="rows told" data-testid="timeline">
+            {shown.map(([index, event]) => (
+              <EventRow key={index} event={event} />
+            ))}
+          </ol>
+          {incident.closed_at === null && refusal("operator") === null && (
+            <Button variant="subtle" color="gray" fullWidth onClick={askToAcknowledge}>
+              Add a note
+            </Button>
+          )}
+        </>
+      )}
+    </Panel>
+  );
+}
+
+function detailOf({ kind, detail }: IncidentEventOut): string | null {
+  if (detail === null) return null;
+  if (kind === "notified") return tellingLabel(detail).toLowerCase();
+  return kind === "closed" ? closingWords(detail).replace(/^closed /, "") : detail;
+}
+
+function EventRow({ event }: { event: IncidentEventOut }) {
+  const aside = [detailOf(event), event.by && `by ${event.by}`].filter(Boolean).join(" · ");
+  return (
+    <li>
+      <div className="grow wrap">
+        <span className={event.kind === "notification_failed" ? "tone-bad" : undefined}>
+          {event.summary}
+        </span>
+        {event.until && (
+          <>
+            {" until "}
+            <ClockTime at={event.until} />
+          </>
+        )}
+        {aside && <span className="dim"> · {aside}</span>}
+        {event.note && <blockquote className="event-note">{event.note}</blockquote>}
+      </div>
+      <span className="end">
+        <ClockTime at={event.at} />
+      </span>
+    </li>
+  );
+}
