@@ -35,6 +35,7 @@ class Lab:
         self.status: int | None = 202
         """The target's response; ``None`` is a timeout."""
         self.body: str | None = None
+        self.retry_after: Millis | None = None
         self.during_call: Callable[[str], Awaitable[object]] | None = None
         parts: dict[str, Any] = {"store": api.store, "clock": self, "bus": api.bus}
         options = EngineOptions(node_name="node-a", public_url="http://tocsin.test/")
@@ -59,7 +60,7 @@ class Lab:
         number = len(claim.execution.attempts) + 1
         body = None if self.body is None else ResponseExcerpt(excerpt=self.body, truncated=False)
         attempt = build.attempt(number, http_status=status, error_kind=kind or None, response=body)
-        return CallResult(attempt, True)
+        return CallResult(attempt, True, self.retry_after)
 
     async def create(self, deferred: dict[str, Any], name: str = "export", **fields: Any) -> None:
         target = {"url": "https://example.com/export", "deferred": deferred}

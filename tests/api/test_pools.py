@@ -1,5 +1,7 @@
 """Pools in the API."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.api.access import guarded
@@ -32,6 +34,8 @@ async def trigger(api, *names):
         ({"concurrency": 10_001}, "concurrency", "out_of_range"),
         ({"concurrency": 1, "burst": 2}, "burst", "conflict"),
         ({"concurrency": 1, "max_wait": "0s"}, "max_wait", "out_of_range"),
+        ({"concurrency": 1, "expire_after": "0s"}, "expire_after", "out_of_range"),
+        ({"concurrency": 1, "paused": True}, "paused", "read_only"),
         ({"concurrency": 1, "running": 0}, "running", "read_only"),
         *(({"rate": one}, "rate", "pattern") for one in ("0/second", "5/day", "off", "1/hour\n")),
     ],
@@ -95,6 +99,54 @@ async def test_a_waiting_execution_shows_the_pool_and_its_holders(api):
     assert [one["job_name"] for one in queue["waiting"]] == ["report"]
 
 
+async def test_pause_purge_and_resume_are_audited_and_leave_the_definition(api):
+    await api.ask("PUT", DB, status=201, json={"concurrency": 1})
+    await api.create(name="report", pool="db")
+    for _ in range(2):
+        pool = (await api.ask("POST", f"{DB}/pause")).json()
+    assert (pool["paused"], pool["version"]) == (True, 1)
+    first, _ = await trigger(api, "report", "report")
+    await api.claim()
+    assert (await api.get(first))["pool_wait"]["description"] == "it is paused"
+
+    assert (await api.ask("PUT", DB, json={"concurrency": 2})).json()["paused"]
+    as_received = {"concurrency": 2, "expire_after": None, "paused": True, "held_until": None}
+    await api.ask("PUT", DB, json=as_received)
+    assert await api.problems("PUT", DB, json=as_received | {"paused": False}) == [
+        ("paused", "read_only")
+    ]
+
+    assert (await api.ask("POST", f"{DB}/purge")).json() == {"purged": 2}
+    assert [one.reason for one in api.news[-1].executions] == ["purged", "purged"]
+    assert (await api.ask("POST", f"{DB}/purge")).json() == {"purged": 0}
+    assert not (await api.ask("POST", f"{DB}/resume")).json()["paused"]
+    assert api.news[-1] == WorkDue(at=api.clock.now)
+    entries = (await api.get("/api/v1/audit"))["items"]
+    assert {one["action"]: one["before"] for one in entries}["pool.purge"] == {"count": 2}
+    actions = [one["action"] for one in entries if one["action"].startswith("pool.")]
+    assert sorted(actions) == [
+        f"pool.{x}" for x in ("create", "pause", "purge", "resume", "update")
+    ]
+
+
+async def test_no_pause_or_purge_while_an_old_node_would_misread_it(api):
+    await api.ask("PUT", DB, status=201, json={"concurrency": 1})
+    await api.store.register(replace(build.node(), load={"format": 3}))
+    for action, field in (("pause", "paused"), ("purge", "reason")):
+        assert await api.problems("POST", f"{DB}/{action}") == [(field, "upgrade_in_progress")]
+    assert not (await api.ask("POST", f"{DB}/resume")).json()["paused"]
+
+
+async def test_a_429_to_a_call_that_finishes_later_holds_back_the_pool(lab):  # noqa: F811
+    await lab.api.ask("PUT", DB, status=201, json={"concurrency": 5})
+    await lab.create(BEATING, "export", pool="db")
+    lab.status, lab.retry_after = 429, 30 * SECOND
+    await lab.trigger("export")
+    wait = (await lab.get(await lab.trigger("export")))["pool_wait"]
+    assert (wait["reason"], len(lab.urls)) == ("retry_after", 1)
+    assert wait["held_until"] == (await lab.api.get(DB))["held_until"] is not None
+
+
 async def test_pools_and_holders_are_hidden_outside_a_keys_scope(store):
     async with guarded(store) as server:
         api = server.api
@@ -108,8 +160,12 @@ async def test_pools_and_holders_are_hidden_outside_a_keys_scope(store):
         assert response.json()["pool_wait"]["description"] == "its slots are in use"
         assert "payroll" not in response.text
         assert (await limited.get(f"{DB}/queue")).status_code == 403
+        operator = await server.of(role="operator", tags=["reports"])
+        for action in ("pause", "resume", "purge"):
+            assert (await operator.post(f"{DB}/{action}")).status_code == 403
         other = await server.of(role="editor", namespace="shop")
         assert (await other.get(f"{DB}/queue")).status_code == 404
+        assert (await other.post(f"{DB}/purge")).status_code == 404
         assert (await other.post(JOBS, json=JOB | {"pool": "db"})).status_code == 422
 
 

@@ -112,6 +112,9 @@ NEEDS = {
         ("POST", f"/api/v1/{kind}/{{ref}}/silence"): "acknowledge"
         for kind in ("incidents", "jobs", "monitors")
     },
+    ("POST", "/api/v1/pools/{name}/pause"): "pause",
+    ("POST", "/api/v1/pools/{name}/resume"): "resume",
+    ("POST", "/api/v1/pools/{name}/purge"): "cancel",
     ("POST", "/api/v1/silences/{name}/end"): "acknowledge",
     ("POST", "/api/v1/channels/{name}/test"): "define",
     **{

@@ -4,6 +4,7 @@ import json
 from datetime import timedelta
 
 import pytest
+import yaml
 
 from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
 from tests.support.process import KEY, wait_until
@@ -54,9 +55,27 @@ def test_a_waiting_execution_is_explained_and_starts_after_an_edit(shell):
     execution = json.loads(shell.run("jobs", "trigger", "backup", "--json"))["id"]
     wait_until(lambda: execution in shell.run("pools", "show", "db"), "it waits")
     shown = " ".join(shell.run("executions", "show", execution).split())
-    assert "Waiting for the pool db: its concurrency is 0 number 1 in the queue" in shown
+    assert "Waiting for the pool db: it is paused number 1 in the queue" in shown
     shell.run("pools", "set", "db", "--concurrency", "1")
     wait_until(lambda: "succeeded" in shell.run("executions", "show", execution), "it ran")
+
+
+def test_apply_and_export_leave_a_pause_alone(shell):
+    shell.write(FILE.replace("concurrency: 0", "concurrency: 1, expire_after: 1h"))
+    shell.apply()
+    assert shell.run("pools", "pause", "db") == "paused db: 0 running, 0 waiting\n"
+    execution = json.loads(shell.run("jobs", "trigger", "backup", "--json"))["id"]
+    wait_until(lambda: execution in shell.run("pools", "show", "db"), "it waits")
+    exported = shell.run("export", "--owner", "shop")
+    (pool,) = yaml.safe_load(exported)["pools"]
+    assert (pool["expire_after"], "paused" in pool) == ("1h", False)
+    assert shell.apply("--check").endswith("Plan: 2 unchanged\n")
+    shell.write(exported.replace("concurrency: 1", "concurrency: 2"))
+    shell.apply()
+    shown = " ".join(shell.run("pools", "show", "db").split())
+    assert "State paused Limits 2 at a time" in shown
+    assert shell.run("pools", "purge", "db") == "purged db: 1 cancelled\n"
+    assert shell.run("pools", "resume", "db") == "resumed db: 2 at a time\n"
 
 
 def test_the_client_library_manages_pools(server):
@@ -64,6 +83,9 @@ def test_the_client_library_manages_pools(server):
         pool = client.pools.put("db", concurrency=0, max_wait=timedelta(hours=1))
         assert (pool.concurrency, pool.rate, pool.data["max_wait"]) == (0, None, "1h")
         assert list(client.pools.list()) == [client.pools.get("db")] == [pool]
+        assert client.pools.pause("db").paused
+        assert client.pools.put("db", concurrency=0, expire_after="1h").paused
+        assert (client.pools.purge("db"), client.pools.resume("db").paused) == (0, False)
         client.jobs.create("backup", every="30d", log="hi", pool="db")
         with pytest.raises(Conflict):
             client.pools.delete("db")

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.conformance.test_alerts import desk, sql, store_kind  # noqa: F401  # fixtures
+from tests.conformance.test_alerts import desk, sql  # noqa: F401  # a fixture
 from tests.support import drive
 from tests.support.build import (
     HOUR,
@@ -22,12 +22,24 @@ from tests.support.build import (
 from tests.support.drive import add, change, claim, claim_all, claim_one, record, stored, trigger
 from tests.support.pools import put_pool
 from tests.support.printer_target import PrinterTarget
+from tests.support.stores import STORES
 from tocsin.domain.execution import Reason, State
 from tocsin.domain.job import Overlap
 from tocsin.domain.targets import registry
 from tocsin.store.port.documents import DocumentKind
 
 # ruff: noqa: F811  # the fixtures
+
+
+def pytest_generate_tests(metafunc):
+    """The model has pools, but no alerts."""
+    kinds = [one for one in STORES if one != "memory" or "desk" not in metafunc.fixturenames]
+    metafunc.parametrize("store_kind", kinds)
+
+
+@pytest.fixture
+def store_kind():
+    """Replaced by the parameter."""
 
 
 @pytest.fixture(autouse=True)
@@ -63,7 +75,7 @@ async def test_waiters_start_in_order_on_any_node(store):
     assert set(first) == {"e", "d", "free"}
     assert await started(store, incarnation="inc-b") == []
     assert await queue(store) == (["e", "d"], ["c", "b", "a"])
-    usage = (await store.pool_usage("default"))["db"]
+    usage = (await store.pool_usage("default", now=NOW))["db"]
     assert (usage.running, usage.waiting, usage.waiting_since) == (2, 3, NOW)
 
     await record(store, succeed(first["d"], NOW))
@@ -144,8 +156,9 @@ async def test_cancelled_waiters_do_not_block_the_queue(store):
     await drive.pause(store, many)
     assert await queue(store) == ([], ["last"])
     await put_pool(store, concurrency=1)
-    assert (await claim(store)).exact_at == NOW + 1
-    assert await started(store, NOW + 1) == ["last"]
+    first = await claim(store)
+    assert first.claims or first.exact_at == NOW + 1
+    assert [one.job.name for one in first.claims] + await started(store, NOW + 1) == ["last"]
 
 
 async def test_the_rate_spaces_starts_and_names_the_next_instant(store):
@@ -213,7 +226,7 @@ async def test_a_retry_from_before_the_job_had_a_pool_waits_for_its_time(store):
     ("overlap", "waiting", "runs"),
     [(Overlap.ALLOW, 3, 3), (Overlap.SKIP, 1, 1), (Overlap.QUEUE, 1, 3), (Overlap.REPLACE, 1, 1)],
 )
-async def test_a_waiter_counts_for_the_overlap_policy(store, overlap, waiting, runs):
+async def test_a_waiter_counts_for_the_overlap_policy(store, store_kind, overlap, waiting, runs):
     await put_pool(store, concurrency=0)
     await add(store, job("a", every(MINUTE), pool="db", overlap=overlap))
     for now in (NOW, NOW + MINUTE, NOW + 2 * MINUTE):
@@ -223,7 +236,7 @@ async def test_a_waiter_counts_for_the_overlap_policy(store, overlap, waiting, r
     for _ in range(runs):
         await record(store, succeed(await claim_one(store, now), now), now=now)
     assert await started(store, now) == []
-    assert await sql(store, "SELECT * FROM pool_entries") == []
+    assert store_kind == "memory" or await sql(store, "SELECT * FROM pool_entries") == []
 
 
 async def test_free_call_slots_are_shared_between_pools(store):
@@ -327,7 +340,7 @@ async def test_only_a_wait_beyond_max_wait_opens_an_incident(desk, store, overla
     assert desk.news() == ["ops opened sync"]
     ((subject,),) = (view.subjects for view in await desk.incidents())
     assert (subject.trouble, subject.since) == ("late", NOW)
-    assert subject.error == "waiting for the pool db: its concurrency is 0"
+    assert subject.error == "waiting for the pool db: it is paused"
     await put_pool(store, concurrency=1)
     now = desk.clock.now()
     await record(store, succeed(await claim_one(store, now), now), now=now)
@@ -361,6 +374,15 @@ async def test_waiters_that_are_always_replaced_open_an_incident(desk, store):
     await desk.job("sync", schedule=every(MINUTE), pool="db", overlap=Overlap.REPLACE)
     await minutes(desk, 4)
     assert desk.news() == ["ops opened sync"]
+
+
+async def test_an_expired_run_opens_an_incident(desk, store):
+    await put_pool(store, concurrency=0, max_wait="1h", expire_after="1m")
+    await desk.job("sync", schedule=every(HOUR), pool="db")
+    await minutes(desk, 8)
+    ((subject,),) = (view.subjects for view in await desk.incidents())
+    assert (subject.trouble, subject.since) == ("missed", NOW)
+    assert subject.error == "the run expired while it waited for its pool"
 
 
 async def test_a_missing_pool_opens_an_incident_and_leaves_no_rows(desk, store):

@@ -33,8 +33,15 @@ def test_from_a_waiting_execution_to_its_pool_and_a_higher_limit(
     expect(page.get_by_role("region", name="Running")).to_contain_text("backup")
     paths = ["/pools", f"/executions/{waiter}", "/pools/orders-db"]
     assert_all_usable(look, paths, subtests, variants)
+    page.get_by_role("button", name="Pause").click()
+    expect(page.get_by_text("No attempt starts until the pool is resumed")).to_be_visible()
+    page.get_by_role("button", name="Purge backlog").click()
+    page.get_by_role("dialog").get_by_role("button", name="Purge", exact=True).click()
+    wait_until(lambda: node.get(f"/executions/{waiter}")["reason"] == "purged", "it is purged")
+    waiter = node.post("/jobs/report/trigger", expect=202)["id"]
     page.get_by_role("link", name="Edit").click()
     page.get_by_role("textbox", name="Concurrency").fill("2")
     page.get_by_role("button", name="Save changes").click()
+    page.get_by_role("button", name="Resume").click()
     wait_until(lambda: node.get(f"/executions/{waiter}")["state"] == "succeeded", "the report ran")
     node.post(f"/executions/{holder}/cancel", expect=200)

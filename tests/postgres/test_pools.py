@@ -51,4 +51,4 @@ async def test_a_job_that_moves_during_a_claim_does_not_bypass_its_new_pool(stor
         patched.setattr(PoolAdmission, "_read_queue_head", read_and_move)
         assert not (await claim(store)).claims
     assert not (await claim(store)).claims
-    assert (await store.pool_usage("default"))["api"].waiting == 1
+    assert (await store.pool_usage("default", now=NOW))["api"].waiting == 1

@@ -90,6 +90,7 @@ EXAMPLES = {
     ("monitor", "success_codes"): {"success_codes": [24]},
     ("monitor", "success_keywords"): {"success_keywords": ["OK"]},
     ("monitor", "unmatched"): {"unmatched": "fail"},
+    ("pool", "expire_after"): {"expire_after": "1h"},
     ("secret", "source"): {"value": None, "source": "file:/run/secrets/token"},
     ("silence", "recurring.oncalendar"): {"recurring": CALENDAR, "duration": "1h"},
 }

@@ -33,6 +33,7 @@ from uuid import UUID
 import orjson
 import structlog
 
+from tests.support import memory_pools as pools
 from tests.support.unwatched import Unwatched
 from tocsin.domain.audit import AuditEntry, JsonText
 from tocsin.domain.codec import spec_to_json
@@ -128,6 +129,11 @@ class MemoryState:
         self.requests: dict[tuple[str, str, str], IdempotentRequest] = {}
         self.secrets: dict[tuple[str, str], StoredSecret] = {}
         self.facts: dict[str, str] = {}
+        self.documents: dict[tuple[str, str, str], Any] = {}
+        self.pool_entries: dict[str, pools.Entry] = {}
+        self.pool_buckets: dict[tuple[str, str], Any] = {}
+        self.pool_holds: dict[tuple[str, str], Millis] = {}
+        self.paused_pools: dict[tuple[str, str], None] = {}
         # An index: the ids of each job's live executions.
         self._live: dict[str, set[str]] = {}
         self._undo: list[tuple[dict[Any, Any], Any, Any]] = []
@@ -200,7 +206,7 @@ class MemoryState:
         return [self.executions[one] for one in ids]
 
 
-class MemoryStore(Unwatched):
+class MemoryStore(pools.MemoryPools, Unwatched):
     """A ``Store`` over a ``MemoryState``; with ``clock`` it has a time of its own."""
 
     def __init__(
@@ -415,6 +421,8 @@ class MemoryStore(Unwatched):
             state.put(state.jobs, job.id, job)
             state.put(state.sizes, job.id, size)
             _set_timer(state, job.id, timer)
+            if job.spec.pool != old.spec.pool:
+                pools.move_job(state, job, now)
             ended = []
             if job.spec.overlap is Overlap.ALLOW:
                 for execution in state.live_of(job.id):
@@ -516,7 +524,9 @@ class MemoryStore(Unwatched):
                 raise Conflict(f"job {job.name} is cancelled")
             admission = admit(job, _live(state, job.id))
             replaced: Sequence[Execution] = ()
+            place = None
             if admission.replaces:
+                place = pools.best_place(state, state.live_of(job.id))
                 replaced = _cancel(state, state.live_of(job.id), Reason.REPLACED, now)
             if admission.state.final:
                 stored = close_execution(execution, admission.state, admission.reason, now)
@@ -529,6 +539,8 @@ class MemoryStore(Unwatched):
                     queued=admission.queued,
                 )
                 state.put_execution(stored)
+                if place and not stored.queued and stored.due <= now:
+                    stored = pools.join_queue(state, stored, job.spec.pool, now, place)
             _store_request(state, request)
             state.note(audit)
             return stored, replaced
@@ -602,6 +614,23 @@ class MemoryStore(Unwatched):
             ended = _cancel(state, found, reason, now)
             if ended:
                 state.note(audit)
+            return ended
+
+    async def purge_pool(
+        self,
+        namespace: str,
+        name: str,
+        *,
+        since: Millis,
+        now: Millis,
+        audit: Sequence[AuditEntry] = (),
+    ) -> Sequence[Execution]:
+        async with self._transaction("purge_pool") as state:
+            ended = _cancel(
+                state, pools.backlog(state, (namespace, name), since), Reason.PURGED, now
+            )
+            if ended:
+                state.note([entry.with_count(len(ended)) for entry in audit])
             return ended
 
     # --- engine
@@ -757,6 +786,7 @@ class MemoryStore(Unwatched):
             stored: list[Execution] = []
             rejected: list[str] = []
             for result in results:
+                pools.hold(state, result)
                 row = state.executions.get(result.id)
                 if (
                     row is not None
@@ -1042,6 +1072,7 @@ class _Claiming:
         for execution in self._state.all_live():
             if (
                 execution.state is State.PENDING
+                and not execution.waits_for_pool
                 and _available(execution) <= self._until(exact=execution.exact)
                 and execution.lane not in self._request.busy_lanes
                 and self._claimable(execution.job_id)
@@ -1058,6 +1089,7 @@ class _Claiming:
         newest.sort(key=lambda item: item[:2], reverse=True)
         for item in (*newest, *(one for one in due if one not in newest)):
             item[3](item[1])
+        again = self._admit() if self._request.exact_limit else []
         ended = {execution.id for execution in self._closed}
         return ClaimResult(
             # A retry that was taken first may have been replaced after it.
@@ -1065,9 +1097,22 @@ class _Claiming:
             closed=self._closed,
             completed=self._completed,
             more=self._more,
-            wake_at=self._wake_at({False, True}),
-            exact_at=self._wake_at({True}),
+            wake_at=min(filter(None, [self._wake_at({False, True}), *again]), default=None),
+            exact_at=min(filter(None, [self._wake_at({True}), *again]), default=None),
+            pools_waiting=bool(pools.queues(self._state)),
         )
+
+    def _admit(self) -> list[Millis]:
+        """Serve the queues of pools; return the times at which to claim again."""
+        state, now = self._state, self._request.now
+        self._closed += _cancel(state, pools.expired(state, now), Reason.EXPIRED, now)
+        for execution in state.all_live():
+            job = state.jobs.get(execution.job_id)
+            if execution.waits_for_pool and (reason := cancellation_reason(execution, job)):
+                self._closed += _cancel(state, [execution], reason, now)
+        claims, again = pools.admit(state, self._request, self._left[True])
+        self._claims += claims
+        return again
 
     def _until(self, *, exact: bool) -> Millis:
         return self._request.now if exact else self._request.ahead_until
@@ -1089,9 +1134,10 @@ class _Claiming:
         if may_skip_fires(job.spec, timer.fire_at, timer.due_at, now):
             live = replace(live, planned=_planned(state, timer, now))
         owner, room = self._request.incarnation, self._left[timer.exact]
+        capacity, place = 0 if job.spec.pool else room, None
         try:
             plan = self._plan(
-                job, timer, live, ClaimWindow(now=now, until=until, owner=owner, capacity=room)
+                job, timer, live, ClaimWindow(now=now, until=until, owner=owner, capacity=capacity)
             )
         except Exception:
             log.exception("job.not_planned", job_id=job.id, job=job.name)
@@ -1100,6 +1146,7 @@ class _Claiming:
         if plan.replaces and any(
             not row.state.final and row.id not in state.executions for row in plan.executions
         ):
+            place = pools.best_place(state, state.live_of(job.id))
             self._closed += _cancel(state, state.live_of(job.id), Reason.REPLACED, now)
         for execution in plan.executions:
             if execution.id in state.executions:
@@ -1112,6 +1159,8 @@ class _Claiming:
             if execution.state is State.CLAIMED:
                 self._claims.append(Claim(execution=execution, job=job))
                 self._left[timer.exact] -= 1
+            elif not execution.queued and job.spec.pool:
+                pools.join_queue(state, execution, job.spec.pool, now, place)
             elif not execution.queued:
                 self._more = True
         self._for_nothing += self._left[timer.exact] == room
@@ -1141,6 +1190,9 @@ class _Claiming:
         if reason is not None:
             self._closed += _cancel(state, [execution], reason, now)
             return
+        if job.spec.pool:
+            pools.join_queue(state, execution, job.spec.pool, now)
+            return
         if self._left[execution.exact] == 0:
             self._more = True
             return
@@ -1167,6 +1219,7 @@ class _Claiming:
             for execution in self._state.all_live()
             if execution.state is State.PENDING
             and not execution.queued
+            and not execution.waits_for_pool
             and execution.lane not in self._request.busy_lanes
             and execution.exact in kinds
         )
@@ -1362,6 +1415,7 @@ def _date_back(state: MemoryState, now: Millis, by_store: Millis) -> None:
             state.put(state.requests, key, replace(request, created_at=now))
     for place in [place for place in state.tallies if place[0] > now]:
         state.drop(state.tallies, place)
+    pools.date_back(state, now)
 
 
 def _last_planned(state, job_id, until):

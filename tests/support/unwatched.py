@@ -40,9 +40,6 @@ class Unwatched:
     async def delete_run_history(self, *, before, limit):
         return 0
 
-    async def list_documents(self, namespace, *kinds):
-        return []
-
     async def begin_rollups(self, *, now):
         return None
 

@@ -33,7 +33,7 @@ from tocsin.domain.planning import plan_fires
 from tocsin.domain.settle import cancellation_reason
 from tocsin.store.port import ExecutionQuery, JobQuery, JobSort
 from tocsin.store.port.documents import Document, DocumentKind
-from tocsin.store.sql import counters, history, job_list, live
+from tocsin.store.sql import counters, history, job_list, live, pool_backlog
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.statements import ClaimExclusions
 from tocsin.store.sqlite import migrate
@@ -547,7 +547,13 @@ def test_an_attempt_of_a_cancelled_execution_is_kept_by_key(plans: Plans) -> Non
 
 def test_a_pool_is_served_without_reading_its_backlog(plans: Plans) -> None:
     pooled = [new_job(job(f"pooled-{number}", pool="db")) for number in range(3)]
-    limits = {"concurrency": 1, "rate": "9/second", "burst": 9, "max_wait": "1m"}
+    limits = {
+        "concurrency": 1,
+        "rate": "9/second",
+        "burst": 9,
+        "max_wait": "1m",
+        "expire_after": "1m",
+    }
     pool = Document(
         kind=DocumentKind.POOL,
         namespace="default",
@@ -566,6 +572,8 @@ def test_a_pool_is_served_without_reading_its_backlog(plans: Plans) -> None:
                 if one.job.spec.pool
             ]
             store.cancel_executions(reason=Reason.REQUESTED, now=NOW, execution_id=one.id)
+        assert pool_backlog.find_expired(conn, ("default", "db"), NOW)
+        assert store.purge_pool("default", "db", since=NOW, now=NOW)
 
     plans.prepare(lambda conn: Within(conn, STATEMENTS).put_document(pool, if_version=None))
     plans.prepare(lambda conn: Within(conn, STATEMENTS).create_jobs(pooled, limits=NO_LIMITS))

@@ -161,6 +161,9 @@ class Pool:
     name: str
     concurrency: int | None
     rate: str | None
+    paused: bool = False
+    held_until: datetime | None = None
+    """Until when a 429 response with ``Retry-After`` holds back the pool."""
     running: int
     waiting: int
     data: Mapping[str, Any] = field(repr=False, compare=False)
@@ -172,6 +175,8 @@ class Pool:
             name=data["name"],
             concurrency=data["concurrency"],
             rate=data["rate"],
+            paused=data.get("paused", False),
+            held_until=instant(data.get("held_until")),
             running=data["running"],
             waiting=data["waiting"],
             data=data,

@@ -59,6 +59,8 @@ class Reason(StrEnum):
     CHANGED = "changed"
     REPLACED = "replaced"
     REQUESTED = "requested"
+    PURGED = "purged"
+    EXPIRED = "expired"
     LOST = "lost"
 
 
@@ -139,6 +141,8 @@ class Attempt(Value, frozen=True, kw_only=True):
     """The call's requests in order, if it was redirected."""
     details: dict[str, Json] | None = None
     """Results specific to the target kind, such as an exception."""
+    holds_pool_until: Millis | None = None
+    """Until when the response holds back the job's pool; see ``requested_hold``."""
 
     @property
     def started(self) -> bool:

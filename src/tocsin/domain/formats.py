@@ -73,6 +73,7 @@ FEATURES = [
     Feature(3, "silence", "recurring.oncalendar"),
     Feature(4, "job", "links"),
     Feature(4, "job", "owner"),
+    Feature(4, "pool", "expire_after"),
 ]
 """Everything added after format 1. An entry includes the fields that were released with it."""
 

@@ -39,8 +39,10 @@ def success_rate(succeeded: int, failed: int, missed: int) -> float | None:
 def _is_user_decision(reason: Reason) -> bool:
     """Classify a reason. The manual lists them under "Missed runs" in ``reliability.md``."""
     match reason:
-        case Reason.PAUSED | Reason.DELETED | Reason.CHANGED | Reason.REQUESTED:
+        case Reason.PAUSED | Reason.DELETED | Reason.CHANGED | Reason.REQUESTED | Reason.PURGED:
             return True
+        case Reason.EXPIRED:
+            return False
         case Reason.MISFIRE | Reason.OVERLAP | Reason.QUEUE_FULL | Reason.REPLACED | Reason.LOST:
             return False
     assert_never(reason)

@@ -18,6 +18,7 @@ from tocsin.domain.execution import (
 )
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import DeliveryMode, Job, JobSpec, JobStatus
+from tocsin.domain.pools import requested_hold
 
 # Aliases for speed: see domain/value.py.
 _SUCCEEDED = State.SUCCEEDED
@@ -39,6 +40,8 @@ def settle_attempt(
     With ``at_most_once`` it is never retried if any byte may have been sent (``request_written``).
     ``retryable`` overrides the target's decision about this failure.
     """
+    if retry_after and spec.pool is not None:
+        attempt = replace(attempt, holds_pool_until=requested_hold(attempt, retry_after, now))
     attempts = (*execution.attempts, attempt)
     if attempt.error_kind is None:
         return close_execution(execution, _SUCCEEDED, None, now, attempts=attempts)

@@ -1323,6 +1323,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/pools/{name}/pause": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Pause a pool
+         * @description No attempt starts until the pool is resumed. Running attempts continue.
+         */
+        post: operations["pausePool"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/pools/{name}/purge": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Cancel the executions that wait for a pool
+         * @description They end as `cancelled` with the reason `purged`. Running attempts continue.
+         */
+        post: operations["purgePool"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/pools/{name}/queue": {
         parameters: {
             query?: never;
@@ -1334,6 +1374,26 @@ export interface paths {
         get: operations["getPoolQueue"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/pools/{name}/resume": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Resume a pool
+         * @description Ends a pause, and a hold by `Retry-After`. A `concurrency` of 0 still applies.
+         */
+        post: operations["resumePool"];
         delete?: never;
         options?: never;
         head?: never;
@@ -5824,6 +5884,11 @@ export interface components {
             /** Description */
             description?: string | null;
             /**
+             * Expire After
+             * @description An execution that has waited this long is cancelled; by default none.
+             */
+            expire_after?: string | number | null;
+            /**
              * Max Wait
              * @description A longer wait opens an incident; by default 15 minutes.
              */
@@ -5870,6 +5935,13 @@ export interface components {
             created_at: string;
             /** Description */
             description: string;
+            /** Expire After */
+            expire_after: string | null;
+            /**
+             * Held Until
+             * @description Until when a 429 response with `Retry-After` holds back the pool.
+             */
+            held_until: string | null;
             /**
              * Max Wait
              * @example 1h30m
@@ -5877,6 +5949,11 @@ export interface components {
             max_wait: string;
             /** Name */
             name: string;
+            /**
+             * Paused
+             * @description Paused by a user; saving the pool keeps this.
+             */
+            paused: boolean;
             /** Rate */
             rate: string | null;
             /**
@@ -5901,6 +5978,17 @@ export interface components {
             waiting_since: string | null;
         };
         /**
+         * PoolPurgeOut
+         * @description The result of purging a pool's backlog.
+         */
+        PoolPurgeOut: {
+            /**
+             * Purged
+             * @description Executions that were cancelled.
+             */
+            purged: number;
+        };
+        /**
          * PoolQueueOut
          * @description The executions that are running in a pool, and those that will start next.
          */
@@ -5920,6 +6008,11 @@ export interface components {
              * @description The reason in words.
              */
             description: string;
+            /**
+             * Held Until
+             * @description Until when a 429 response with `Retry-After` holds back the pool.
+             */
+            held_until: string | null;
             /**
              * Holders
              * @description Up to 10 executions that hold a slot, if the key may read them.
@@ -6043,7 +6136,7 @@ export interface components {
          * @description Why an execution was skipped, cancelled or lost.
          * @enum {string}
          */
-        Reason: "misfire" | "overlap" | "queue_full" | "paused" | "deleted" | "changed" | "replaced" | "requested" | "lost";
+        Reason: "misfire" | "overlap" | "queue_full" | "paused" | "deleted" | "changed" | "replaced" | "requested" | "purged" | "expired" | "lost";
         /**
          * RecentOut
          * @description The recent executions of each requested job, in the order of the request.
@@ -8373,7 +8466,7 @@ export interface components {
          * @description Why a pool does not start its next waiting execution.
          * @enum {string}
          */
-        WaitReason: "concurrency" | "rate" | "paused" | "missing" | "node";
+        WaitReason: "concurrency" | "rate" | "paused" | "retry_after" | "missing" | "node";
         /**
          * YearOut
          * @description The simulated runs of the current jobs over the coming year.
@@ -8553,6 +8646,7 @@ export type PoolEntryOut = components['schemas']['PoolEntryOut'];
 export type PoolIn = components['schemas']['PoolIn'];
 export type PoolList = components['schemas']['PoolList'];
 export type PoolOut = components['schemas']['PoolOut'];
+export type PoolPurgeOut = components['schemas']['PoolPurgeOut'];
 export type PoolQueueOut = components['schemas']['PoolQueueOut'];
 export type PoolWaitOut = components['schemas']['PoolWaitOut'];
 export type PreviewIn = components['schemas']['PreviewIn'];
@@ -19433,6 +19527,166 @@ export interface operations {
             };
         };
     };
+    pausePool: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Name of the resource. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The pool */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PoolOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    purgePool: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Name of the resource. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description How many were cancelled */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PoolPurgeOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     getPoolQueue: {
         parameters: {
             query?: {
@@ -19458,6 +19712,86 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["PoolQueueOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    resumePool: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Name of the resource. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The pool */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PoolOut"];
                 };
             };
             /** @description Missing or invalid key */

@@ -9,6 +9,7 @@ const VERBS: Record<string, string> = {
   trigger: "Triggered",
   try: "Tested",
   cancel: "Cancelled",
+  purge: "Purged",
   retry: "Retried",
   revoke: "Revoked",
   rotate: "Rotated",

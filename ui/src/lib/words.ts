@@ -38,6 +38,8 @@ export function reasonWords(reason: string | null): string {
     changed: "the job was changed",
     replaced: "a newer run replaced it",
     requested: "requested by a user",
+    purged: "a user purged the backlog of its pool",
+    expired: "it waited too long for its pool",
     lost: "the node was lost during the call",
   };
   return known[reason as Reason] ?? reason;
@@ -54,6 +56,8 @@ export function reasonLabel(reason: string): string {
     changed: "job changed",
     replaced: "replaced",
     requested: "by user",
+    purged: "purged",
+    expired: "expired",
     lost: "node lost",
   };
   return known[reason as Reason] ?? reason;

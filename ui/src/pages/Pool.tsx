@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { ApiError } from "../api/problem";
-import type { PoolEntryOut } from "../api/schema";
+import type { PoolEntryOut, PoolOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
@@ -9,6 +9,7 @@ import { Lines, Panel } from "../components/Panel";
 import { Problem } from "../components/Problem";
 import { RelTime } from "../components/Time";
 import { useTitle } from "../lib/useTitle";
+import { PoolActions } from "../pools/PoolActions";
 import { limitsOf, poolPage, poolUseQuery } from "../pools/query";
 import { NotFound } from "./NotFound";
 
@@ -30,9 +31,11 @@ export default function Pool() {
           {pool.description && <div>{pool.description}</div>}
           <div className="dim">
             {limitsOf(pool)}. A wait of {pool.max_wait} opens an incident.
+            {pool.expire_after && ` Executions expire after waiting ${pool.expire_after}.`}
           </div>
         </div>
         <div className="actions">
+          <PoolActions pool={pool} />
           <Guarded reason={refused}>
             {(disabled) => (
               <LinkButton to={`${poolPage(pool.name)}/edit`} disabled={disabled}>
@@ -42,11 +45,39 @@ export default function Pool() {
           </Guarded>
         </div>
       </div>
+      <Stopped pool={pool} />
       <div className="grid">
         <Entries title="Running" since="Started" entries={queue.running} total={pool.running} />
         <Entries title="Waiting" since="Since" entries={queue.waiting} total={pool.waiting} />
       </div>
     </>
+  );
+}
+
+/** Why the pool starts no attempts, if so. */
+function Stopped({ pool }: { pool: PoolOut }) {
+  if (!pool.paused && pool.concurrency !== 0 && !pool.held_until) return null;
+  return (
+    <div className="note warn" role="status" style={{ marginBottom: 16 }}>
+      <div>
+        {pool.paused && (
+          <div>
+            <strong>Paused.</strong> No attempt starts until the pool is resumed.
+          </div>
+        )}
+        {pool.concurrency === 0 && (
+          <div>
+            <strong>Its concurrency is 0.</strong> No attempt starts until it is raised.
+          </div>
+        )}
+        {pool.held_until && (
+          <div>
+            <strong>Held back.</strong> A target responded 429 with Retry-After, which ends{" "}
+            <RelTime at={pool.held_until} />.
+          </div>
+        )}
+      </div>
+    </div>
   );
 }
 

@@ -5,13 +5,21 @@ import { EditResource, FormPage, NameInput, type Resource, Section } from "../fo
 import { number, text } from "../lib/fields";
 import { poolPage } from "../pools/query";
 
-const NEW_POOL = { name: "", description: "", concurrency: "1", rate: "", burst: "", max_wait: "" };
+const NEW_POOL = {
+  name: "",
+  description: "",
+  concurrency: "1",
+  rate: "",
+  burst: "",
+  max_wait: "",
+  expire_after: "",
+};
 
 const POOL: Resource<typeof NEW_POOL, PoolOut> = {
   noun: "pool",
   path: "/pools",
   queryKey: "pools",
-  readOnly: ["running", "waiting", "waiting_since"],
+  readOnly: ["paused", "held_until", "running", "waiting", "waiting_since"],
   page: (pool) => poolPage(pool.name),
   toForm: (pool) => ({
     name: pool.name,
@@ -20,6 +28,7 @@ const POOL: Resource<typeof NEW_POOL, PoolOut> = {
     rate: pool.rate ?? "",
     burst: String(pool.burst ?? ""),
     max_wait: pool.max_wait,
+    expire_after: pool.expire_after ?? "",
   }),
   toBody: (form) => ({
     name: form.name.trim(),
@@ -28,6 +37,7 @@ const POOL: Resource<typeof NEW_POOL, PoolOut> = {
     rate: text(form.rate),
     burst: number(form.burst),
     max_wait: text(form.max_wait),
+    expire_after: text(form.expire_after),
   }),
   deletion: "A pool can be deleted only if no job uses it.",
 };
@@ -47,13 +57,7 @@ export default function PoolEditor() {
               description="Attempts that may run at once. 0 pauses the pool."
               placeholder="No limit"
               inputMode="numeric"
-              {...editor.input("concurrency", 6)}
-            />
-            <TextInput
-              label="Maximum wait"
-              description="A longer wait opens an incident."
-              placeholder="15m"
-              {...editor.input("max_wait", 6)}
+              {...editor.input("concurrency", 12)}
             />
             <TextInput
               label="Rate"
@@ -67,6 +71,20 @@ export default function PoolEditor() {
               placeholder="Evenly spaced"
               inputMode="numeric"
               {...editor.input("burst", 6)}
+            />
+          </Section>
+          <Section title="Long waits">
+            <TextInput
+              label="Maximum wait"
+              description="A longer wait opens an incident."
+              placeholder="15m"
+              {...editor.input("max_wait", 6)}
+            />
+            <TextInput
+              label="Expire after"
+              description="A longer wait cancels the execution."
+              placeholder="Never"
+              {...editor.input("expire_after", 6)}
             />
           </Section>
         </FormPage>

@@ -9,7 +9,7 @@ import { Problem } from "../components/Problem";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
 import { useTitle } from "../lib/useTitle";
-import { limitsOf, poolPage, poolsQuery, REFRESH } from "../pools/query";
+import { limitsOf, poolPage, poolsQuery, REFRESH, stateOf } from "../pools/query";
 
 export default function Pools() {
   useTitle("Pools");
@@ -52,6 +52,7 @@ export default function Pools() {
               <thead>
                 <tr>
                   <th>Name</th>
+                  <th>State</th>
                   <th>Limits</th>
                   <th className="right">Running</th>
                   <th className="right">Waiting</th>
@@ -67,6 +68,7 @@ export default function Pools() {
                       </Link>
                       {one.description && <div className="dim">{one.description}</div>}
                     </td>
+                    <td data-label="State">{stateOf(one)}</td>
                     <td data-label="Limits">{limitsOf(one)}</td>
                     <td data-label="Running" className="right num">
                       {one.running.toLocaleString("en")}

@@ -55,6 +55,8 @@ const OF_SETTINGS = [
   "until",
   "next_at",
   "expires_at",
+  "paused",
+  "held_until",
   "running",
   "waiting",
   "waiting_since",

@@ -18,6 +18,11 @@ export function PoolWait({ wait }: { wait: PoolWaitOut }) {
         <div>
           Queue position {wait.position.toLocaleString("en")}, queued <RelTime at={wait.since} />.
         </div>
+        {wait.held_until && (
+          <div>
+            The pool resumes <RelTime at={wait.held_until} />.
+          </div>
+        )}
         {wait.reason === "concurrency" &&
           wait.holders.map((one) => (
             <div key={one.execution_id}>

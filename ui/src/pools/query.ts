@@ -9,6 +9,8 @@ export const REFRESH = 2_000;
 
 export const poolPage = (name: string) => `/pools/${encodeURIComponent(name)}`;
 
+export const poolPath = (name: string) => `${POOLS}/${encodeURIComponent(name)}`;
+
 export const poolsQuery = queryOptions({
   queryKey: ["pools"],
   queryFn: () => ask<PoolList>("GET", POOLS),
@@ -18,15 +20,21 @@ export const poolUseQuery = (name: string) =>
   queryOptions({
     queryKey: ["pools", name, "use"],
     queryFn: async () => {
-      const path = `${POOLS}/${encodeURIComponent(name)}`;
+      const path = poolPath(name);
       const pool = await ask<PoolOut>("GET", path);
       return { pool, queue: await ask<PoolQueueOut>("GET", `${path}/queue`) };
     },
     refetchInterval: REFRESH,
   });
 
+/** Whether a pool starts attempts. */
+export function stateOf({ paused, concurrency, held_until }: PoolOut): string {
+  if (paused || concurrency === 0) return "Paused";
+  return held_until ? "Held back" : "Active";
+}
+
 /** A pool's limits in words: `2 at a time, 10/second`. */
 export function limitsOf({ concurrency, rate, burst }: PoolOut): string {
-  const slots = concurrency === 0 ? "Paused" : concurrency && `${concurrency} at a time`;
+  const slots = concurrency !== null && `${concurrency} at a time`;
   return [slots, rate, burst && `burst ${burst}`].filter(Boolean).join(", ");
 }

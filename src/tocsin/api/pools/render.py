@@ -1,7 +1,7 @@
 """JSON rendering of pool queues."""
 
 from tocsin.api.pools.schemas import PoolEntryOut, PoolWaitOut
-from tocsin.domain.instant import format_instant
+from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.pools import describe_wait
 from tocsin.store.port.pools import PoolEntry, PoolWait
 
@@ -23,6 +23,7 @@ def pool_wait_json(wait: PoolWait) -> PoolWaitOut:
         "reason": wait.reason,
         "description": describe_wait(wait.reason, [one.job_name for one in wait.holders]),
         "since": format_instant(wait.since),
+        "held_until": format_optional(wait.held_until),
         "position": wait.position,
         "holders": [pool_entry_json(one) for one in wait.holders],
     }

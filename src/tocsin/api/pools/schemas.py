@@ -1,12 +1,17 @@
 """Response schemas for pools."""
 
-from typing import Annotated
+from typing import Annotated, TypeAlias
 
 from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import DurationText, Instant, page_schema
 from tocsin.domain.pools import WaitReason
+
+HeldUntil: TypeAlias = Annotated[
+    Instant | None,
+    Field(description="Until when a 429 response with `Retry-After` holds back the pool."),
+]
 
 
 class PoolOut(TypedDict):
@@ -18,6 +23,9 @@ class PoolOut(TypedDict):
     rate: str | None
     burst: Annotated[int | None, Field(description="null: the default for the rate.")]
     max_wait: DurationText
+    expire_after: DurationText | None
+    paused: Annotated[bool, Field(description="Paused by a user; saving the pool keeps this.")]
+    held_until: HeldUntil
     running: Annotated[int, Field(description="Executions that hold a slot.")]
     waiting: int
     waiting_since: Annotated[Instant | None, Field(description="When the longest wait began.")]
@@ -27,6 +35,12 @@ class PoolOut(TypedDict):
 
 
 PoolList = page_schema("PoolList", PoolOut, "All pools, by name.")
+
+
+class PoolPurgeOut(TypedDict):
+    """The result of purging a pool's backlog."""
+
+    purged: Annotated[int, Field(description="Executions that were cancelled.")]
 
 
 class PoolEntryOut(TypedDict):
@@ -52,6 +66,7 @@ class PoolWaitOut(TypedDict):
     reason: WaitReason
     description: Annotated[str, Field(description="The reason in words.")]
     since: Instant
+    held_until: HeldUntil
     position: Annotated[int, Field(description="Its place in the queue, from 1.")]
     holders: Annotated[
         list[PoolEntryOut],

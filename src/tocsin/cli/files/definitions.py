@@ -60,7 +60,7 @@ READ_ONLY_FIELDS = {
             *("active", "until", "next_at", "expires_at"),
         ),
     ),
-    POOLS: (*_COMMON_READ_ONLY, "running", "waiting", "waiting_since"),
+    POOLS: (*_COMMON_READ_ONLY, "paused", "held_until", "running", "waiting", "waiting_since"),
     SECRETS: (*_COMMON_READ_ONLY, "error", "previous_until", "used_by"),
 }
 """Fields that only responses contain. They are dropped so that a response can be applied."""

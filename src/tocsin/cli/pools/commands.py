@@ -1,12 +1,14 @@
 """The ``tocsin pools`` commands."""
 
+import sys
 from typing import Annotated
 
 import typer
 
+from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.common.groups import create_command_group
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
-from tocsin.cli.display.output import print_json, print_json_lines, print_line
+from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server, Yes
+from tocsin.cli.display.output import print_json, print_json_lines, print_line, print_note
 from tocsin.cli.pools.display import format_limits, print_pool, print_pools
 from tocsin.cli.remote.api import call_api, connect, resource_path
 
@@ -58,6 +60,10 @@ def set_pool(
         str | None,
         typer.Option(metavar="DURATION", help="A longer wait opens an incident; by default 15m."),
     ] = None,
+    expire_after: Annotated[
+        str | None,
+        typer.Option(metavar="DURATION", help="Cancel an execution that has waited this long."),
+    ] = None,
     description: Annotated[str | None, typer.Option(metavar="TEXT", help="What it is for.")] = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
@@ -70,7 +76,13 @@ def set_pool(
     """
     from tocsin.cli.files.definitions import POOLS, READ_ONLY_FIELDS
 
-    limits = {"concurrency": concurrency, "rate": rate, "burst": burst, "max_wait": max_wait}
+    limits = {
+        "concurrency": concurrency,
+        "rate": rate,
+        "burst": burst,
+        "max_wait": max_wait,
+        "expire_after": expire_after,
+    }
     change = {field: _parse_limit(field, text) for field, text in limits.items() if text}
     if rate == _NONE:
         change.setdefault("burst", None)
@@ -87,6 +99,47 @@ def set_pool(
         print_json(pool)
     else:
         print_line(f"{'updated' if old else 'created'} {name}: {format_limits(pool)}")
+        if pool.get("paused"):
+            print_note(f"it stays paused until 'tocsin pools resume {name}'")
+
+
+@app.command("pause")
+def pause(name: PoolName, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
+    """Start no more attempts in a pool. 'tocsin apply' does not undo this."""
+    pool = call_api(server, "POST", resource_path("pools", name, "pause"))
+    if as_json:
+        print_json(pool)
+    else:
+        print_line(f"paused {name}: {pool['running']} running, {pool['waiting']} waiting")
+
+
+@app.command("resume")
+def resume(name: PoolName, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
+    """End a pool's pause, or a hold by Retry-After, and release its backlog."""
+    pool = call_api(server, "POST", resource_path("pools", name, "resume"))
+    if as_json:
+        print_json(pool)
+    else:
+        print_line(f"resumed {name}: {format_limits(pool)}")
+    if pool["concurrency"] == 0:
+        print_note("nothing starts while its concurrency is 0; raise it with 'tocsin pools set'")
+
+
+@app.command("purge")
+def purge(
+    name: PoolName, yes: Yes = False, server: Server = DEFAULT_SERVER, as_json: AsJson = False
+) -> None:
+    """Cancel the executions that are waiting for a pool."""
+    with connect(server) as client:
+        if not yes and sys.stdin.isatty():
+            waiting = client.get(resource_path("pools", name))["waiting"]
+            if not typer.confirm(f"Cancel the backlog of {name} ({waiting:,} waiting)?", err=True):
+                raise CommandFailed("nothing was cancelled")
+        result = client.call("POST", resource_path("pools", name, "purge"))
+    if as_json:
+        print_json(result)
+    else:
+        print_line(f"purged {name}: {result['purged']:,} cancelled")
 
 
 @app.command("delete")

@@ -20,11 +20,20 @@ def format_limits(pool: Mapping[str, Any]) -> str:
     return ", ".join(parts)
 
 
+def _format_state(pool: Mapping[str, Any], now: int) -> str:
+    """Say why a pool starts nothing, whatever its limits; empty if they alone apply."""
+    if pool.get("paused"):
+        return "paused"
+    until = pool.get("held_until")
+    return f"held back by Retry-After, resumes {format_relative_time(until, now)}" if until else ""
+
+
 def print_pools(pools: Sequence[Mapping[str, Any]]) -> None:
     """Print a table of pools."""
     now = now_ms()
     table = ListTable(
         "NAME",
+        "STATE",
         "LIMITS",
         "RUNNING",
         "WAITING",
@@ -34,9 +43,10 @@ def print_pools(pools: Sequence[Mapping[str, Any]]) -> None:
     )
     for pool in pools:
         since = format_relative_time(pool["waiting_since"], now) if pool["waiting"] else ""
-        table.add(
-            pool["name"], format_limits(pool), str(pool["running"]), str(pool["waiting"]), since
-        )
+        paused = pool.get("paused") or pool["concurrency"] == 0
+        state = "paused" if paused else "held" if pool.get("held_until") else "active"
+        counts = str(pool["running"]), str(pool["waiting"])
+        table.add(pool["name"], state, format_limits(pool), *counts, since)
     table.print("no pools; create one with 'tocsin pools set NAME --concurrency 1'")
 
 
@@ -48,8 +58,12 @@ def print_pool(pool: Mapping[str, Any], queue: Mapping[str, Any]) -> None:
         out.print(Text(pool["description"]))
     out.print()
     details = DetailView()
+    if state := _format_state(pool, now):
+        details.add("State", state)
     details.add("Limits", format_limits(pool))
     details.add("Incident", f"after a wait of {pool['max_wait']}")
+    if pool.get("expire_after"):
+        details.add("Expiry", f"after a wait of {pool['expire_after']}")
     details.add("Running", str(pool["running"]))
     details.add("Waiting", str(pool["waiting"]))
     details.print()

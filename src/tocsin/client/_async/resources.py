@@ -253,6 +253,7 @@ class AsyncPools:
         rate: str | None = None,
         burst: int | None = None,
         max_wait: Duration | None = None,
+        expire_after: Duration | None = None,
         description: str | None = None,
     ) -> Pool:
         """Create or replace a pool. ``rate`` has the form ``10/second``."""
@@ -262,6 +263,7 @@ class AsyncPools:
                 "rate": rate,
                 "burst": burst,
                 "max_wait": max_wait,
+                "expire_after": expire_after,
                 "description": description,
             }
         )
@@ -275,6 +277,18 @@ class AsyncPools:
         """Yield all pools, sorted by name."""
         for one in (await self._transport.call("GET", "/pools"))["items"]:
             yield Pool.of(one)
+
+    async def pause(self, name: str) -> Pool:
+        """Let no attempt start in a pool until it is resumed; ``put`` does not undo this."""
+        return Pool.of(await self._transport.call("POST", _path("pools", name, "pause")))
+
+    async def resume(self, name: str) -> Pool:
+        """End a pool's pause, and a hold by ``Retry-After``."""
+        return Pool.of(await self._transport.call("POST", _path("pools", name, "resume")))
+
+    async def purge(self, name: str) -> int:
+        """Cancel the executions that are waiting for a pool, and return how many."""
+        return int((await self._transport.call("POST", _path("pools", name, "purge")))["purged"])
 
     async def delete(self, name: str) -> None:
         """Delete a pool; raise ``Conflict`` while jobs use it."""

@@ -248,6 +248,7 @@ class Pools:
         rate: str | None = None,
         burst: int | None = None,
         max_wait: Duration | None = None,
+        expire_after: Duration | None = None,
         description: str | None = None,
     ) -> Pool:
         """Create or replace a pool. ``rate`` has the form ``10/second``."""
@@ -257,6 +258,7 @@ class Pools:
                 "rate": rate,
                 "burst": burst,
                 "max_wait": max_wait,
+                "expire_after": expire_after,
                 "description": description,
             }
         )
@@ -270,6 +272,18 @@ class Pools:
         """Yield all pools, sorted by name."""
         for one in (self._transport.call("GET", "/pools"))["items"]:
             yield Pool.of(one)
+
+    def pause(self, name: str) -> Pool:
+        """Let no attempt start in a pool until it is resumed; ``put`` does not undo this."""
+        return Pool.of(self._transport.call("POST", _path("pools", name, "pause")))
+
+    def resume(self, name: str) -> Pool:
+        """End a pool's pause, and a hold by ``Retry-After``."""
+        return Pool.of(self._transport.call("POST", _path("pools", name, "resume")))
+
+    def purge(self, name: str) -> int:
+        """Cancel the executions that are waiting for a pool, and return how many."""
+        return int((self._transport.call("POST", _path("pools", name, "purge")))["purged"])
 
     def delete(self, name: str) -> None:
         """Delete a pool; raise ``Conflict`` while jobs use it."""

@@ -31,6 +31,8 @@ _EXPLANATIONS = {
     Reason.OVERLAP: "skipped because the previous run had not finished",
     Reason.QUEUE_FULL: "skipped because too many runs were queued",
     Reason.REQUESTED: "the run was cancelled",
+    Reason.PURGED: "the run was purged from the queue of its pool",
+    Reason.EXPIRED: "the run expired while it waited for its pool",
     Reason.CHANGED: "the run was cancelled when the job was changed",
 }
 

@@ -39,6 +39,10 @@ class PoolIn(TypedDict, total=False):
     max_wait: Annotated[
         Duration, Field(description="A longer wait opens an incident; by default 15 minutes.")
     ]
+    expire_after: Annotated[
+        Duration | None,
+        Field(description="An execution that has waited this long is cancelled; by default none."),
+    ]
 
 
 READ_ONLY: Final = frozenset(

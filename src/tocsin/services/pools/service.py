@@ -6,13 +6,17 @@ from difflib import get_close_matches
 
 from typing_extensions import override
 
-from tocsin.cluster.bus import Bus, WorkDue
+from tocsin.cluster.bus import Bus, ExecutionsChanged, WorkDue
+from tocsin.domain.audit import AuditSubject
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
-from tocsin.domain.instant import DAY, SECOND, Millis
+from tocsin.domain.formats import Feature
+from tocsin.domain.instant import DAY, SECOND, Millis, format_optional
+from tocsin.domain.job import Json
 from tocsin.domain.pools import DEFAULT_MAX_WAIT
 from tocsin.services.alerts.documents import DocumentContent, DocumentService
 from tocsin.services.common.durations import read_optional_duration
+from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.pools.schemas import READ_ONLY, PoolIn
 from tocsin.store.port import Store
@@ -21,9 +25,13 @@ from tocsin.store.port.pools import PoolEntry, PoolUsage
 
 _RATE = re.compile(r"[1-9][0-9]{0,5}/(second|minute|hour)")
 
+# Not part of a definition, so not in ``FEATURES``.
+_PAUSE = Feature(4, "pool", "paused")
+_PURGE = Feature(4, "execution", "reason=purged")
+
 
 class PoolService(DocumentService):
-    """Stores concurrency pools, and lists their running and waiting executions."""
+    """Stores, pauses and purges pools, and lists their running and waiting executions."""
 
     kind = DocumentKind.POOL
 
@@ -35,7 +43,7 @@ class PoolService(DocumentService):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        fields = validate_input(PoolIn, data, READ_ONLY)
+        fields = validate_input(PoolIn, await self._without_state(name, data), READ_ONLY)
         concurrency, rate, burst = (
             fields.get("concurrency"),
             fields.get("rate"),
@@ -52,17 +60,35 @@ class PoolService(DocumentService):
             message = "applies only to a rate; set rate, or leave burst out"
             add_problem(problems, "burst", message, "conflict")
         max_wait = read_optional_duration(fields, "max_wait", SECOND, 30 * DAY, problems)
+        expire_after = read_optional_duration(fields, "expire_after", SECOND, 30 * DAY, problems)
         if problems:
             raise InvalidInput(problems)
-        return DocumentContent(
-            data={
-                "description": fields.get("description") or "",
-                "concurrency": concurrency,
-                "rate": rate,
-                "burst": burst,
-                "max_wait": format_duration(max_wait or DEFAULT_MAX_WAIT),
-            }
-        )
+        stored: dict[str, Json] = {
+            "description": fields.get("description") or "",
+            "concurrency": concurrency,
+            "rate": rate,
+            "burst": burst,
+            "max_wait": format_duration(max_wait or DEFAULT_MAX_WAIT),
+        }
+        if expire_after is not None:  # Otherwise a pool of an earlier version would seem changed.
+            stored["expire_after"] = format_duration(expire_after)
+        return DocumentContent(data=stored)
+
+    async def _without_state(self, name: str, data: object) -> object:
+        """Remove the pool's state from a definition; raises ``InvalidInput`` if it differs.
+
+        The command line of 0.3.0 does not know these fields, and sends them back as it got them.
+        """
+        if not isinstance(data, dict) or not data.keys() & state_json(PoolUsage()).keys():
+            return data
+        state = state_json((await self.usage(self._scope.namespace)).get(name, PoolUsage()))
+        for field, value in state.items():
+            if data.get(field, value) != value:
+                message = (
+                    "is not part of the definition; leave it out, and pause or resume the pool"
+                )
+                raise InvalidInput.of(field, message, "read_only")
+        return {field: value for field, value in data.items() if field not in state}
 
     @override
     async def _after_save(self) -> None:
@@ -79,9 +105,47 @@ class PoolService(DocumentService):
             )
         await super().delete(name)
 
+    async def pause(self, name: str) -> Document:
+        """Let no attempt start in a pool until it is resumed; idempotent."""
+        pool = await self.get(name)
+        (await UpgradeGuard.load(self._store, self._now())).require([_PAUSE])
+        await self._set_paused(pool, paused=True)
+        return pool
+
+    async def resume(self, name: str) -> Document:
+        """End a pool's pause, and a hold that a target asked for; idempotent."""
+        pool = await self.get(name)
+        await self._set_paused(pool, paused=False)
+        self._bus.publish(WorkDue(at=self._now()))
+        return pool
+
+    async def _set_paused(self, pool: Document, *, paused: bool) -> None:
+        entry = self._new_audit_entry(
+            "pool.pause" if paused else "pool.resume", AuditSubject(type="pool", name=pool.name)
+        )
+        await self._store.set_pool_paused(
+            pool.namespace, pool.name, paused=paused, now=self._now(), audit=[entry]
+        )
+
+    async def purge(self, name: str) -> int:
+        """Cancel the executions that are waiting for a pool; return how many."""
+        pool, began, count = await self.get(name), self._now(), 0
+        (await UpgradeGuard.load(self._store, began)).require([_PURGE])
+        subject = AuditSubject(type="pool", name=name)
+        while purged := await self._store.purge_pool(
+            pool.namespace,
+            name,
+            since=began,
+            now=self._now(),
+            audit=[self._new_audit_entry("pool.purge", subject)],
+        ):
+            self._bus.publish(ExecutionsChanged(executions=purged))
+            count += len(purged)
+        return count
+
     async def usage(self, namespace: str) -> Mapping[str, PoolUsage]:
-        """Return the usage of a namespace's pools by name, omitting idle ones."""
-        return await self._store.pool_usage(namespace)
+        """Return the usage of a namespace's pools by name; one with the defaults may be missing."""
+        return await self._store.pool_usage(namespace, now=self._now())
 
     async def running_and_waiting(
         self, name: str, limit: int
@@ -89,6 +153,11 @@ class PoolService(DocumentService):
         """List the first few executions that run in a pool, and the first few that wait for it."""
         await self.get(name)
         return await self._store.pool_entries(self._scope.namespace, name, limit=limit)
+
+
+def state_json(usage: PoolUsage) -> dict[str, Json]:
+    """Render the fields that say whether a pool is stopped."""
+    return {"paused": usage.paused, "held_until": format_optional(usage.held_until)}
 
 
 async def load_pool_names(store: Store, namespace: str) -> set[str]:

@@ -120,7 +120,9 @@ class ClaimStore(Protocol):
         A due execution of a job with a pool joins the pool's queue instead of being claimed. What
         is left of ``exact_limit`` goes to the queues, in order of due time, as far as each pool's
         rate and its number of claimed executions allow. An execution is passed over if its lane or
-        job is busy, or if no running node has its capability.
+        job is busy, or if no running node has its capability. A pool that is paused or held back
+        admits nothing. Executions that have waited for ``expire_after`` are cancelled first. One
+        that replaces a waiting execution inherits its place, but not its expiry.
 
         Each limit covers both timers and pending executions. Work that uses no capacity, such as
         skipping fire times, is also bounded and sets ``more``. If ``plan`` raises or a definition
@@ -161,6 +163,7 @@ class ClaimStore(Protocol):
         and node) is already stored succeeds without changes, so a batch can safely be resent.
         ``cancel_check`` may return a reason to cancel a pending retry. Also updates the per-minute
         counts and job health. A bad row, such as an unstorable response, is rejected individually.
+        A last attempt with ``holds_pool_until`` holds back the pool whose slot it had.
 
         Raises ``LeaseRevoked`` if the node is no longer registered.
         """

@@ -1,4 +1,4 @@
-"""The store contract for reading pools, whose definitions are documents.
+"""The store contract for pools, whose definitions are documents.
 
 ``ClaimStore.claim`` enforces the limits.
 """
@@ -7,18 +7,23 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from tocsin.domain.audit import AuditEntry
+from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.pools import WaitReason
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PoolUsage:
-    """How many executions hold a pool's slots, and how many wait for one."""
+    """How many executions hold a pool's slots, how many wait, and whether it is stopped."""
 
     running: int = 0
     waiting: int = 0
     waiting_since: Millis | None = None
     """When the longest wait began."""
+    paused: bool = False
+    held_until: Millis | None = None
+    """Until when a target's ``Retry-After`` holds back the pool."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -39,6 +44,8 @@ class PoolWait:
     pool: str
     reason: WaitReason
     since: Millis
+    held_until: Millis | None
+    """When the wait ends, if its reason is ``RETRY_AFTER``."""
     position: int
     """The execution's position in the queue, from 1."""
     holders: Sequence[PoolEntry]
@@ -49,10 +56,40 @@ SHOWN_HOLDERS = 10
 
 
 class PoolStore(Protocol):
-    """Store methods that report which executions run in a pool or wait for it."""
+    """Store methods that pause and purge pools, and report which executions use them."""
 
-    async def pool_usage(self, namespace: str) -> Mapping[str, PoolUsage]:
-        """Return the usage of a namespace's pools by name, omitting idle ones."""
+    async def pool_usage(self, namespace: str, *, now: Millis) -> Mapping[str, PoolUsage]:
+        """Return the usage of a namespace's pools by name; one with the defaults may be missing."""
+
+    async def set_pool_paused(
+        self,
+        namespace: str,
+        name: str,
+        *,
+        paused: bool,
+        now: Millis,
+        audit: Sequence[AuditEntry] = (),
+    ) -> None:
+        """Pause a pool, or end both its pause and its hold.
+
+        Does nothing, and writes no ``audit``, if the pool is missing or in that state already. The
+        state lasts until the pool is deleted.
+        """
+
+    async def purge_pool(
+        self,
+        namespace: str,
+        name: str,
+        *,
+        since: Millis,
+        now: Millis,
+        audit: Sequence[AuditEntry] = (),
+    ) -> Sequence[Execution]:
+        """Cancel a batch of the executions that have waited for a pool since ``since`` or longer.
+
+        Also cancels those that overlap ``queue`` has queued behind them. Repeat until none is
+        returned. Each batch writes ``audit`` with its count.
+        """
 
     async def pool_entries(
         self, namespace: str, name: str, *, limit: int

@@ -29,7 +29,7 @@ from tocsin.store.sql.live import (
 )
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.pool_admission import PoolAdmission
-from tocsin.store.sql.pool_entries import add_to_pool_queues
+from tocsin.store.sql.pool_entries import QueuePlace, add_to_pool_queues, vacate_place
 from tocsin.store.sql.rows import EXECUTION_WIDTH, Row
 from tocsin.store.sql.statements import ClaimExclusions, DueTimer, Statements
 
@@ -88,6 +88,7 @@ class ClaimTransaction:
         self._taken: dict[str, Claim] = {}
         self._planned: list[tuple[FirePlan, Job, Timer, Millis]] = []
         self._waiters: list[tuple[Execution, str]] = []
+        self._inherited_places: dict[str, QueuePlace] = {}
         self._broken_timers: list[str] = []
         self._broken_executions: list[str] = []
 
@@ -138,7 +139,7 @@ class ClaimTransaction:
     def _admit_pool_waiters(self) -> PoolAdmission:
         """Queue due executions in their pools, then claim as many as the pools' limits allow."""
         request = self._request
-        add_to_pool_queues(self._conn, self._waiters, request.now)
+        add_to_pool_queues(self._conn, self._waiters, request.now, self._inherited_places)
         admission = PoolAdmission(self._conn, self._statements, self._cache, request)
         if request.exact_limit > 0:
             admission.admit(max(0, self._left[True]))
@@ -366,6 +367,8 @@ class ClaimTransaction:
             taken.execution if (taken := self._taken.pop(one.id, None)) is not None else one
             for one in lock_unfinished_executions(self._conn, job_id)
         ]
+        if (place := vacate_place(self._conn, live)) is not None:
+            self._inherited_places[job_id] = place
         cancelled = write_cancellations(self._conn, live, Reason.REPLACED, now)
         self._closed += [one for one in cancelled if not one.live]
         if not any(one.live for one in cancelled):

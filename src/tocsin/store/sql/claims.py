@@ -27,6 +27,7 @@ from tocsin.store.sql.claimed_rows import (
 from tocsin.store.sql.ids import id_chunks
 from tocsin.store.sql.live import write_attempts
 from tocsin.store.sql.outcomes import record_outcomes
+from tocsin.store.sql.pool_states import hold_pools
 from tocsin.store.sql.results import (
     build_execution_update,
     cancel_forbidden_retries,
@@ -106,6 +107,12 @@ class SqlClaims(StoreBase, ClaimStore):
     ) -> RecordResult:
         if not self._statements.node_exists(conn, incarnation):
             raise LeaseRevoked(incarnation)
+        if holds := {
+            one.id: until
+            for one in results
+            if one.attempts and (until := one.attempts[-1].holds_pool_until)
+        }:
+            hold_pools(conn, holds)
         batch = cancel_forbidden_retries(
             conn, self._statements, self._cache, results, now=now, cancel_check=cancel_check
         )

@@ -19,6 +19,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.output import OutputChunk
+from tocsin.domain.pools import requested_hold
 from tocsin.domain.settle import cancellation_after_change
 from tocsin.store.port.deferred import (
     DeferredStore,
@@ -47,6 +48,7 @@ from tocsin.store.sql.monitoring_tables import outages
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.output import append_output, read_output
 from tocsin.store.sql.policies import load_policies
+from tocsin.store.sql.pool_states import hold_pools
 from tocsin.store.sql.rows import execution_from_row
 from tocsin.store.sql.run_requests import answer_requests
 from tocsin.store.sql.signals import add_signals
@@ -172,6 +174,8 @@ class SqlDeferred(StoreBase, DeferredStore):
         retry_after: Millis | None,
         now: Millis,
     ) -> Sequence[Execution]:
+        if until := requested_hold(call, retry_after, now):
+            hold_pools(conn, {execution_id: until})
         decide = partial(
             deferred.record_response, call=call, written=written, retry_after=retry_after, now=now
         )

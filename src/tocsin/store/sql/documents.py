@@ -17,7 +17,7 @@ from tocsin.store.sql.monitoring_tables import (
 from tocsin.store.sql.outbox import delete_channel_state, resend_open_incidents
 from tocsin.store.sql.outbox_rows import retry_failed_messages
 from tocsin.store.sql.policies import load_documents
-from tocsin.store.sql.pool_tables import pool_buckets
+from tocsin.store.sql.pool_tables import pool_buckets, pool_states
 from tocsin.store.sql.reliability.digests import discard_digest_message
 from tocsin.store.sql.rows import dump_json, sanitize_text
 from tocsin.store.sql.signals import lock_incidents
@@ -77,7 +77,8 @@ class SqlDocuments(StoreBase, DocumentStore):
             if kind is DocumentKind.CHANNEL:
                 delete_channel_state(conn, namespace, name)
             if kind is DocumentKind.POOL:
-                conn.execute(delete(pool_buckets).filter_by(namespace=namespace, pool=name))
+                for table in (pool_buckets, pool_states):
+                    conn.execute(delete(table).filter_by(namespace=namespace, pool=name))
             if kind is DocumentKind.DIGEST:
                 discard_digest_message(conn, namespace, name, deleted=True)
             write_audit(conn, self._statements, audit)

@@ -29,6 +29,7 @@ from tocsin.store.sql.execution_list import list_executions
 from tocsin.store.sql.ids import is_id
 from tocsin.store.sql.live import READ_JOB, lock_unfinished_executions, write_cancellations
 from tocsin.store.sql.outcomes import record_outcomes
+from tocsin.store.sql.pool_entries import add_to_pool_queues, vacate_place
 from tocsin.store.sql.requests import find_duplicate_request, store_request
 from tocsin.store.sql.rows import execution_from_row
 from tocsin.store.sql.tables import LIVE, executions, jobs
@@ -110,8 +111,10 @@ class SqlExecutions(StoreBase, ExecutionStore):
         live = self._statements.count_unfinished(conn, [job_id]).get(job_id, LiveCounts())
         admission = admit(job, live)
         replaced: Sequence[Execution] = ()
+        place = None
         if admission.replaces:
             unfinished = lock_unfinished_executions(conn, job_id)
+            place = vacate_place(conn, unfinished)
             replaced = write_cancellations(conn, unfinished, Reason.REPLACED, now)
             record_outcomes(conn, self._statements, replaced)
         if admission.state.final:
@@ -126,6 +129,9 @@ class SqlExecutions(StoreBase, ExecutionStore):
         self._statements.insert_executions(conn, [stored])
         if stored.state.final:
             record_outcomes(conn, self._statements, [stored])
+        elif place and job.spec.pool and not stored.queued and stored.due <= now:
+            add_to_pool_queues(conn, [(stored, job.spec.pool)], now, {job_id: place})
+            stored = replace(stored, available_at=None)
         store_request(conn, request)
         write_audit(conn, self._statements, audit)
         return stored, replaced

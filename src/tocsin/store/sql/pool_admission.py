@@ -21,6 +21,7 @@ from tocsin.store.sql.ids import CHUNK
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.live import write_execution_states
 from tocsin.store.sql.monitoring_tables import documents
+from tocsin.store.sql.pool_backlog import expire_waiters, find_expired
 from tocsin.store.sql.pool_entries import (
     ADMITTED,
     AMONG_POOLS,
@@ -32,6 +33,7 @@ from tocsin.store.sql.pool_entries import (
     OF_POOL,
     QUEUE_ORDER,
     PoolKey,
+    PoolState,
     delete_entries,
     entry,
     load_pools_in_use,
@@ -110,6 +112,7 @@ class PoolAdmission:
         self._statements = statements
         self._cache = cache
         self._request = request
+        self._expiries_left = CHUNK
         self.claims: list[Claim] = []
         self.cancelled: list[Execution] = []
         self.has_waiters = False
@@ -117,13 +120,17 @@ class PoolAdmission:
         """When to claim again; ``None`` if only the end of an attempt can free a slot."""
 
     def admit(self, limit: int) -> None:
-        """Claim up to ``limit`` executions, shared between the pools."""
+        """Cancel expired executions, and claim up to ``limit`` others, shared between the pools."""
         conn, now = self._conn, self._request.now
         ready: list[tuple[Millis, PoolKey]] = []
         for key, state in load_pools_in_use(conn, now).items():
+            if not self._expire_waiters(key, state):
+                self.has_waiters = True
+                self._schedule_next_claim(now + LOCKED_RETRY)
+                continue
             if state.first_due is not None:
                 self.has_waiters = True
-                self._schedule_next_claim(state.load.next_token_at)
+                self._schedule_next_claim(state.load.wait_ends_at)
             if state.first_due is not None and state.load.free_slots(1):
                 ready.append((state.first_due, key))
             elif state.has_ended_entries:
@@ -143,6 +150,19 @@ class PoolAdmission:
             if state.first_due is not None:
                 share = -((len(self.claims) - limit) // (len(keys) - index))
                 self._admit_from_pool(key, state.load, min(share, CHUNK))
+
+    def _expire_waiters(self, key: PoolKey, state: PoolState) -> bool:
+        """Cancel a batch of a pool's expired executions; return whether none is left."""
+        cutoff = state.load.expiry_cutoff
+        if cutoff is None or state.first_due is None or state.first_due > cutoff:
+            return True
+        if self._expiries_left <= 0:
+            return False
+        ids = find_expired(self._conn, key, cutoff)
+        expired = expire_waiters(self._conn, ids, self._request.now) if ids else []
+        self.cancelled += expired
+        self._expiries_left -= len(expired)
+        return len(expired) == len(ids) < CHUNK
 
     def _schedule_next_claim(self, at: Millis | None) -> None:
         if at is not None and (self.wake_at is None or at < self.wake_at):
@@ -168,7 +188,7 @@ class PoolAdmission:
         if len(waiting) > len(claims) or len(head) == capacity + EXTRA_ENTRIES:
             progressed = bool(claims) or len(waiting) < len(head) or not capacity
             self._schedule_next_claim(
-                request.now + 1 if progressed and load.free_slots(1) else load.next_token_at
+                request.now + 1 if progressed and load.free_slots(1) else load.wait_ends_at
             )
 
     def _read_queue_head(self, key: PoolKey, limit: int) -> Sequence[Any]:

@@ -5,7 +5,7 @@ that claims read, so a pool's backlog costs other jobs nothing, and only ``PoolA
 it.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
 import structlog
@@ -31,7 +31,7 @@ from tocsin.store.port.pools import PoolEntry
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.live import lock_unfinished_executions
 from tocsin.store.sql.monitoring_tables import documents
-from tocsin.store.sql.pool_tables import pool_buckets, pool_entries
+from tocsin.store.sql.pool_tables import pool_buckets, pool_entries, pool_states
 from tocsin.store.sql.rows import load_json
 from tocsin.store.sql.tables import LIVE, executions
 from tocsin.store.sql.upsert import upsert_rows
@@ -44,13 +44,13 @@ PoolKey: TypeAlias = tuple[str, str]
 entry = pool_entries.c
 
 
-def _execution_column(column: Any) -> Any:
-    # A subquery, because a join could be planned as a scan of all executions.
+def execution_column(column: Any) -> Any:
+    """Select a column of an entry's execution; a join could be planned as a scan of them all."""
     query = select(column).where(executions.c.id == entry.execution_id)
     return query.correlate(pool_entries).scalar_subquery()
 
 
-_state = func.coalesce(_execution_column(executions.c.state), "")
+_state = func.coalesce(execution_column(executions.c.state), "")
 IS_CLAIMED = _state == State.CLAIMED.value
 IS_PENDING = _state == State.PENDING.value
 ADMITTED = entry.admitted == True  # noqa: E712  # SQLite uses the index only for a comparison
@@ -70,29 +70,36 @@ _OWN = and_(entry.namespace == documents.c.namespace, entry.pool == documents.c.
 _BUCKET = and_(
     pool_buckets.c.namespace == documents.c.namespace, pool_buckets.c.pool == documents.c.name
 )
-_IN_USE = (
+_STATE = and_(
+    pool_states.c.namespace == documents.c.namespace, pool_states.c.pool == documents.c.name
+)
+_POOLS = (
     select(
         documents.c.namespace,
         documents.c.name,
         documents.c.data,
         pool_buckets.c.level,
         pool_buckets.c.at,
+        pool_states.c.paused,
+        pool_states.c.held_until,
         select(func.count()).where(_OWN, HOLDS_SLOT).scalar_subquery().label("running"),
         select(func.count()).where(_OWN, ADMITTED).scalar_subquery().label("admitted"),
         select(func.min(entry.due)).where(_OWN, NOT_ADMITTED).scalar_subquery().label("first_due"),
     )
-    .select_from(documents.outerjoin(pool_buckets, _BUCKET))
-    .where(IS_POOL, select(func.min(entry.pool)).where(_OWN).scalar_subquery().is_not(None))
+    .select_from(documents.outerjoin(pool_buckets, _BUCKET).outerjoin(pool_states, _STATE))
+    .where(IS_POOL)
 )
-_SOME_IN_USE = _IN_USE.where(AMONG_POOLS)
+_IN_USE = _POOLS.where(select(func.min(entry.pool)).where(_OWN).scalar_subquery().is_not(None))
+_SOME_POOLS = _POOLS.where(AMONG_POOLS)
 _HOLD_BACK = (
     update(executions)
     .where(executions.c.id.in_(IDS), executions.c.state == State.PENDING.value)
     .values(available_at=None, queued=False, exact=True)
 )
 _DELETE = delete(pool_entries).where(entry.execution_id.in_(IDS))
+_PLACES = select(entry.due, entry.since).where(entry.execution_id.in_(IDS))
 _LISTED = (
-    select(entry.execution_id, entry.job_id, _execution_column(executions.c.job_name), entry.since)
+    select(entry.execution_id, entry.job_id, execution_column(executions.c.job_name), entry.since)
     .where(OF_POOL)
     .limit(bindparam("limit"))
 )
@@ -102,7 +109,7 @@ _ENDED = select(entry.execution_id).where(_state.not_in([State.PENDING.value, St
 
 
 class PoolState(NamedTuple):
-    """The load and queue of a pool that has running or waiting executions."""
+    """The load and queue of a pool."""
 
     load: PoolLoad
     has_ended_entries: bool
@@ -110,19 +117,33 @@ class PoolState(NamedTuple):
     """When the first waiting execution was due; ``None`` if the queue is empty."""
 
 
+class QueuePlace(NamedTuple):
+    """The times of an entry that decide its position in the queue and the length of its wait."""
+
+    due: Millis
+    since: Millis
+
+
 def load_pools_in_use(
     conn: Connection, now: Millis, keys: Sequence[PoolKey] | None = None
 ) -> dict[PoolKey, PoolState]:
-    """Load the pools with running or waiting executions, optionally only those in ``keys``."""
+    """Load the pools with running or waiting executions, or else those in ``keys``."""
     found = {}
-    for row in conn.execute(_IN_USE if keys is None else _SOME_IN_USE, {"keys": keys}):
+    for row in conn.execute(_IN_USE if keys is None else _SOME_POOLS, {"keys": keys}):
         try:
             pool = Pool.from_json(load_json(row.data))
         except (ValueError, KeyError, TypeError, AttributeError) as error:
             log.error("document.unreadable", kind="pool", name=row.name, error=repr(error))  # noqa: TRY400
             continue
         bucket = None if row.level is None else TokenBucket(level=row.level, at=row.at)
-        load = PoolLoad(pool=pool, running=row.running, bucket=bucket, now=now)
+        load = PoolLoad(
+            pool=pool,
+            running=row.running,
+            bucket=bucket,
+            paused=bool(row.paused),
+            held_until=row.held_until,
+            now=now,
+        )
         found[row.namespace, row.name] = PoolState(load, row.admitted > row.running, row.first_due)
     return found
 
@@ -145,12 +166,34 @@ def list_entries(conn: Connection, key: PoolKey, limit: int, *, waiting: bool) -
 
 
 def add_to_pool_queues(
-    conn: Connection, waiters: Sequence[tuple[Execution, str]], now: Millis
+    conn: Connection,
+    waiters: Sequence[tuple[Execution, str]],
+    now: Millis,
+    inherited: Mapping[str, QueuePlace],
 ) -> None:
-    """Move locked, pending executions into the queues of the named pools."""
+    """Move locked, pending executions into the queues of the named pools.
+
+    ``inherited`` has the results of ``vacate_place`` by job id.
+    """
     for ids in sorted_chunks(execution.id for execution, _ in waiters):
         conn.execute(_HOLD_BACK, {"ids": ids})
-    upsert_rows(conn, pool_entries, [_entry_row(*waiter, now) for waiter in waiters])
+    rows = [_entry_row(one, pool, now, inherited.get(one.job_id)) for one, pool in waiters]
+    upsert_rows(conn, pool_entries, rows)
+
+
+def vacate_place(conn: Connection, replaced: Sequence[Execution]) -> QueuePlace | None:
+    """Remove a job's executions from their queue; return the best place, for their replacement.
+
+    A running execution has none. If it passed on its slot, the job could keep that for ever.
+    """
+    ids = [execution.id for execution in replaced if execution.waits_for_pool]
+    places = [
+        QueuePlace(due, since)
+        for part in sorted_chunks(ids)
+        for due, since in conn.execute(_PLACES, {"ids": part})
+    ]
+    delete_entries(conn, ids)
+    return min(places, default=None)
 
 
 def delete_entries(conn: Connection, execution_ids: Sequence[str]) -> None:
@@ -206,15 +249,20 @@ def _parse_pool_name(spec: str) -> str | None:
         return ""  # A corrupt definition may have had any pool.
 
 
-def _entry_row(execution: Execution, pool: str, now: Millis) -> dict[str, object]:
+def _entry_row(
+    execution: Execution, pool: str, now: Millis, place: QueuePlace | None = None
+) -> dict[str, object]:
+    if place is None:
+        # A first attempt that a node released regains its position.
+        due = (execution.available_at or now) if execution.attempts else execution.due
+        place = QueuePlace(due, now)
     return {
         "execution_id": execution.id,
         "job_id": execution.job_id,
         "namespace": execution.namespace,
         "pool": pool,
         "admitted": False,
-        # A first attempt that a node released regains its position.
-        "due": (execution.available_at or now) if execution.attempts else execution.due,
-        "since": now,
+        "due": place.due,
+        "since": place.since,
         "lane": execution.lane,
     }

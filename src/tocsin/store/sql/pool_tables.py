@@ -39,3 +39,15 @@ pool_buckets = Table(
     Column("at", BigInteger, nullable=False),
     sqlite_with_rowid=False,
 )
+
+# Apart from the definition, so that saving that changes nothing here.
+pool_states = Table(
+    "pool_states",
+    metadata,
+    Column("namespace", Name, primary_key=True),
+    Column("pool", Name, primary_key=True),
+    Column("paused", Boolean, nullable=False),
+    # The end of the last hold that a 429 response asked for.
+    Column("held_until", BigInteger),
+    sqlite_with_rowid=False,
+)

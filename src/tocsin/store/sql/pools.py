@@ -2,17 +2,24 @@
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 
 from sqlalchemy import Connection, exists, func, or_, select, text, tuple_
 from typing_extensions import override
 
+from tocsin.domain.audit import AuditEntry
 from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import JobStatus
+from tocsin.domain.pools import WaitReason
 from tocsin.store.port.pools import SHOWN_HOLDERS, PoolEntry, PoolStore, PoolUsage, PoolWait
-from tocsin.store.sql.base import StoreBase, read_transaction
+from tocsin.store.sql.audit import write_audit
+from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.ids import is_id
 from tocsin.store.sql.live import READ_JOB, STATUS
+from tocsin.store.sql.outcomes import record_outcomes
+from tocsin.store.sql.pool_backlog import purge_waiters
 from tocsin.store.sql.pool_entries import (
     HOLDS_SLOT,
     OF_POOL,
@@ -22,7 +29,8 @@ from tocsin.store.sql.pool_entries import (
     list_entries,
     load_wait_reason,
 )
-from tocsin.store.sql.pool_tables import pool_entries
+from tocsin.store.sql.pool_states import set_paused
+from tocsin.store.sql.pool_tables import pool_entries, pool_states
 from tocsin.store.sql.rows import job_from_row
 from tocsin.store.sql.tables import LIVE, NOT_DELETED, executions, jobs
 
@@ -32,14 +40,56 @@ class SqlPools(StoreBase, PoolStore):
 
     @override
     @read_transaction
-    def pool_usage(self, conn: Connection, namespace: str) -> Mapping[str, PoolUsage]:
+    def pool_usage(
+        self, conn: Connection, namespace: str, *, now: Millis
+    ) -> Mapping[str, PoolUsage]:
         counts = select(entry.pool, func.count(), func.min(entry.since))
         counts = counts.where(entry.namespace == namespace).group_by(entry.pool)
         running = {name: count for name, count, _ in conn.execute(counts.where(HOLDS_SLOT))}
-        return {name: PoolUsage(running=count) for name, count in running.items()} | {
+        usage = {name: PoolUsage(running=count) for name, count in running.items()} | {
             name: PoolUsage(running=running.get(name, 0), waiting=count, waiting_since=since)
             for name, count, since in conn.execute(counts.where(WAITS))
         }
+        for row in conn.execute(select(pool_states).filter_by(namespace=namespace)):
+            usage[row.pool] = replace(
+                usage.get(row.pool, PoolUsage()),
+                paused=row.paused,
+                held_until=row.held_until if (row.held_until or now) > now else None,
+            )
+        return usage
+
+    @override
+    @write_transaction
+    def set_pool_paused(
+        self,
+        conn: Connection,
+        namespace: str,
+        name: str,
+        *,
+        paused: bool,
+        now: Millis,
+        audit: Sequence[AuditEntry] = (),
+    ) -> None:
+        if set_paused(conn, (namespace, name), paused=paused, now=now):
+            write_audit(conn, self._statements, audit)
+
+    @override
+    @write_transaction
+    def purge_pool(
+        self,
+        conn: Connection,
+        namespace: str,
+        name: str,
+        *,
+        since: Millis,
+        now: Millis,
+        audit: Sequence[AuditEntry] = (),
+    ) -> Sequence[Execution]:
+        purged = purge_waiters(conn, (namespace, name), since, now)
+        if purged:
+            record_outcomes(conn, self._statements, purged)
+            write_audit(conn, self._statements, [one.with_count(len(purged)) for one in audit])
+        return purged
 
     @override
     @read_transaction
@@ -62,9 +112,12 @@ class SqlPools(StoreBase, PoolStore):
         ahead = select(func.count()).where(
             OF_POOL, tuple_(*QUEUE_ORDER) < (row.due, execution_id), WAITS
         )
+        reason = load_wait_reason(conn, key, now)
+        hold = select(pool_states.c.held_until).filter_by(namespace=key[0], pool=key[1])
         return PoolWait(
             pool=row.pool,
-            reason=load_wait_reason(conn, key, now),
+            reason=reason,
+            held_until=conn.scalar(hold) if reason is WaitReason.RETRY_AFTER else None,
             since=row.since,
             position=1 + conn.execute(ahead, {"space": key[0], "name": key[1]}).scalar_one(),
             holders=list_entries(conn, key, SHOWN_HOLDERS, waiting=False),

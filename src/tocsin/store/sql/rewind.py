@@ -25,7 +25,7 @@ from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.deferred_rows import rewind_attempts
 from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.job_cache import JobCache
-from tocsin.store.sql.pool_tables import pool_buckets, pool_entries
+from tocsin.store.sql.pool_tables import pool_buckets, pool_entries, pool_states
 from tocsin.store.sql.reliability.rewind import delete_future_rollups
 from tocsin.store.sql.rows import timer_row
 from tocsin.store.sql.statements import Statements
@@ -118,6 +118,7 @@ def reset_future_timestamps(conn: Connection, statements: Statements, now: Milli
     conn.execute(update(requests).where(requests.c.created_at > now).values(created_at=now))
     conn.execute(update(pool_buckets).where(pool_buckets.c.at > now).values(at=now))
     conn.execute(update(pool_entries).where(pool_entries.c.since > now).values(since=now, due=now))
+    conn.execute(update(pool_states).where(pool_states.c.held_until > now).values(held_until=None))
     rewind_attempts(conn, now)
     conn.execute(delete(tallies).where(tallies.c.minute > now))
     delete_future_rollups(conn, now)
