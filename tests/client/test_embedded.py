@@ -50,6 +50,15 @@ async def test_functions_and_routes_are_called(database: str) -> None:
     def count(step: int = 1) -> int:
         return step
 
+    @scheduled(every="1d", failure_keywords=['"paid": 0'])
+    def pay() -> dict[str, int]:
+        return {"paid": 0}
+
+    @scheduled(every="1d", success_keywords=["done"])
+    @inner.get("/idle")
+    def idle() -> str:
+        return "idle"
+
     app.include_router(router, prefix="/v1")
     app.mount("/inner", inner)
     async with Node(app=app, database=database) as node, asyncio.timeout(120):
@@ -58,6 +67,9 @@ async def test_functions_and_routes_are_called(database: str) -> None:
         assert (await run(node, "close")).attempts[0].response == '["north","close"]'
         assert (await run(node, "count")).attempts[0].response == "1"
         assert (await run(node, "count-more")).attempts[0].response == "5"
+        (paid,) = (await run(node, "pay")).attempts
+        assert (paid.error_kind, paid.response) == ("keyword", '{"paid": 0}')
+        assert (await run(node, "idle")).error == "the response contains no success keyword"
 
         assert calls == [{"days": 3}]
 

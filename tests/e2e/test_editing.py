@@ -33,6 +33,8 @@ COMMON = {
     "misfire": {"policy": "all", "grace": "17s", "max": 12},
     "overlap": "queue",
     "pool": "db",
+    "owner": "Team Billing",
+    "links": [{"title": "Runbook", "url": "https://example.com/runbook"}],
     "delivery": "at_most_once",
     "success": ["200-204", "404"],
     "tags": ["b", "a"],
@@ -44,6 +46,8 @@ CALL = {
     "headers": {"X-B": "{{ fire_time }}", "X-A": ""},
     "timeout": "41s",
     "redirects": 3,
+    "success_keywords": [" done, all "],
+    "failure_keywords": ["error", "Error"],
     "deferred": {"deadline": "2h", "heartbeat_timeout": "1m", "on_silence": "wait"},
     "signing": {"secret": "SIGNER"},
 }

@@ -65,6 +65,9 @@ EXAMPLES = {
     ("job", "owner"): {"owner": "ops"},
     ("job", "pool"): {"pool": "db"},
     ("job", "retry.on=exit"): {"retry": {"on": ["exit"]}},
+    ("job", "retry.on=keyword"): {"retry": {"on": ["keyword"]}},
+    ("job", "target.failure_keywords"): {"target": JOB["target"] | {"failure_keywords": ["error"]}},
+    ("job", "target.success_keywords"): {"target": JOB["target"] | {"success_keywords": ["done"]}},
     ("job", "schedule.oncalendar"): {"schedule": CALENDAR},
     ("job", "target.amqp"): {
         "target": {"amqp": "amqps://example.com", "routing_key": "jobs", "auth": BASIC_AUTH}

@@ -19,6 +19,7 @@ from tests.support.stores import InMemory
 from tocsin.delivery.deliver import MAX_REDIRECT_URL, PREPARED_BYTES, HttpCaller
 from tocsin.delivery.http import HttpClient
 from tocsin.delivery.http.message import HttpOutcome
+from tocsin.domain.deferral import Deferral
 from tocsin.domain.execution import (
     Attempt,
     ErrorKind,
@@ -28,6 +29,7 @@ from tocsin.domain.execution import (
     Timings,
 )
 from tocsin.domain.job import DeliveryMode
+from tocsin.domain.keywords import Keywords
 from tocsin.domain.targets.http import BasicAuth, BearerAuth, BodyKind, HttpTarget
 from tocsin.engine.caller import CallResult, NotStarted
 from tocsin.services.secrets.encryption import Cipher
@@ -392,3 +394,47 @@ async def test_each_field_of_an_attempt_is_that_of_the_outcome() -> None:
     assert "503" in (result.attempt.error or "")
     assert result.request_written
     assert result.retry_after == 7_000
+
+
+def response(body: bytes, status: int = 200, headers: bytes = b"") -> bytes:
+    return b"HTTP/1.1 %d X\r\n%sContent-Length: %d\r\n\r\n%s" % (status, headers, len(body), body)
+
+
+@pytest.mark.parametrize("way", ["long", "short"])
+async def test_keywords_are_searched_beyond_the_excerpt_up_to_the_size_limit(way: str) -> None:
+    latin = b"Content-Type: text/plain; charset=iso-8859-1\r\n"
+    expected = {
+        response(b"rows done"): None,
+        response(b"rows done, 1 error"): 'the response contains "error"',
+        response(b"rows done, \xe9chec", headers=latin): 'the response contains "échec"',
+        response(b"rows Done"): "the response contains no success keyword",
+        response(b"rows" + b" " * 996 + b"done"): "the response contains no success keyword",
+        response(b"rows done", 500): "HTTP 500 Internal Server Error (expected 2xx)",
+    }
+    keywords = Keywords(success=("done",), failure=("error", "échec"))
+    compressed = response(b"\x1f\x8b", headers=b"Content-Encoding: gzip\r\n")
+    async with delivering([ANSWER, *expected, compressed]) as lab:
+        for error in expected.values():
+            made = (await getattr(lab, way)(lab.claim(keywords=keywords))).attempt
+            assert (made.error, made.response) == (
+                error,
+                ResponseExcerpt(excerpt="rows", truncated=True),
+            )
+        only_failure = lab.claim(keywords=Keywords(failure=("error",)))
+        assert (await getattr(lab, way)(only_failure)).attempt.error_kind is ErrorKind.KEYWORD
+
+
+async def test_the_202_of_deferred_work_is_not_searched_but_another_response_is() -> None:
+    target = {"keywords": Keywords(success=("done",)), "deferred": Deferral(deadline=1_000)}
+    async with delivering([ANSWER, response(b"queued", 202), response(b"queued")]) as lab:
+        kinds = [(await lab.long(lab.claim(**target))).attempt.error_kind for _ in range(2)]
+    assert kinds == [None, ErrorKind.KEYWORD]
+
+
+async def test_a_keyword_is_found_at_the_end_of_a_large_response() -> None:
+    async with delivering([ANSWER, response(b"x" * 900_000 + b"error")]) as lab:
+        caller = HttpCaller(
+            client=lab.client, clock=lab.clock, node_name="a", max_response=2**20, excerpt=4
+        )
+        result = await caller.call(lab.claim(keywords=Keywords(failure=("error",))))
+    assert result.attempt.error == 'the response contains "error"'

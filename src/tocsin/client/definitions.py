@@ -71,6 +71,8 @@ class JobFields(ScheduleFields, total=False):
     credential: str
     deferred: Mapping[str, Any] | None
     """``deadline``, ``heartbeat_timeout`` and ``on_silence``; a 202 then means "running"."""
+    success_keywords: Iterable[str]
+    failure_keywords: Iterable[str]
     log: str
     sqs: str
     message_group: str
@@ -138,6 +140,7 @@ _TARGET = (
     *("url", "method", "headers", "body", "body_text", "body_base64"),
     *("sqs", "message_group", "amqp", "exchange", "routing_key"),
     *("timeout", "redirects", "auth", "signing", "credential", "deferred", "log"),
+    *("success_keywords", "failure_keywords"),
 )
 
 

@@ -15,6 +15,7 @@ from tocsin.domain.deferred import DeferredAttempt, DeferredRun, Phase, WorkerRe
 from tocsin.domain.duration import format_duration
 from tocsin.domain.execution import CANCELLED_UNSTARTED, ErrorKind
 from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.output_keywords import apply_keywords
 from tocsin.domain.runners import Runner
 from tocsin.domain.settle import cancellation_reason
 from tocsin.domain.targets.command import CommandTarget
@@ -137,7 +138,9 @@ def assign_to_runner(
             )
             return deferred.finish(run, _not_started_result(error), now)
         start_by = max(run.attempt.start_by, now + _MIN_PICKUP_TIME)
-        run = update_attempt(run, start_by=start_by, deferral=target.deferral)
+        run = update_attempt(
+            run, start_by=start_by, deferral=target.deferral, keywords=target.keywords
+        )
         run = deferred.assign_worker(run, ALL_RUNNERS if target.all_runners else runner.name, now)
     # The job may have been edited while the attempt waited.
     secrets = dict.fromkeys((*run.attempt.secrets, *(name for _, name in target.secret_refs())))
@@ -241,7 +244,7 @@ def finish(run: DeferredRun, name: str, result: WorkerResult, now: Millis) -> De
     runners = progress_by_runner(run)
     if runners[name].result is not None:
         return run
-    runners[name] = replace(runners[name], result=result)
+    runners[name] = replace(runners[name], result=apply_keywords(run, result, name))
     return expire_unclaimed(_with_progress(run, runners, now), now)
 
 

@@ -26,6 +26,7 @@ from tocsin.domain.execution import (
 )
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.job import Job
+from tocsin.domain.keywords import Keywords, KeywordSearch
 from tocsin.domain.output import NewOutput
 from tocsin.domain.settle import cancellation_reason, settle_attempt
 from tocsin.domain.value import Value
@@ -90,6 +91,10 @@ class DeferredAttempt(Value, frozen=True, kw_only=True):
     """The number of output bytes that the worker has sent or skipped."""
     held_output: str = ""
     """Encrypted trailing output that is withheld, as it may be part of a character or a secret."""
+    keywords: Keywords | None = None
+    """The job's keywords when the work began."""
+    searches: dict[str, KeywordSearch] = field(default_factory=dict)
+    """What they have matched in the output; see ``output_keywords``."""
     details: dict[str, Any] = field(default_factory=dict)
     """Details that are shown to users, and copied to the attempt's final record."""
     state: dict[str, Any] = field(default_factory=dict)
@@ -153,6 +158,7 @@ def new_attempt(
         phase=Phase.CALLING if pickup is None else Phase.WAITING,
         node=node,
         token_hash=token_hash,
+        keywords=target.result_keywords,
         secrets=tuple(dict.fromkeys(name for _, name in target.secret_refs())),
         started_at=now,
         start_by=now + ((target.time_limit or 0) + RESPONSE_GRACE if pickup is None else pickup),

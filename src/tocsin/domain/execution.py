@@ -78,6 +78,7 @@ class ErrorKind(StrEnum):
     TOO_LARGE = "too_large"
     EXCEPTION = "exception"
     EXIT = "exit"
+    KEYWORD = "keyword"
     NOT_STARTED = "not_started"
     RUNNER_LOST = "runner_lost"
     CANCELLED = "cancelled"

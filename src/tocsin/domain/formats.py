@@ -73,6 +73,9 @@ FEATURES = [
     Feature(3, "silence", "recurring.oncalendar"),
     Feature(4, "job", "links"),
     Feature(4, "job", "owner"),
+    Feature(4, "job", "retry.on=keyword"),
+    Feature(4, "job", "target.failure_keywords"),
+    Feature(4, "job", "target.success_keywords"),
     Feature(4, "pool", "expire_after"),
 ]
 """Everything added after format 1. An entry includes the fields that were released with it."""

@@ -13,7 +13,7 @@ RETRY_AFTER_BOUND: Millis = 3_600_000
 """The longest delay that a ``Retry-After`` header can request."""
 
 NETWORK_KINDS = frozenset(
-    {"blocked", "connection", "dns", "exit", "tls", "timeout", "protocol", "too_large"}
+    {"blocked", "connection", "dns", "exit", "keyword", "tls", "timeout", "protocol", "too_large"}
 )
 """The error kinds that ``retry.on`` accepts."""
 

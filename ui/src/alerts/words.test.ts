@@ -25,8 +25,6 @@ const subject = (more: Partial<SubjectOut>): SubjectOut => ({
   recovered_at: null,
   set_aside: false,
   host: null,
-  target: null,
-  description: "",
   output: null,
   hint: null,
   execution_id: null,

@@ -3335,7 +3335,7 @@ export interface components {
          * @description How an attempt failed.
          * @enum {string}
          */
-        ErrorKind: "timeout" | "connection" | "dns" | "tls" | "protocol" | "http_status" | "redirect" | "blocked" | "too_large" | "exception" | "exit" | "not_started" | "runner_lost" | "cancelled" | "lost";
+        ErrorKind: "timeout" | "connection" | "dns" | "tls" | "protocol" | "http_status" | "redirect" | "blocked" | "too_large" | "exception" | "exit" | "keyword" | "not_started" | "runner_lost" | "cancelled" | "lost";
         /**
          * EscalationIn
          * @description Whom to notify if nobody acknowledges.
@@ -6822,7 +6822,7 @@ export interface components {
             max_attempts?: number | null;
             /**
              * On
-             * @description Errors to retry: `connection`, `dns`, `tls`, `timeout`, `protocol`, `blocked`, and codes such as `5xx`, `429`, `500-504`. `too_large` is accepted but never matches.
+             * @description Errors to retry: `connection`, `dns`, `tls`, `timeout`, `protocol`, `blocked`, `exit`, `keyword`, and codes such as `5xx`, `429`, `500-504`. `too_large` is accepted but never matches.
              */
             on?: string[] | null;
         };
@@ -8115,6 +8115,11 @@ export interface components {
              */
             exit_codes?: number[] | null;
             /**
+             * Failure Keywords
+             * @description A run whose response or output contains one has failed.
+             */
+            failure_keywords?: string[] | null;
+            /**
              * Function
              * @description `PROGRAM/NAME` of a function that an embedded node has declared.
              * @example shop/clean-up
@@ -8202,6 +8207,11 @@ export interface components {
              */
             stdin?: string | null;
             /**
+             * Success Keywords
+             * @description The response or output of a success must contain one of these.
+             */
+            success_keywords?: string[] | null;
+            /**
              * Timeout
              * @description For one attempt as a whole; 1 ms to 24 h. For a command up to 30 days, and by default none.
              */
@@ -8253,6 +8263,8 @@ export interface components {
             exchange?: string;
             /** Exit Codes */
             exit_codes?: number[];
+            /** Failure Keywords */
+            failure_keywords?: string[];
             /** Function */
             function?: string;
             /** Headers */
@@ -8291,6 +8303,8 @@ export interface components {
             start_timeout?: string;
             /** Stdin */
             stdin?: string;
+            /** Success Keywords */
+            success_keywords?: string[];
             /**
              * Timeout
              * @example 1h30m

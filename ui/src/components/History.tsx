@@ -30,6 +30,7 @@ const KINDS: readonly ErrorKind[] = [
   "blocked",
   "too_large",
   "exception",
+  "keyword",
   "cancelled",
   "lost",
 ];

@@ -15,6 +15,7 @@ const RETRY_ON = [
   "protocol",
   "too_large",
   "exit",
+  "keyword",
   "408",
   "425",
   "429",

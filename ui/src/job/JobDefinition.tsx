@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { useState } from "react";
+import { Fragment, useState } from "react";
 import { Link } from "react-router";
 import { useDoor } from "../api/session";
 import { Code } from "../components/Code";
@@ -11,6 +11,7 @@ import { asCurl, asJson, asPython, asYaml } from "../lib/export";
 import { commandRetryNote, POLICY_HELP } from "../lib/words";
 import { poolPage } from "../pools/query";
 import { kindOf, TARGETS } from "../targets";
+import { KEYWORDS } from "../targets/KeywordFields";
 
 /** A job as it is defined, for people and for programs. */
 export function JobDefinition({ job }: { job: Job }) {
@@ -79,6 +80,15 @@ export function JobDefinition({ job }: { job: Job }) {
               <dt>Success</dt>
               <dd>{job.success.join(", ")}</dd>
             </>
+          )}
+          {KEYWORDS.map(
+            ({ name, label }) =>
+              job.target[name] && (
+                <Fragment key={name}>
+                  <dt>{label}</dt>
+                  <dd className="wrap">{job.target[name].map((one) => `“${one}”`).join(", ")}</dd>
+                </Fragment>
+              ),
           )}
           <dt>Overlap</dt>
           <dd>

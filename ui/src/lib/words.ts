@@ -77,6 +77,7 @@ export function kindLabel(kind: string): string {
     too_large: "response too large",
     exception: "exception",
     exit: "command failed",
+    keyword: "failed by keyword",
     not_started: "not started",
     runner_lost: "outcome unknown",
     cancelled: "cancelled",
@@ -161,6 +162,11 @@ export function explain(kind: string, status: number | null): Explanation {
       title: "Command failed",
       what: "It was killed by a signal, or exited with a status that does not count as success.",
       todo: "Read its output. If the status is expected, add it to the job's exit codes.",
+    },
+    keyword: {
+      title: "Failed by keyword",
+      what: "The response or output contains a failure keyword, or none of the success keywords.",
+      todo: "Read it below. If the run was in order, change the job's keywords.",
     },
     not_started: {
       title: "Command did not start",

@@ -1,7 +1,7 @@
 import { stringify } from "lossless-json";
 import { isObject, same } from "../lib/definition";
 
-const CREDENTIAL = /(authorization|cookie|key|password|secret|token)[^.]*$/i;
+const CREDENTIAL = /(authorization|cookie|key(?!word)|password|secret|token)[^.]*$/i;
 const IN_QUERY = /((?:key|password|secret|token)=)[^&\s"]+/gi;
 
 /** Each field that differs, as `schedule.cron: "0 2 * * *" → "0 3 * * *"`; credentials are hidden. */

@@ -5,10 +5,11 @@ import type { RunnerOut } from "../api/schema";
 import { Segments } from "../components/Segments";
 import { errorsAt, number, present, type Typo, text } from "../lib/fields";
 import { labelsOf, runnersQuery } from "../runners/query";
+import { KeywordFields, type KeywordForm, keywordForm, keywordsOf } from "./KeywordFields";
 import type { FieldsProps, TargetKind } from "./kind";
 import { TargetInput } from "./TargetInput";
 
-interface CommandForm {
+interface CommandForm extends KeywordForm {
   command: string;
   freeForm: boolean;
   shell: string;
@@ -81,6 +82,7 @@ export const command: TargetKind<CommandForm> = {
     start_timeout: target.start_timeout ?? "",
     heartbeat_timeout: target.heartbeat_timeout ?? "",
     on_silence: target.on_silence ?? "wait",
+    ...keywordForm(target),
   }),
   toTarget: (form, typos) =>
     present({
@@ -104,6 +106,7 @@ export const command: TargetKind<CommandForm> = {
       start_timeout: text(form.start_timeout),
       heartbeat_timeout: text(form.heartbeat_timeout),
       on_silence: form.on_silence,
+      ...keywordsOf(form),
     }),
   Fields: CommandFields,
 };
@@ -213,6 +216,7 @@ function CommandFields(form: FieldsProps<CommandForm>) {
       />
       <TargetInput form={form} name="kill_after" span={4} label="Kill after" placeholder="10s" />
       <TargetInput form={form} name="exit_codes" span={4} label="Exit codes" placeholder="0" />
+      <KeywordFields {...form} searched="output" />
       <TargetInput
         form={form}
         name="start_timeout"

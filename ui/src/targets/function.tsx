@@ -1,13 +1,19 @@
 import { TextInput } from "@mantine/core";
 import { errorsAt, present, text } from "../lib/fields";
+import { KeywordFields, type KeywordForm, keywordForm, keywordsOf } from "./KeywordFields";
 import type { TargetKind } from "./kind";
 
-export const pythonFunction: TargetKind<{ function: string; timeout: string }> = {
+export const pythonFunction: TargetKind<{ function: string; timeout: string } & KeywordForm> = {
   label: "Function",
   summary: (target) =>
     `Runs the function ${target.function}${target.path ? ` (${target.method} ${target.path})` : ""}`,
-  toForm: (target) => ({ function: target.function ?? "", timeout: target.timeout ?? "" }),
-  toTarget: (form) => present({ function: form.function.trim(), timeout: text(form.timeout) }),
+  toForm: (target) => ({
+    function: target.function ?? "",
+    timeout: target.timeout ?? "",
+    ...keywordForm(target),
+  }),
+  toTarget: (form) =>
+    present({ function: form.function.trim(), timeout: text(form.timeout), ...keywordsOf(form) }),
   Fields: ({ value, onChange, errors }) => (
     <div className="fields">
       <TextInput
@@ -30,6 +36,7 @@ export const pythonFunction: TargetKind<{ function: string; timeout: string }> =
         error={errorsAt(errors, "target.timeout")}
         onChange={(event) => onChange({ timeout: event.currentTarget.value })}
       />
+      <KeywordFields value={value} onChange={onChange} errors={errors} searched="result" />
     </div>
   ),
 };

@@ -4,6 +4,7 @@ import { Advanced } from "../forms/inputs";
 import { errorsAt, number, present, text } from "../lib/fields";
 import { AccessFields, accessSummary } from "./AccessFields";
 import { DeferredFields, type DeferredForm, deferredForm, deferredOf } from "./DeferredFields";
+import { KeywordFields, type KeywordForm, keywordForm, keywordsOf } from "./KeywordFields";
 import type { FieldsProps, TargetKind } from "./kind";
 import {
   BodyFields,
@@ -13,7 +14,7 @@ import {
   messageOf,
 } from "./MessageFields";
 
-export interface HttpForm extends MessageForm {
+export interface HttpForm extends MessageForm, KeywordForm {
   url: string;
   method: string;
   /** `type` is empty where there are no credentials. */
@@ -40,6 +41,7 @@ export const http: TargetKind<HttpForm> = {
       credential: target.credential ?? "",
       redirects: target.redirects ? String(target.redirects) : "",
       deferred: deferredForm(target.deferred),
+      ...keywordForm(target),
     };
   },
   toTarget(target, typos) {
@@ -59,6 +61,7 @@ export const http: TargetKind<HttpForm> = {
       credential: text(target.credential),
       redirects: number(target.redirects),
       deferred: deferredOf(target.deferred),
+      ...keywordsOf(target),
     });
   },
 };
@@ -93,7 +96,7 @@ function Fields({ value, onChange, errors }: FieldsProps<HttpForm>) {
       </Advanced>
       <Advanced
         title="Timeout and response handling"
-        summary={`Timeout ${value.timeout || "30s"}${value.deferred.enabled ? ", 202 means running" : ""}`}
+        summary={`Timeout ${value.timeout || "30s"}${value.deferred.enabled ? ", 202 means running" : ""}${Object.keys(keywordsOf(value)).length ? ", keywords" : ""}`}
       >
         <TextInput
           style={{ gridColumn: "span 6" }}
@@ -113,6 +116,12 @@ function Fields({ value, onChange, errors }: FieldsProps<HttpForm>) {
           value={value.redirects}
           error={errorsAt(errors, "target.redirects")}
           onChange={(event) => onChange({ redirects: event.currentTarget.value })}
+        />
+        <KeywordFields
+          value={value}
+          onChange={onChange}
+          errors={errors}
+          searched={value.deferred.enabled ? "response or output" : "response"}
         />
         <DeferredFields
           value={value.deferred}

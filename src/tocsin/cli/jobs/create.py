@@ -149,6 +149,16 @@ def create(
             metavar="CODES",
         ),
     ] = None,
+    failure_keyword: Annotated[
+        list[str] | None,
+        _target(
+            help="Fail if the response or output has it; repeatable; '' for none.", metavar="TEXT"
+        ),
+    ] = None,
+    success_keyword: Annotated[
+        list[str] | None,
+        _target(help="Fail unless it has one of these; repeatable; '' for none.", metavar="TEXT"),
+    ] = None,
     command: Annotated[
         str | None,
         _command(help="Run this command of a runner's file; with --shell, text.", metavar="NAME"),

@@ -232,6 +232,8 @@ def _add_target_rows(table: DetailView, target: Item) -> None:
                     table.add("", f"heartbeat timeout {timeout}, then {value.get('on_silence')}")
             case "runner" | "exit_codes", list():
                 table.add(_format_field_label(name), ", ".join(map(str, value)))
+            case "success_keywords" | "failure_keywords", list():
+                table.add(_format_field_label(name), Text(", ".join(map(repr, value))))
             case "all_runners", bool():
                 table.add("Runs on", "every matching runner" if value else "one matching runner")
             case "timeout", _ if "url" in target:
@@ -259,11 +261,12 @@ def _format_field_value(value: object) -> str:
 
 
 def _format_retry_conditions(job: Item) -> str:
-    """Describe the failures that are retried. Of ``retry.on``, a command's result has only exit."""
+    """Describe the failures that are retried. Only some of ``retry.on`` apply to a command."""
     conditions, target = job["retry"].get("on") or (), job.get("target") or {}
     if "command" not in target:
         return f"on {', '.join(conditions)}"
     causes = ["exit, timeout"] * ("exit" in conditions)
+    causes += ["keyword"] * ("keyword" in conditions)
     causes += ["silence"] * (target.get("on_silence") == "retry")
     return f"on {', '.join(causes)}" if causes else "not if the command fails; see --retry-on exit"
 

@@ -13,7 +13,7 @@ from tocsin.cli.display.yaml_text import yaml_inline
 MAX_VALUE_LENGTH = 80
 """A plan shows at most this many characters of a field's value."""
 
-_CREDENTIAL = re.compile(r"(?i)authorization|cookie|key|password|ping_id|secret|token")
+_CREDENTIAL = re.compile(r"(?i)authorization|cookie|key(?!word)|password|ping_id|secret|token")
 _IN_QUERY = re.compile(r"(?i)((?:key|password|secret|token)=)[^&\s\"]+")
 _MISSING = object()
 

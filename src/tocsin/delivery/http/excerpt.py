@@ -7,9 +7,12 @@ from tocsin.delivery.http.headers import ResponseHeaders
 
 _CONTROL_BYTES = bytes(b for b in range(0x20) if b not in b"\t\n\r") + b"\x7f"
 _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
+_COMPRESSED = re.compile(r"<[^<>]{0,40}, \d+ bytes>")
 
 
-def decode_excerpt(start: bytes, section: ResponseHeaders, *, size: int, truncated: bool) -> str:
+def decode_excerpt(
+    start: bytes | bytearray, section: ResponseHeaders, *, size: int, truncated: bool
+) -> str:
     """Decode the first bytes of a response body into text that is safe to print and store.
 
     Uses the response's charset; undecodable bytes become U+FFFD. Control characters other than tab
@@ -34,6 +37,11 @@ def decode_excerpt(start: bytes, section: ResponseHeaders, *, size: int, truncat
     # Drop a partial character left at the end by truncation.
     text = decoder.decode(start, final=not truncated)
     return _CONTROL.sub(_replace_control_character, text)
+
+
+def is_compressed(excerpt: str) -> bool:
+    """Whether an excerpt is only the note that ``decode_excerpt`` gives for a compressed body."""
+    return _COMPRESSED.fullmatch(excerpt) is not None
 
 
 def _replace_control_character(control: re.Match[str]) -> str:

@@ -25,6 +25,9 @@ MAX_LOOKUP_BYTES = 16_384
 MAX_CACHED_BYTES = 4_096
 """Maximum size of a cached section."""
 
+MAX_COPIED_BYTES = 65_536
+"""A longer start of a body is kept in a buffer that grows in place."""
+
 
 _NONE: list[tuple[bytes, bytes]] = []
 """A shared empty list; each response gets its own."""
@@ -115,7 +118,7 @@ class ResponseReader:
         self._to_head = to_head
         self._max_body = max_body
         self._excerpt = excerpt
-        self.body = b""
+        self.body: bytes | bytearray = b"" if excerpt <= MAX_COPIED_BYTES else bytearray()
         """The kept start of the body."""
         self._non_body_bytes = 0
         self._raw: bytes | None = b""
@@ -286,7 +289,6 @@ class ResponseReader:
         self.size += len(data)
         capacity = self._excerpt - len(self.body)
         if capacity > 0:
-            # Copied again with each piece, but never more than the little that is kept.
             self.body += data[:capacity]
         if self.size > self._max_body * (1 + DISCARD_FACTOR):
             self.complete = True

@@ -1,11 +1,10 @@
 """Reclassification of reports by a monitor's method, exit code, keyword and duration filters."""
 
-from collections.abc import Sequence
-
 from msgspec.structs import replace
 
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import Millis
+from tocsin.domain.keywords import describe_mismatch, find_keyword
 from tocsin.domain.monitors.model import MonitorSpec, UnmatchedPolicy
 from tocsin.domain.monitors.state import Report, ReportStatus
 
@@ -35,21 +34,17 @@ def _classify_by_keywords(spec: MonitorSpec, report: Report) -> Report:
     """Reclassify a report by keywords in its body. An explicit failure stays a failure."""
     if report.status is ReportStatus.FAILED:
         return report
-    if keyword := _find_keyword(spec.failure_keywords, report):
-        return _mark_failed(report, f'the output contains "{keyword}"')
-    if report.status is not ReportStatus.SUCCEEDED or _find_keyword(spec.success_keywords, report):
+    body = report.body or b""
+    if keyword := find_keyword(spec.failure_keywords, body):
+        return _mark_failed(report, describe_mismatch("output", keyword))
+    if report.status is not ReportStatus.SUCCEEDED or find_keyword(spec.success_keywords, body):
         return report
-    if report.exit_status is None and _find_keyword(spec.start_keywords, report):
+    if report.exit_status is None and find_keyword(spec.start_keywords, body):
         return replace(report, status=ReportStatus.STARTED)
-    reason = "the output contains no success keyword"
+    reason = describe_mismatch("output", None)
     if spec.unmatched_policy is UnmatchedPolicy.IGNORE:
         return _mark_ignored(report, reason)
     return _mark_failed(report, reason) if spec.unmatched_policy is UnmatchedPolicy.FAIL else report
-
-
-def _find_keyword(keywords: Sequence[str], report: Report) -> str | None:
-    body = report.body or b""
-    return next((keyword for keyword in keywords if keyword.encode() in body), None)
 
 
 def _mark_failed(report: Report, reason: str) -> Report:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 from tocsin.domain.credentials import CredentialUse
 from tocsin.domain.deferral import Deferral
 from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.keywords import Keywords
 from tocsin.domain.redaction import mask_sensitive
 from tocsin.domain.retry import RetryPolicy
 from tocsin.domain.secrets import find_secret_refs
@@ -90,6 +91,11 @@ class Target(Value, frozen=True):
     def time_limit(self) -> Millis | None:
         """The timeout of one attempt, or ``None`` if this kind of target has none."""
         return getattr(self, "timeout", None)
+
+    @property
+    def result_keywords(self) -> Keywords | None:
+        """The keywords that the response or output is searched for, if there are any."""
+        return getattr(self, "keywords", None)
 
     @property
     def deferral(self) -> Deferral | None:

@@ -12,6 +12,7 @@ from tocsin.domain.deferral import OnSilence as DeferredSilence
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.execution import Attempt, ErrorKind
 from tocsin.domain.instant import DAY, MINUTE, Millis
+from tocsin.domain.keywords import Keywords, keywords_from_json, keywords_to_json
 from tocsin.domain.masking import mask_credentials
 from tocsin.domain.redaction import MASK, mask_sensitive
 from tocsin.domain.retry import RetryPolicy
@@ -54,6 +55,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     kill_after: Millis | None = None
     exit_codes: tuple[int, ...] | None = None
     """The exit codes that count as success; ``None`` uses the runner's configuration, or else 0."""
+    keywords: Keywords | None = None
     start_timeout: Millis = START_TIMEOUT
     heartbeat_timeout: Millis = HEARTBEAT_TIMEOUT
     on_silence: OnSilence = OnSilence.WAIT
@@ -76,6 +78,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
             "runner": list(self.runner),
             "all_runners": self.all_runners,
             **{name: value for name, value in optional.items() if value is not None},
+            **({} if self.keywords is None else keywords_to_json(self.keywords)),
             "start_timeout": format_duration(self.start_timeout),
             "heartbeat_timeout": format_duration(self.heartbeat_timeout),
             "on_silence": self.on_silence.value,
@@ -97,6 +100,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
             timeout=parse_duration(data["timeout"]) if "timeout" in data else None,
             kill_after=parse_duration(data["kill_after"]) if "kill_after" in data else None,
             exit_codes=tuple(data["exit_codes"]) if "exit_codes" in data else None,
+            keywords=keywords_from_json(data),
             start_timeout=parse_duration(data["start_timeout"]),
             heartbeat_timeout=parse_duration(data["heartbeat_timeout"]),
             on_silence=OnSilence(data["on_silence"]),

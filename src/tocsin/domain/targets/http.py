@@ -14,6 +14,7 @@ from tocsin.domain.credentials import CAPABILITY, CredentialUse
 from tocsin.domain.deferral import DEFERRED_CAPABILITY, Deferral
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.instant import Millis
+from tocsin.domain.keywords import Keywords, keywords_from_json, keywords_to_json
 from tocsin.domain.redaction import SENSITIVE_URL, mask_sensitive, masked_url, url_for_display
 from tocsin.domain.secrets import SIGNING_FIELD, find_secret_refs
 from tocsin.domain.targets.base import Target
@@ -76,6 +77,7 @@ class HttpTarget(Target, frozen=True, kw_only=True):
     """The name of the stored credential that authenticates the request."""
     deferred: Deferral | None = None
     """If set, a 202 response means that the work is running, and its result is reported later."""
+    keywords: Keywords | None = None
 
     @override
     def to_json(self) -> dict[str, Any]:
@@ -94,6 +96,8 @@ class HttpTarget(Target, frozen=True, kw_only=True):
             data["credential"] = self.credential
         if self.deferred is not None:
             data["deferred"] = self.deferred.to_json()
+        if self.keywords is not None:
+            data |= keywords_to_json(self.keywords)
         if field := BODY_FIELDS.get(self.body_kind):
             data[field] = self.body
         return data
@@ -117,6 +121,7 @@ class HttpTarget(Target, frozen=True, kw_only=True):
             signing=data["signing"]["secret"] if data.get("signing") else None,
             credential=data.get("credential"),
             deferred=Deferral.from_json(data["deferred"]) if data.get("deferred") else None,
+            keywords=keywords_from_json(data),
         )
 
     @property

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import json
 import traceback
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import UTC, datetime
@@ -134,12 +135,22 @@ class FunctionExecutor(Executor):
             if target.path or function is None:
                 error = f"this process does not have {target.path or target.function}"
                 return Outcome(error_kind=ErrorKind.CONNECTION, error=error, started=False)
-            await self._invoker.run(_bind_call_argument(function, claim, body))
+            returned = await self._invoker.run(_bind_call_argument(function, claim, body))
         except CannotSign as error:
             return Outcome(error_kind=ErrorKind.PROTOCOL, error=str(error), started=False)
         except FunctionError as raised:
-            return _exception_outcome(claim, raised.error, mask)
-        return Outcome()
+            if not isinstance(raised.error, SystemExit) or raised.error.code:
+                return _exception_outcome(claim, raised.error, mask)
+            returned = None
+        if (keywords := target.request.keywords) is None:
+            return Outcome()
+        text = _encode_return_value(returned)
+        mismatch = keywords.check(text, "return value")
+        return Outcome(
+            error_kind=None if mismatch is None else ErrorKind.KEYWORD,
+            error=mismatch,
+            response=self._build_excerpt(text, mask),
+        )
 
     def _function_target(self, claim: Claim) -> FunctionTarget:
         """Return the function that a claimed job calls. Version 0.1.0 stored it as a URL."""
@@ -153,15 +164,34 @@ class FunctionExecutor(Executor):
 
     def _response_outcome(self, claim: Claim, response: httpx.Response, mask: Mask) -> Outcome:
         error_kind, error = classify_status(response.status_code, claim.job)
-        truncated = len(response.content) > self._excerpt
-        text = response.content[: self._excerpt].decode(errors="replace")
+        keywords = self._function_target(claim).request.keywords
+        if error is None and keywords and (error := keywords.check(response.content, "response")):
+            error_kind = ErrorKind.KEYWORD
         return Outcome(
             error_kind=error_kind,
             error=error,
             http_status=response.status_code,
-            response=ResponseExcerpt(excerpt=mask(text, truncated=truncated), truncated=truncated),
+            response=self._build_excerpt(response.content, mask),
             retry_after=parse_retry_after(response.headers.get("retry-after", ""), self._now()),
         )
+
+    def _build_excerpt(self, body: bytes, mask: Mask) -> ResponseExcerpt:
+        truncated = len(body) > self._excerpt
+        text = body[: self._excerpt].decode(errors="replace").replace("\0", r"\0")
+        return ResponseExcerpt(excerpt=mask(text, truncated=truncated), truncated=truncated)
+
+
+def _encode_return_value(value: object) -> bytes:
+    """Return what a function returned as text to search: itself, or else as JSON."""
+    if value is None or isinstance(value, bytes):
+        return value or b""
+    try:
+        text = (
+            value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, default=str)
+        )
+    except (TypeError, ValueError):  # A key that JSON does not allow, or a cycle.
+        text = repr(value)
+    return text.encode(errors="replace")
 
 
 def _bind_call_argument(
@@ -187,8 +217,6 @@ async def _send_asgi_request(app: ASGIApp, request: httpx.Request) -> httpx.Resp
 
 
 def _exception_outcome(claim: Claim, error: BaseException, mask: Mask) -> Outcome:
-    if isinstance(error, SystemExit) and not error.code:
-        return Outcome()
     if not isinstance(error, asyncio.CancelledError):
         log.error(
             "function.failed", job=claim.job.name, execution_id=claim.execution.id, exc_info=error

@@ -16,6 +16,8 @@ Duration: TypeAlias = Annotated[
 
 ShortText: TypeAlias = Annotated[str, Field(min_length=1, max_length=200)]
 
+KeywordList: TypeAlias = Annotated[list[ShortText] | None, Field(max_length=100)]
+
 INSTANT_SCHEMA: Final = {"type": "string", "format": "date-time", "maxLength": 64}
 
 OptionalInstant: TypeAlias = Annotated[

@@ -8,6 +8,7 @@ from tocsin.domain import deferred
 from tocsin.domain.deferred import DeferredRun, WorkerResult
 from tocsin.domain.errors import NotFound, StoreUnavailable
 from tocsin.domain.instant import Millis
+from tocsin.domain.output_keywords import apply_keywords, search_output
 from tocsin.domain.report_token import ReportToken
 from tocsin.domain.secrets import SecretUnavailable
 from tocsin.services.executions.masking import ReportMasker, decrypt_tokens, report_cipher
@@ -50,11 +51,12 @@ class DeferredService:
         """
         found, secret = await self._authorize(token)
         masker = await self.build_masker(found, secret)
-        return await self.update(
-            found.execution.id,
-            found.attempt.number,
-            lambda run, now: masker.append(deferred.heartbeat(run, now), data, offset),
-        )
+
+        def decide(run: DeferredRun, now: Millis) -> DeferredRun:
+            run = search_output(deferred.heartbeat(run, now), data, offset)
+            return masker.append(run, data, offset)
+
+        return await self.update(found.execution.id, found.attempt.number, decide)
 
     async def finish(self, token: str, result: WorkerResult) -> DeferredRun:
         """Store the result of a deferred attempt. Any later result is ignored."""
@@ -64,7 +66,7 @@ class DeferredService:
         return await self.update(
             found.execution.id,
             found.attempt.number,
-            lambda run, now: deferred.finish(masker.flush(run), masked, now),
+            lambda run, now: deferred.finish(masker.flush(run), apply_keywords(run, masked), now),
         )
 
     async def update(

@@ -144,8 +144,8 @@ class RetryIn(TypedDict, total=False):
         RuleList | None,
         Field(
             description="Errors to retry: `connection`, `dns`, `tls`, `timeout`, `protocol`, "
-            "`blocked`, and codes such as `5xx`, `429`, `500-504`. `too_large` is accepted but "
-            "never matches."
+            "`blocked`, `exit`, `keyword`, and codes such as `5xx`, `429`, `500-504`. `too_large` "
+            "is accepted but never matches."
         ),
     ]
 

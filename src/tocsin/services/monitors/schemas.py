@@ -7,7 +7,7 @@ from typing_extensions import TypedDict
 
 from tocsin.services.common.links import LinksIn
 from tocsin.services.common.notes import Note
-from tocsin.services.common.schemas import Duration, OptionalInstant, ShortText, Tag
+from tocsin.services.common.schemas import Duration, KeywordList, OptionalInstant, ShortText, Tag
 from tocsin.services.common.validation import STRICT
 from tocsin.services.jobs.schemas import MAX_DESCRIPTION, NAME_PATTERN, ScheduleIn
 
@@ -127,16 +127,13 @@ class MonitorIn(TypedDict, total=False):
         Field(max_length=256, description="Exit codes that count as success in addition to 0."),
     ]
     start_keywords: Annotated[
-        list[ShortText] | None,
-        Field(max_length=100, description="A plain ping whose body contains one is a start."),
+        KeywordList, Field(description="A plain ping whose body contains one is a start.")
     ]
     success_keywords: Annotated[
-        list[ShortText] | None,
-        Field(max_length=100, description="The body of a success must contain one of these."),
+        KeywordList, Field(description="The body of a success must contain one of these.")
     ]
     failure_keywords: Annotated[
-        list[ShortText] | None,
-        Field(max_length=100, description="A report whose body contains one is a failure."),
+        KeywordList, Field(description="A report whose body contains one is a failure.")
     ]
     unmatched: Annotated[
         Literal["succeed", "fail", "ignore"] | None,

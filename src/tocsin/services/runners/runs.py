@@ -19,6 +19,7 @@ from tocsin.domain.errors import Conflict, StoreUnavailable
 from tocsin.domain.execution import ErrorKind, Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.key import secret_hash
+from tocsin.domain.output_keywords import search_output
 from tocsin.domain.placeholder import SECRET
 from tocsin.domain.runners import Runner
 from tocsin.domain.secrets import SecretUnavailable
@@ -194,6 +195,7 @@ class CommandRunService:
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
             run = command_runs.heartbeat(run, runner.name, now)
+            run = search_output(run, data, offset, runner.name)
             if run.attempt.worker != ALL_RUNNERS:
                 return masker.append(run, data, offset)
             return masker.append(

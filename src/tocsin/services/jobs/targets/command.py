@@ -4,16 +4,16 @@ import re
 from typing import Annotated, Final, Literal
 
 from pydantic import Field
-from typing_extensions import TypedDict
 
 from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
+from tocsin.domain.keywords import keywords_from_json
 from tocsin.domain.placeholder import NAMES, Template
 from tocsin.domain.runners import COMMAND_NAME, LABEL, LABEL_RULE, MAX_LABELS
 from tocsin.domain.targets.command import HEARTBEAT_TIMEOUT, START_TIMEOUT, CommandTarget, OnSilence
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.schemas import Duration
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults, TargetSchema, target_problem
-from tocsin.services.jobs.targets.http_schema import TIMEOUT_DESCRIPTION
+from tocsin.services.jobs.targets.http_schema import TIMEOUT_DESCRIPTION, KeywordsIn, KeywordsOut
 
 MAX_TEXT: Final = 65_536
 MAX_TIMEOUT: Millis = 30 * DAY
@@ -25,7 +25,7 @@ _PLACEHOLDER = re.compile(rf"\{{\{{\s*({'|'.join(NAMES)}|secret\.[\w-]+)\s*\}}\}
 _Value = Annotated[str, Field(max_length=8_192)]
 
 
-class _RequestFields(TypedDict, total=False):
+class _RequestFields(KeywordsIn, total=False):
     command: Annotated[
         str | None,
         Field(
@@ -76,7 +76,7 @@ class _RequestFields(TypedDict, total=False):
     ]
 
 
-class _ResponseFields(TypedDict, total=False):
+class _ResponseFields(KeywordsOut, total=False):
     command: str
     runner: list[str]
     all_runners: bool
@@ -112,6 +112,7 @@ def _read_target(data: _RequestFields, problems: Problems, _: TargetDefaults) ->
         timeout=duration("timeout", 1, MAX_TIMEOUT),
         kill_after=duration("kill_after", 0, HOUR),
         exit_codes=None if codes is None else tuple(dict.fromkeys(codes)),
+        keywords=keywords_from_json(data),
         start_timeout=duration("start_timeout", SECOND, 7 * DAY) or START_TIMEOUT,
         heartbeat_timeout=duration("heartbeat_timeout", 5 * SECOND, DAY) or HEARTBEAT_TIMEOUT,
         on_silence=OnSilence(data.get("on_silence") or OnSilence.WAIT),

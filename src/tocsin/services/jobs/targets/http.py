@@ -15,6 +15,7 @@ import orjson
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.instant import DAY
 from tocsin.domain.job import Json
+from tocsin.domain.keywords import keywords_from_json
 from tocsin.domain.placeholder import JsonTemplate, Template
 from tocsin.domain.targets.http import (
     BODY_FIELDS,
@@ -77,6 +78,10 @@ def _read_target(data: HttpIn, problems: Problems, defaults: TargetDefaults) -> 
         problems.append(
             target_problem("method", "must not be CONNECT, which only opens a tunnel", "invalid")
         )
+    keywords = keywords_from_json(data)
+    if method == "HEAD" and keywords is not None:
+        message = "must not be HEAD with keywords, because its response has no body; use GET"
+        problems.append(target_problem("method", message, "conflict"))
     if limit is not None:
         timeout = read_duration(limit, "target.timeout", 1, DAY, problems) or timeout
     return HttpTarget(
@@ -91,6 +96,7 @@ def _read_target(data: HttpIn, problems: Problems, defaults: TargetDefaults) -> 
         signing=None if signing is None else signing["secret"],
         credential=data.get("credential"),
         deferred=None if deferred is None else read_deferral(deferred, problems),
+        keywords=keywords,
     )
 
 

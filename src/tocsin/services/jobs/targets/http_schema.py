@@ -5,7 +5,7 @@ from typing import Annotated, Any, Final, Literal, NotRequired, Required
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.services.common.schemas import Duration
+from tocsin.services.common.schemas import Duration, KeywordList
 from tocsin.services.common.validation import STRICT
 
 MAX_BODY: Final = 262_144
@@ -75,6 +75,25 @@ class DeferredIn(TypedDict, total=False):
     ]
 
 
+class KeywordsIn(TypedDict, total=False):
+    """The fields of the targets whose response or output can fail a run."""
+
+    success_keywords: Annotated[
+        KeywordList,
+        Field(description="The response or output of a success must contain one of these."),
+    ]
+    failure_keywords: Annotated[
+        KeywordList, Field(description="A run whose response or output contains one has failed.")
+    ]
+
+
+class KeywordsOut(TypedDict, total=False):
+    """The keywords of a target in an API response."""
+
+    success_keywords: list[str]
+    failure_keywords: list[str]
+
+
 class MessageIn(TypedDict, total=False):
     """The fields that HTTP requests share with all queue messages."""
 
@@ -108,7 +127,7 @@ class BinaryMessageIn(MessageIn, total=False):
     ]
 
 
-class RequestIn(BinaryMessageIn, total=False):
+class RequestIn(BinaryMessageIn, KeywordsIn, total=False):
     """The HTTP request fields accepted by both ``url`` and ``function`` targets."""
 
     method: Annotated[str | None, Field(pattern=METHOD_PATTERN, description="By default POST.")]
@@ -168,7 +187,7 @@ class TargetDeferred(TypedDict):
     on_silence: Literal["fail", "wait"]
 
 
-class RequestOut(TypedDict, total=False):
+class RequestOut(KeywordsOut, total=False):
     """The HTTP request fields returned for both ``url`` and ``function`` targets."""
 
     method: str

@@ -1,0 +1,89 @@
+"""Success and failure keywords: case-sensitive text that decides whether a run succeeded."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from tocsin.domain.value import Value
+
+
+def find_keyword(keywords: Sequence[str], data: bytes) -> str | None:
+    """Return the first of the keywords that UTF-8 text contains."""
+    return next((keyword for keyword in keywords if keyword.encode() in data), None)
+
+
+def describe_mismatch(searched: str, failure_keyword: str | None) -> str:
+    """Say why keywords fail a run; ``searched`` names the text, such as ``output``."""
+    found = "no success keyword" if failure_keyword is None else f'"{failure_keyword}"'
+    return f"the {searched} contains {found}"
+
+
+class KeywordSearch(Value, frozen=True, kw_only=True):
+    """What has been found so far in text that arrives in chunks."""
+
+    failure: str | None = None
+    success: bool = False
+    offset: int = 0
+    """The position after the last byte that was searched."""
+    partial: str = ""
+    """The last bytes in hexadecimal, if a keyword begins with them. So it holds no secret."""
+
+
+class Keywords(Value, frozen=True, kw_only=True):
+    """The keywords of a job. A failure keyword wins over a success keyword."""
+
+    success: tuple[str, ...] = ()
+    failure: tuple[str, ...] = ()
+
+    def check(self, data: bytes, searched: str) -> str | None:
+        """Return why a whole text fails the run, or ``None``."""
+        return self.error(self.search(KeywordSearch(), data, 0), searched)
+
+    def search(self, before: KeywordSearch, data: bytes, offset: int | None) -> KeywordSearch:
+        """Search a chunk that starts at ``offset``, by default after the last one.
+
+        Bytes that were searched before are skipped, and no keyword spans a gap.
+        """
+        start = before.offset if offset is None else offset
+        if start + len(data) <= before.offset:
+            return before
+        text = data
+        if start <= before.offset:
+            text = bytes.fromhex(before.partial) + data[before.offset - start :]
+        return KeywordSearch(
+            failure=before.failure or find_keyword(self.failure, text),
+            success=before.success or find_keyword(self.success, text) is not None,
+            offset=start + len(data),
+            partial=self._unfinished_keyword(text).hex(),
+        )
+
+    def error(self, search: KeywordSearch, searched: str) -> str | None:
+        """Return why a finished search fails the run, or ``None``."""
+        if search.failure is None and (search.success or not self.success):
+            return None
+        return describe_mismatch(searched, search.failure)
+
+    def _unfinished_keyword(self, text: bytes) -> bytes:
+        """Return the longest end of a text with which a keyword begins."""
+        keywords = [keyword.encode() for keyword in (*self.success, *self.failure)]
+        longest = b""
+        for keyword in keywords:
+            at = text.find(keyword[:1], max(0, len(text) - len(keyword) + 1))
+            while at >= 0 and not keyword.startswith(text[at:]):
+                at = text.find(keyword[:1], at + 1)
+            if at >= 0 and len(text) - at > len(longest):
+                longest = text[at:]
+        return longest
+
+
+def keywords_from_json(target: Mapping[str, Any]) -> Keywords | None:
+    """Read the keyword fields of a target; ``None`` if it has no keywords."""
+    success, failure = target.get("success_keywords"), target.get("failure_keywords")
+    if not (success or failure):
+        return None
+    return Keywords(success=tuple(success or ()), failure=tuple(failure or ()))
+
+
+def keywords_to_json(keywords: Keywords) -> dict[str, list[str]]:
+    """Encode keywords as fields of a target, without an empty list."""
+    fields = {"success_keywords": keywords.success, "failure_keywords": keywords.failure}
+    return {name: list(values) for name, values in fields.items() if values}
