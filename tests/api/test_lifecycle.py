@@ -5,6 +5,7 @@ import pytest
 from tests.api.harness import EXECUTIONS, JOB, JOBS, Api
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tocsin.cluster.bus import ExecutionsChanged
+from tocsin.domain.execution import Reason, State, close_execution
 from tocsin.domain.instant import format_instant
 from tocsin.domain.planning import MAX_FIRES_PER_PLAN
 
@@ -100,11 +101,11 @@ class TestResume:
     async def test_a_one_time_job_whose_fire_was_cancelled_by_the_pause(self, api: Api) -> None:
         at = NOW + HOUR
         await api.create(name="report", schedule={"at": format_instant(at)})
-        await api.claim(at=at - SECOND, ahead=SECOND)
+        (claim,) = await api.claim(at=at - SECOND, ahead=SECOND)
         api.clock.now = at - SECOND
-        # The claim completed the job, but the call has not left.
-        assert (await api.get(REPORT))["status"] == "completed"
+        assert (await api.get(REPORT))["status"] == "active"
         assert (await api.ask("POST", f"{REPORT}/pause")).json()["status"] == "paused"
+        await api.record(close_execution(claim.execution, State.CANCELLED, Reason.PAUSED, at))
         api.clock.now = at
         job = (await api.ask("POST", f"{REPORT}/resume")).json()
         assert job["status"] == "completed"
@@ -116,7 +117,7 @@ class TestResume:
         await api.create(name="report", schedule=schedule)
         api.clock.now += HOUR - SECOND
         await api.claim(ahead=SECOND)
-        assert (await api.get(REPORT))["status"] == "completed"
+        assert (await api.get(REPORT))["status"] == "active"
         assert (await api.ask("POST", f"{REPORT}/pause")).json()["status"] == "paused"
 
     async def test_a_schedule_that_ended_meanwhile(self, api: Api) -> None:

@@ -395,7 +395,10 @@ async def test_a_change_of_a_version_that_has_moved_on_does_nothing(store: Store
     )
     assert done is None
     assert await view(store, old) == JobView(
-        job=new, next_fire_at=None, last_execution=triggered(old)
+        job=new,
+        next_fire_at=None,
+        last_execution=triggered(old),
+        unfinished=frozenset({triggered(old).trigger}),
     )
     assert [one.state for one in await executions(store)] == [State.PENDING]
 

@@ -325,4 +325,4 @@ class Chance:
                 )
                 if ids:
                     one = rng.choice(ids)
-                    await world.tell(lambda node: node.executions.retry(one), node)
+                    await world.tell(lambda node: node.retries.retry_execution(one), node)

@@ -26,6 +26,8 @@ from tocsin.domain.settle import cancellation_reason
 from tocsin.engine.clock import LATE_BIAS, SharedClock
 from tocsin.engine.engine import Engine
 from tocsin.engine.options import EngineOptions
+from tocsin.services.executions.retries import RetryService
+from tocsin.services.executions.retry_scheduler import RetryScheduler
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.service import JobService
@@ -157,6 +159,10 @@ class SimNode(Process):
         self.jobs = JobService(**services, new_id=world.new_job_id, defaults=JobDefaults())
         del services["limits"]
         self.executions = ExecutionService(**services, new_id=world.new_job_id)
+        retrying = {"store": self.store, "executions": self.executions, "now": self.clock.now}
+        self.retries = RetryService(
+            **retrying, jobs=self.jobs, scheduler=RetryScheduler(**retrying)
+        )
         self.spawn(self.engine.start())
 
     def _new_id(self) -> str:

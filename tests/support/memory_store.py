@@ -50,10 +50,11 @@ from tocsin.domain.execution import Attempt, Execution, Reason, State, TriggerKi
 from tocsin.domain.instant import DAY, MAX_INSTANT, MINUTE, Millis
 from tocsin.domain.job import Job, JobStatus, Json, Overlap
 from tocsin.domain.key import ApiKey, KeyOrigin, KeyStatus, Session
-from tocsin.domain.planning import ClaimWindow, LiveCounts, Timer, may_skip_fires
+from tocsin.domain.planning import ClaimWindow, LiveCounts, Timer, is_replaceable, may_skip_fires
 from tocsin.domain.schedule import At, Cron
 from tocsin.domain.settle import cancellation_reason, mark_pending
 from tocsin.domain.targets.http import HttpTarget
+from tocsin.domain.waiting import affects_waiting, revise_waiting
 from tocsin.store.port import (
     AdmissionCheck,
     AuditQuery,
@@ -86,6 +87,7 @@ from tocsin.store.port import (
     StoredSecret,
     newest_work_quota,
 )
+from tocsin.store.port.executions import KnownRetries
 from tocsin.store.port.maintenance import PendingWork, UpcomingFire
 
 Hook: TypeAlias = Callable[[str], Awaitable[None]]
@@ -424,16 +426,19 @@ class MemoryStore(pools.MemoryPools, Unwatched):
             if job.spec.pool != old.spec.pool:
                 pools.move_job(state, job, now)
             ended = []
-            if job.spec.overlap is Overlap.ALLOW:
-                for execution in state.live_of(job.id):
-                    if execution.queued:
-                        state.put_execution(replace(execution, queued=False))
+            live = state.live_of(job.id)
+            waiting = [one for one in live if one.state is State.PENDING]
             if cancel_waiting is not None:
-                for execution in state.live_of(job.id):
-                    if execution.state is State.PENDING:
-                        ended.append(
-                            close_execution(execution, State.CANCELLED, cancel_waiting, now)
-                        )
+                ended += [
+                    close_execution(one, State.CANCELLED, cancel_waiting, now) for one in waiting
+                ]
+            elif affects_waiting(old.spec, job.spec):
+                running = len(live) - len(waiting)
+                for one in revise_waiting(old.spec, job, waiting, running=running, now=now):
+                    if one.live:
+                        state.put_execution(one)
+                    else:
+                        ended.append(one)
             ended += [execution for execution in closing if execution.id not in state.executions]
             _end(state, ended)
             state.note(audit)
@@ -508,6 +513,7 @@ class MemoryStore(pools.MemoryPools, Unwatched):
         *,
         admit: AdmissionCheck,
         now: Millis,
+        known: KnownRetries | None = None,
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
@@ -517,6 +523,13 @@ class MemoryStore(pools.MemoryPools, Unwatched):
                 return taken
             if execution.id in state.executions:
                 return state.executions[execution.id], ()
+            for one in state.executions.values() if known else ():
+                if (
+                    one.original_fire_time == execution.logical_time
+                    and one.retry_of in known.executions
+                    and one.id not in known.executions
+                ):
+                    return one, ()
             job = state.jobs.get(execution.job_id)
             if job is None or job.status is JobStatus.DELETED:
                 raise NotFound(f"no job {execution.job_id}")
@@ -526,8 +539,8 @@ class MemoryStore(pools.MemoryPools, Unwatched):
             replaced: Sequence[Execution] = ()
             place = None
             if admission.replaces:
-                place = pools.best_place(state, state.live_of(job.id))
-                replaced = _cancel(state, state.live_of(job.id), Reason.REPLACED, now)
+                place = pools.best_place(state, _replaceable(state, job.id))
+                replaced = _cancel(state, _replaceable(state, job.id), Reason.REPLACED, now)
             if admission.state.final:
                 stored = close_execution(execution, admission.state, admission.reason, now)
                 _end(state, [stored])
@@ -536,7 +549,7 @@ class MemoryStore(pools.MemoryPools, Unwatched):
                     execution,
                     state=admission.state,
                     reason=admission.reason,
-                    queued=admission.queued,
+                    queued=bool(state.live_of(job.id)) if admission.replaces else admission.queued,
                 )
                 state.put_execution(stored)
                 if place and not stored.queued and stored.due <= now:
@@ -569,6 +582,14 @@ class MemoryStore(pools.MemoryPools, Unwatched):
                 items=[state.executions[one] for one in part],
                 next=(part[-1],) if len(ids) > len(part) else None,
             )
+
+    async def list_retries(self, since: Mapping[str, Millis]) -> Sequence[Execution]:
+        async with self._transaction("list_retries") as state:
+            return [
+                replace(one, attempts=(), input=None)
+                for one in state.executions.values()
+                if one.retry_of and one.fire_time >= since.get(one.job_id, MAX_INSTANT)
+            ]
 
     async def jobs_with_executions(
         self, job_ids: Sequence[str], *, since: Millis, until: Millis, state: State | None = None
@@ -1146,8 +1167,14 @@ class _Claiming:
         if plan.replaces and any(
             not row.state.final and row.id not in state.executions for row in plan.executions
         ):
-            place = pools.best_place(state, state.live_of(job.id))
-            self._closed += _cancel(state, state.live_of(job.id), Reason.REPLACED, now)
+            place = pools.best_place(state, _replaceable(state, job.id))
+            self._closed += _cancel(state, _replaceable(state, job.id), Reason.REPLACED, now)
+            if state.live_of(job.id):
+                queued = (
+                    replace(row, state=State.PENDING, owner=None, queued=True) if row.live else row
+                    for row in plan.executions
+                )
+                plan = replace(plan, executions=tuple(queued))
         for execution in plan.executions:
             if execution.id in state.executions:
                 continue
@@ -1255,6 +1282,10 @@ def _usage(state: MemoryState, namespace: str | None = None) -> StorageUsage:
     return StorageUsage(jobs=sum(by_status.values()), bytes=size, by_status=by_status)
 
 
+def _replaceable(state: MemoryState, job_id: str) -> list[Execution]:
+    return list(filter(is_replaceable, state.live_of(job_id)))
+
+
 def _views(state: MemoryState, jobs: Sequence[Job], now: Millis) -> list[JobView]:
     last: dict[str, Execution] = {}
     wanted = {job.id for job in jobs}
@@ -1270,6 +1301,9 @@ def _views(state: MemoryState, jobs: Sequence[Job], now: Millis) -> list[JobView
             last_execution=last.get(job.id),
             failing_since=state.failing.get(job.id, (None, 0))[0],
             failures=state.failing.get(job.id, (None, 0))[1],
+            unfinished=frozenset(
+                one.trigger for one in state.live_of(job.id) if job.status is JobStatus.COMPLETED
+            ),
         )
         for job in jobs
     ]

@@ -9,6 +9,7 @@ from sqlalchemy import Connection
 
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.pool_tables import pool_entries
+from tocsin.store.sql.rows import PAUSE_COLUMNS
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.store import SqlStore
 from tocsin.store.sql.tables import job_capabilities
@@ -62,7 +63,11 @@ def with_claim_schema(conn: Connection) -> Iterator[None]:
     job_capabilities.create(conn)
     pool_entries.create(conn)
     conn.exec_driver_sql("ALTER TABLE executions ADD COLUMN original_fire_time BIGINT")
+    for name in PAUSE_COLUMNS:
+        conn.exec_driver_sql(f"ALTER TABLE jobs ADD COLUMN {name} BIGINT")
     yield
+    for name in PAUSE_COLUMNS:
+        conn.exec_driver_sql(f"ALTER TABLE jobs DROP COLUMN {name}")
     conn.exec_driver_sql("ALTER TABLE executions DROP COLUMN original_fire_time")
     job_capabilities.drop(conn)
     pool_entries.drop(conn)

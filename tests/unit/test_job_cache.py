@@ -29,7 +29,7 @@ class Jobs:
 def row_of(one: Job) -> Row:
     return (
         one.id, one.namespace, one.name, one.status.value, one.version, one.created_at,
-        one.updated_at, spec_text(one.spec),
+        one.updated_at, spec_text(one.spec), None, None, None,
     )  # fmt: skip
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from tocsin.domain.codec import json_text, spec_to_json
 from tocsin.domain.errors import Conflict, InvalidInput
-from tocsin.domain.execution import Execution, Reason
+from tocsin.domain.execution import Execution, Reason, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job, JobSpec, JobStatus, same_spec
 from tocsin.domain.planning import (
@@ -64,6 +64,14 @@ class JobView(Value, frozen=True, kw_only=True):
     """When the first of its consecutive failures ended; ``None`` if the last run did not fail."""
     failures: int = 0
     """The number of consecutive failures, up to the latest execution that ran."""
+    unfinished: frozenset[TriggerKind] = frozenset()
+    """For a job that has no fire time left: the origins of its unfinished executions."""
+
+    @property
+    def status(self) -> JobStatus:
+        """The status that users see: a job is completed only when its last run has ended."""
+        finishing = TriggerKind.SCHEDULE in self.unfinished
+        return _ACTIVE if finishing and self.job.status is JobStatus.COMPLETED else self.job.status
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -187,17 +195,10 @@ def plan_pause(view: JobView, *, now: Millis) -> JobChange | None:
     old = view.job
     if old.status is JobStatus.PAUSED:
         return None
-    if old.status is not JobStatus.ACTIVE and not _has_future_fire(old, now):
+    if old.status is not JobStatus.ACTIVE and not view.unfinished:
         raise _wrong_status_error(old, "paused", "only an active job can be")
-    return _plan_stop(view, JobStatus.PAUSED, Reason.PAUSED, now)
-
-
-def _has_future_fire(job: Job, now: Millis) -> bool:
-    """Whether a job is already marked completed although its last fire time is still ahead."""
-    schedule, at = job.spec.schedule, job.spec.schedule.at
-    return job.status is JobStatus.COMPLETED and (
-        schedule.next_after(now) is not None or (at is not None and schedule.due(at, job.id) > now)
-    )
+    change = _plan_stop(view, JobStatus.PAUSED, Reason.PAUSED, now)
+    return replace(change, job=replace(change.job, paused_version=change.job.version))
 
 
 def plan_resume(view: JobView, *, now: Millis, last_planned: Millis | None) -> JobChange | None:
@@ -272,7 +273,8 @@ def view_after_change(view: JobView, change: JobChange, ended: Sequence[Executio
         if newest is None or execution.id >= newest.id:
             newest = execution
     fire_at = None if change.timer is None else change.timer.fire_at
-    return replace(view, job=change.job, next_fire_at=fire_at, last_execution=newest)
+    after = replace(view, job=change.job, next_fire_at=fire_at, last_execution=newest)
+    return replace(after, unfinished=frozenset()) if ended else after
 
 
 def _plan_stop(view: JobView, status: JobStatus, reason: Reason, now: Millis) -> JobChange:
@@ -287,6 +289,8 @@ def _plan_stop(view: JobView, status: JobStatus, reason: Reason, now: Millis) ->
 
 
 def _next_version(job: Job, now: Millis) -> Job:
+    if job.status is not JobStatus.PAUSED:
+        job = replace(job, paused_version=None, paused_until=None)
     return replace(job, version=job.version + 1, updated_at=max(now, job.updated_at))
 
 

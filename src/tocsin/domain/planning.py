@@ -99,11 +99,16 @@ def apply_overlap_policy(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
 
 
 def queue_on_overlap(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
-    """Decide the start of one of a series of retries, which queues unless runs may overlap.
+    """Decide the start of a manual retry, which queues unless runs may overlap.
 
-    With ``skip`` or ``replace``, only one retry of the series would run.
+    It is for another period than the unfinished runs, so neither can stand in for the other.
     """
     return apply_overlap_policy(overlap if overlap is Overlap.ALLOW else Overlap.QUEUE, live)
+
+
+def is_replaceable(execution: Execution) -> bool:
+    """Whether overlap ``replace`` cancels an unfinished execution; manual retries are kept."""
+    return execution.trigger is not TriggerKind.RETRY
 
 
 def first_timer(job_id: str, spec: JobSpec, after: Millis) -> Timer | None:
@@ -347,6 +352,13 @@ def fire_times_until(job: Job, first: Millis, until: Millis, *, limit: int) -> l
             break
         found.append(following)
     return found
+
+
+def range_matches_schedule(job: Job, first: Millis, last: Millis, count: int) -> bool:
+    """Whether the schedule fires at ``first`` and ``last``, and ``count`` times in that range."""
+    schedule = job.spec.schedule
+    ends = schedule.next_after(first - 1), schedule.next_after(last - 1)
+    return ends == (first, last) and schedule.count(first, last + 1) == count
 
 
 def _scheduled_execution(job: Job, fire_time: Millis, due: Millis, state: State) -> Execution:

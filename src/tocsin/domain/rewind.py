@@ -16,7 +16,13 @@ from tocsin.domain.execution import (
 )
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.planning import Timer, build_timer, fire_times_until, with_skipped_range
+from tocsin.domain.planning import (
+    Timer,
+    build_timer,
+    fire_times_until,
+    range_matches_schedule,
+    with_skipped_range,
+)
 from tocsin.domain.retry import RETRY_AFTER_BOUND
 from tocsin.domain.schedule import Every
 
@@ -86,17 +92,10 @@ def _trim_skipped_range(execution: Execution, job: Job, now: Millis) -> Executio
     count, last = execution.skipped_count, execution.skipped_until
     if count is None or last is None or last <= now:
         return execution
-    if not _range_matches_schedule(job, execution.fire_time, last, count):
+    if not range_matches_schedule(job, execution.fire_time, last, count):
         return execution
     past = fire_times_until(job, execution.fire_time, now, limit=count)
     return with_skipped_range(execution, past)
-
-
-def _range_matches_schedule(job: Job, first: Millis, last: Millis, count: int) -> bool:
-    """Whether the schedule fires at ``first`` and ``last``, and ``count`` times in that range."""
-    schedule = job.spec.schedule
-    ends = schedule.next_after(first - 1), schedule.next_after(last - 1)
-    return ends == (first, last) and schedule.count(first, last + 1) == count
 
 
 def rewind_retry(execution: Execution, now: Millis, *, tolerance: Millis = 0) -> Execution:

@@ -102,28 +102,37 @@ def rescue_execution(execution: Execution, job: Job | None, *, node: str, now: M
 
 
 def cancellation_reason(execution: Execution, job: Job | None) -> Reason | None:
-    """Return why the job's status cancels a waiting execution, or ``None``.
-
-    Manual executions of a paused job still run.
-    """
-    if job is not None and job.status is _ACTIVE:
+    """Return why the job's status or schedule forbids an execution's next attempt, or ``None``."""
+    if job is not None and job.status is _ACTIVE and job.version == execution.job_version:
         return None
     if job is None or job.status is JobStatus.DELETED:
         return Reason.DELETED
     if job.status is JobStatus.CANCELLED:
         return Reason.REQUESTED
-    if job.status is JobStatus.PAUSED and execution.trigger is TriggerKind.SCHEDULE:
+    if job.status is JobStatus.PAUSED and not _was_requested_during_pause(execution, job):
         return Reason.PAUSED
-    return None
+    return Reason.CHANGED if _was_rescheduled(execution, job) else None
 
 
-def cancellation_after_change(execution: Execution, job: Job | None) -> Reason | None:
-    """Return why an unstarted execution must be cancelled after its job changed, or ``None``."""
-    reason = cancellation_reason(execution, job)
-    if reason or job is None or execution.trigger is not TriggerKind.SCHEDULE or execution.attempts:
-        return reason
-    still_scheduled = job.spec.schedule.next_after(execution.fire_time - 1) == execution.fire_time
-    return None if still_scheduled else Reason.CHANGED
+def _was_requested_during_pause(execution: Execution, job: Job) -> bool:
+    manual = execution.trigger is not TriggerKind.SCHEDULE
+    return manual and execution.job_version >= (job.paused_version or 0)
+
+
+def _was_rescheduled(execution: Execution, job: Job) -> bool:
+    """Whether an edit has removed a scheduled run's fire time from the schedule.
+
+    A run that has made an attempt keeps its retries, unless the job's only run was moved.
+    """
+    schedule, fire_time = job.spec.schedule, execution.fire_time
+    if execution.trigger is not TriggerKind.SCHEDULE or execution.job_version >= job.version:
+        return False
+    if execution.attempts and not schedule.is_once:
+        return False
+    try:
+        return schedule.next_after(fire_time - 1) != fire_time
+    except ValueError:  # An unknown time zone must not fail the claims of other jobs.
+        return False
 
 
 def _is_first_token_rejection(attempts: tuple[Attempt, ...]) -> bool:

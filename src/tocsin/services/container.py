@@ -164,7 +164,7 @@ def make_services(
             store=store, bus=bus, deferred=deferred, vault=vault, now=now
         ),
         retries=RetryService(
-            store=store, executions=executions, jobs=jobs, scheduler=retry_scheduler
+            now=now, store=store, executions=executions, jobs=jobs, scheduler=retry_scheduler
         ),
         trials=TrialService(
             call=call,

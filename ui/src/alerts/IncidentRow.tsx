@@ -9,7 +9,7 @@ import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { capital } from "../lib/text";
 import { Links } from "./Links";
-import { RetryJob } from "./RetryJob";
+import { RetrySubject } from "./RetryJob";
 import { IncidentMark } from "./Severity";
 import { SilenceMark } from "./Silenced";
 import { useIncident } from "./useIncident";
@@ -64,9 +64,7 @@ export function IncidentActions({ incident }: { incident: IncidentOut }) {
   const [first] = incident.subjects;
   return (
     <div className="entry-actions">
-      {first && canRetry(first) && incident.down_count === 1 && (
-        <RetryJob id={first.id} name={first.name} />
-      )}
+      {first && canRetry(first) && incident.down_count === 1 && <RetrySubject subject={first} />}
       {incident.acknowledged_at ? (
         <span className="dim">
           Acknowledged by {incident.acknowledged_by} <RelTime at={incident.acknowledged_at} />

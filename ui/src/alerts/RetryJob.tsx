@@ -1,68 +1,63 @@
-import { Button, type ButtonProps } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { IconRefresh } from "@tabler/icons-react";
-import { useMutation, useQueryClient } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { api, take } from "../api/client";
-import { messageOf } from "../api/problem";
-import { changes, keys } from "../api/queries";
+import { executionQuery, keys } from "../api/queries";
+import type { ExecutionOut, SubjectOut } from "../api/schema";
 import { useSession } from "../api/session";
-import { askBefore } from "../components/askBefore";
 import { Guarded } from "../components/Guarded";
+import { useRetry } from "../components/useRetry";
 
-/** Runs again what a job failed, or missed, last. */
-export function RetryJob({ id, name, ...rest }: ButtonProps & { id: string; name: string }) {
-  const client = useQueryClient();
-  const { refusal } = useSession();
-  const complain = (error: unknown) =>
-    notifications.show({
-      color: "red",
-      title: `Could not retry ${name}`,
-      message: messageOf(error),
-    });
-  const retry = useMutation({
-    mutationFn: (execution: string) => changes.retry(execution),
-    onSuccess: (made) =>
-      notifications.show({
-        message: (
-          <>
-            Retrying {name}.{" "}
-            <Link className="link" to={`/executions/${made.id}`}>
-              View execution
-            </Link>
-          </>
-        ),
-      }),
-    onError: complain,
-    onSettled: () => client.invalidateQueries({ queryKey: [keys.executions] }),
-  });
-  const find = useMutation({
-    mutationFn: async () => {
-      const found = await take(
+/** Retries the execution that an incident names; shows nothing without one, or while it waits. */
+export function RetrySubject({ subject }: { subject: SubjectOut }) {
+  const id = subject.execution_id;
+  const { data } = useQuery({ ...executionQuery(id ?? ""), enabled: Boolean(id) });
+  return data?.finished_at && data.state !== "succeeded" ? <RetryButton execution={data} /> : null;
+}
+
+/** Retries the last failure of a job that is failing without an incident. */
+export function RetryJob({ id }: { id: string }) {
+  const { data } = useQuery({
+    queryKey: [keys.executions, "last-failure", id],
+    queryFn: () =>
+      take(
         api.GET("/api/v1/jobs/{ref}/executions", {
-          params: { path: { ref: id }, query: { state: ["failed", "skipped"], limit: 1 } },
+          params: { path: { ref: id }, query: { state: ["failed"], limit: 1 } },
         }),
-      );
-      const last = found.items[0];
-      if (!last) throw new Error("No failed execution to retry.");
-      const job = await take(api.GET("/api/v1/jobs/{ref}", { params: { path: { ref: id } } }));
-      return { last, job };
-    },
-    onSuccess: ({ last, job }) =>
-      askBefore(`Run ${name} again?`, "Run again", job.delivery, () => retry.mutate(last.id)),
-    onError: complain,
+      ),
   });
+  return data?.items[0] ? <RetryButton execution={data.items[0]} /> : null;
+}
+
+function RetryButton({ execution }: { execution: ExecutionOut }) {
+  const { refusal } = useSession();
+  const name = execution.job_name;
+  const retry = useRetry(execution, (made) =>
+    notifications.show({
+      message: (
+        <>
+          {made.state === "skipped"
+            ? `Not retried: ${name} has a full queue.`
+            : `Retrying ${name}.`}{" "}
+          <Link className="link" to={`/executions/${made.id}`}>
+            View execution
+          </Link>
+        </>
+      ),
+    }),
+  );
   return (
     <Guarded reason={refusal("operator")}>
       {(disabled) => (
         <Button
           variant="default"
           leftSection={<IconRefresh size={15} aria-hidden="true" />}
-          {...rest}
-          loading={find.isPending || retry.isPending}
+          loading={retry.pending}
           disabled={disabled}
           aria-label={`Retry ${name}`}
-          onClick={() => find.mutate()}
+          onClick={retry.start}
         >
           Retry
         </Button>

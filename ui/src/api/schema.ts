@@ -463,7 +463,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Retry a finished execution as a new one */
+        /**
+         * Retry a finished execution as a new one
+         * @description A retry of the same period that is unfinished is returned instead. A skipped range gets a retry for each fire time: the response is the first, with `retries`.
+         */
         post: operations["retryExecution"];
         delete?: never;
         options?: never;
@@ -3405,7 +3408,7 @@ export interface components {
          * @description One run of a job, with all its attempts.
          *
          *     An execution that is read by its id has `open_attempt` while it is deferred, and `pool_wait`
-         *     while it waits for a pool.
+         *     while it waits for a pool. The response to the retry of a skipped range has `retries`.
          */
         ExecutionOut: {
             /** Attempt Count */
@@ -3473,6 +3476,7 @@ export interface components {
             queued: boolean;
             /** @description While claimed: a cancellation that the target has not confirmed. */
             reason: components["schemas"]["Reason"] | null;
+            retries?: components["schemas"]["RetriesOut"];
             /** Retry Of */
             retry_of: string | null;
             /**
@@ -6769,7 +6773,7 @@ export interface components {
             at_most_once: number;
             /**
              * Found
-             * @description Executions not yet retried; at most 1,000.
+             * @description Runs not yet retried; each is started or left out.
              */
             found: number;
             /**
@@ -6779,7 +6783,7 @@ export interface components {
             jobs: number;
             /**
              * Left Out
-             * @description Retries that an overlap policy prevented.
+             * @description Those that cannot be retried now, usually as their job's queue is full.
              */
             left_out: number;
             /**

@@ -14,7 +14,7 @@ export function RetryAll({ incident }: { incident: IncidentOut }) {
   const plan = () => ({
     choices: [choice("Retry every failure", false), choice("Retry the latest of each job", true)],
     describe: ({ found, jobs }: RetriesOut) =>
-      `${count(found, "execution")} of ${jobs === names.length ? listed(names) : count(jobs, "job")} failed during this incident`,
+      `${count(found, "execution")} of ${jobs === names.length ? listed(names) : count(jobs, "job")} failed or did not run during this incident`,
     empty: "No failures to retry.",
   });
   return <BulkRetry label="Retry all" plan={plan} />;

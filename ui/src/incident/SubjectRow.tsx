@@ -1,6 +1,6 @@
 import { Link } from "react-router";
 import { Links } from "../alerts/Links";
-import { RetryJob } from "../alerts/RetryJob";
+import { RetrySubject } from "../alerts/RetryJob";
 import { SilenceMark } from "../alerts/Silenced";
 import { calledOf, canRetry, conditionOf, pageOf } from "../alerts/words";
 import type { IncidentOut, SubjectOut } from "../api/schema";
@@ -38,7 +38,7 @@ export function SubjectRow({ subject, incident }: { subject: SubjectOut; inciden
             {subject.owner && <span className="dim wrap">Owner: {subject.owner}</span>}
           </div>
         </div>
-        {down && canRetry(subject) && <RetryJob id={subject.id} name={subject.name} />}
+        {down && canRetry(subject) && <RetrySubject subject={subject} />}
       </div>
     </li>
   );

@@ -32,7 +32,7 @@ export function JobTrouble({ job }: { job: JobOut }) {
           </h2>
           {error && <div className="error-line">{error}</div>}
         </div>
-        {incident ? <OpenIncident subject={job.id} /> : <RetryJob id={job.id} name={job.name} />}
+        {incident ? <OpenIncident subject={job.id} /> : <RetryJob id={job.id} />}
       </div>
     </section>
   );

@@ -81,7 +81,7 @@ function FailingJob({ job, silence }: { job: JobOut; silence: ActiveSilenceOut |
         {last?.error && <div className="dim cut">{last.error}</div>}
       </div>
       <div className="entry-actions">
-        <RetryJob id={job.id} name={job.name} />
+        <RetryJob id={job.id} />
       </div>
     </li>
   );

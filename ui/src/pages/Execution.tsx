@@ -9,13 +9,13 @@ import { changes, executionQuery, keys, sentQuery } from "../api/queries";
 import type { ExecutionOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { AttemptView, Explained, KindLabel, RequestView } from "../components/AttemptView";
-import { askBefore } from "../components/askBefore";
 import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { Figure, Lines, Panel } from "../components/Panel";
 import { Problem } from "../components/Problem";
 import { StateBadge } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
+import { useRetry } from "../components/useRetry";
 import { OpenAttempt } from "../execution/OpenAttempt";
 import { Output } from "../execution/Output";
 import { useZone } from "../lib/prefs";
@@ -258,18 +258,7 @@ function Actions({ one }: { one: ExecutionOut }) {
   const live = one.finished_at === null;
   const complain = (error: unknown) =>
     notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
-  const retry = useMutation({
-    mutationFn: () => changes.retry(one.id),
-    onSuccess: (made) => void navigate(`/executions/${made.id}`),
-    onError: complain,
-  });
-  // What runs again is the job as it is now.
-  const again = useMutation({
-    mutationFn: () => client.fetchQuery(jobQuery(one.job_id)),
-    onSuccess: (job) =>
-      askBefore(`Run ${job.name} again?`, "Run again", job.delivery, () => retry.mutate()),
-    onError: complain,
-  });
+  const retry = useRetry(one, (made) => void navigate(`/executions/${made.id}`));
   const cancel = useMutation({
     mutationFn: ({ force, note }: { force?: true; note?: string | null }) =>
       changes.cancel(one.id, force, note),
@@ -332,9 +321,9 @@ function Actions({ one }: { one: ExecutionOut }) {
           ) : (
             <Button
               leftSection={<IconRefresh size={15} aria-hidden="true" />}
-              loading={again.isPending || retry.isPending}
+              loading={retry.pending}
               disabled={disabled}
-              onClick={() => again.mutate()}
+              onClick={retry.start}
             >
               Run again
             </Button>

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import asdict
-from typing import Annotated
+from typing import Annotated, cast
 
 from fastapi import FastAPI, Query, Request, Response
 
@@ -34,6 +34,7 @@ from tocsin.api.system.render import job_stats_json
 from tocsin.api.system.schemas import JobStatsOut
 from tocsin.domain.access import Action
 from tocsin.services.executions.retries import RetriesIn
+from tocsin.services.executions.retry_scheduler import BulkRetryResult
 from tocsin.services.executions.service import RequestedExecution
 from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.store.port import ExecutionQuery
@@ -204,6 +205,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{PREFIX}/{{ref}}/retry",
         status_code=202,
         summary="Retry a finished execution as a new one",
+        description="A retry of the same period that is unfinished is returned instead. A skipped "
+        "range gets a retry for each fire time: the response is the first, with `retries`.",
         responses=response_docs(
             202, ExecutionOut, "The new execution", 404, 409, 507, headers=REPLAYED
         ),
@@ -212,11 +215,16 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.RETRY)
     async def retry_execution(ref: ExecutionRef, request: Request) -> Response:
         key = request.headers.get("idempotency-key")
-        return _accepted_response(await scoped(request).retry(ref, key=key))
+        retries = context.services.retries.with_scope(get_caller_scope(request))
+        return _accepted_response(*await retries.retry_execution(ref, key=key))
 
 
-def _accepted_response(requested: RequestedExecution) -> Response:
+def _accepted_response(
+    requested: RequestedExecution, counts: BulkRetryResult | None = None
+) -> Response:
     rendered = execution_json(requested.execution)
+    if counts is not None:
+        rendered["retries"] = cast("RetriesOut", asdict(counts))
     return json_response(
         rendered,
         202,

@@ -118,16 +118,35 @@ class OpenAttemptOut(TypedDict):
     details: dict[str, Any]
 
 
+class RetriesOut(TypedDict):
+    """The result of a bulk retry or its dry run."""
+
+    found: Annotated[int, Field(description="Runs not yet retried; each is started or left out.")]
+    more: Annotated[bool, Field(description="Whether there are others.")]
+    jobs: Annotated[int, Field(description="Number of jobs affected.")]
+    at_most_once: Annotated[
+        int, Field(description="Executions of at-most-once jobs, which may be unsafe to repeat.")
+    ]
+    started: int
+    left_out: Annotated[
+        int,
+        Field(
+            description="Those that cannot be retried now, usually as their job's queue is full."
+        ),
+    ]
+
+
 class ExecutionOut(ExecutionSummary):
     """One run of a job, with all its attempts.
 
     An execution that is read by its id has `open_attempt` while it is deferred, and `pool_wait`
-    while it waits for a pool.
+    while it waits for a pool. The response to the retry of a skipped range has `retries`.
     """
 
     attempts: list[AttemptOut]
     open_attempt: NotRequired[OpenAttemptOut]
     pool_wait: NotRequired[PoolWaitOut]
+    retries: NotRequired[RetriesOut]
 
 
 class OutputChunkOut(TypedDict):
@@ -149,19 +168,3 @@ class OutputOut(TypedDict):
 
 
 ExecutionPage = page_schema("ExecutionPage", ExecutionOut, "A page of executions.")
-
-
-class RetriesOut(TypedDict):
-    """The result of a bulk retry or its dry run."""
-
-    found: Annotated[int, Field(description="Executions not yet retried; at most 1,000.")]
-    more: Annotated[bool, Field(description="Whether there are others.")]
-    jobs: Annotated[int, Field(description="Number of jobs affected.")]
-    at_most_once: Annotated[
-        int, Field(description="Executions of at-most-once jobs, which may be unsafe to repeat.")
-    ]
-    started: int
-    left_out: Annotated[
-        int,
-        Field(description="Retries that an overlap policy prevented."),
-    ]

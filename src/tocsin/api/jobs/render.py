@@ -24,7 +24,7 @@ def job_json(view: JobView, encoded: Mapping[str, Any] | None = None) -> JobOut:
         "name": job.name,
         **(encoded or spec_to_json(job.spec)),
         "schedule": _schedule_json(job.spec.schedule),
-        "status": job.status._value_,
+        "status": view.status._value_,
         "version": job.version,
         "created_at": _format_cached(job.created_at),
         "updated_at": _format_cached(job.updated_at),
@@ -51,7 +51,7 @@ def job_status_json(state: JobState) -> JobStatusOut:
     return {
         "id": job.id,
         "name": job.name,
-        "status": job.status,
+        "status": state.view.status,
         "version": job.version,
         "next_fire_at": format_optional(state.view.next_fire_at),
         "live": {

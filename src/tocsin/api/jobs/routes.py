@@ -143,7 +143,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             )
         )
         next_cursor = encode_cursor(page.next, parameters.sort)
-        return json_response(items_json(map(job_json, page.items), next_cursor))
+        # The store counts a job as completed as soon as its last run is planned.
+        views = [one for one in page.items if one.status in (parameters.status or [one.status])]
+        return json_response(items_json(map(job_json, views), next_cursor))
 
     @app.get(
         f"{PREFIX}/{{ref}}",

@@ -111,7 +111,7 @@ def retry(
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only count them.")] = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Retry the executions that failed during an incident, oldest first."""
+    """Retry the runs that failed or were missed in an incident, oldest first."""
     body = {"latest_only": latest, "interval": interval, "dry_run": dry_run}
     result = _post_action(server, ref, "retry", body)
     if dry_run:
@@ -119,7 +119,7 @@ def retry(
     else:
         print_line(f"retries scheduled: {result['started']:,}, one every {interval}")
     if result["left_out"]:
-        print_line(f"not scheduled, because their jobs' queues are full: {result['left_out']:,}")
+        print_line(f"not scheduled (full queue or changed schedule): {result['left_out']:,}")
     if result["more"] or result["left_out"]:
         print_line("more remain; run this again when these have finished")
 

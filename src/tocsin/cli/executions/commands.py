@@ -159,7 +159,7 @@ def retry(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Retry a finished execution as a new one."""
+    """Retry a finished execution, or each fire time of a skipped range."""
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
     with connect(server) as client:
         new = client.call("POST", resource_path("executions", execution, "retry"), headers=headers)

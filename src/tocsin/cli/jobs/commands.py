@@ -33,6 +33,7 @@ from tocsin.cli.display.output import (
     format_target,
     print_json,
     print_line,
+    print_note,
 )
 from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.definition import read_json_option
@@ -207,17 +208,28 @@ def print_new_execution(
 ) -> None:
     """Print the id of a newly triggered execution.
 
-    With ``wait``, wait for the result and print that instead, exiting with 1 unless it succeeded.
+    With ``wait``, wait for the result and print that instead. Exits with 1 if it was skipped, or
+    if the result that was waited for is no success.
     """
+    if counts := execution.get("retries"):
+        print_note(f"retries scheduled: {counts['started']:,} of {counts['found']:,} fire times")
+        if counts["left_out"]:
+            print_note("the job's queue is full; run this again when these have finished")
     if wait:
         execution = wait_for_execution(client, execution)
+    name, state = execution.get("job_name"), execution.get("state")
     if as_json:
         print_json(execution)
     elif wait:
         print_execution(execution)
+    elif state == "skipped":
+        full = execution.get("reason") == "queue_full"
+        why = "its queue is full" if full else "its previous run has not finished"
+        print_line(f"skipped {name}: {why}")
     else:
-        print_line(f"triggered {execution.get('job_name')}: execution {execution.get('id')}")
-    if wait and execution.get("state") != "succeeded":
+        verb = "queued" if execution.get("queued") else "triggered"
+        print_line(f"{verb} {name}: execution {execution.get('id')}")
+    if state == "skipped" or (wait and state != "succeeded"):
         raise typer.Exit(int(ExitCode.FAILED))
 
 

@@ -47,6 +47,7 @@ def miss_signal(execution: Execution) -> Signal:
         trouble=Trouble.MISSED,
         since=execution.fire_time,
         count=execution.skipped_count or 1,
+        execution_id=execution.id,
         cause="missed",
     )
 

@@ -1,24 +1,27 @@
-"""Retry the executions that failed during an incident, spaced out over time."""
+"""Retry the runs that failed or were missed during an incident, spaced out over time."""
 
 from typing import Annotated
 
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.policy import FOREVER
-from tocsin.domain.alerts.retries import select_retries
-from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.execution import Execution, State
+from tocsin.domain.periods import is_missed_run
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.schemas import Duration
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.services.executions.retries import MAX_RETRIED, is_runnable
-from tocsin.services.executions.retry_scheduler import MAX_INTERVAL, BulkRetryResult, RetryScheduler
+from tocsin.services.executions.retries import is_runnable
+from tocsin.services.executions.retry_scheduler import (
+    DEFAULT_INTERVAL,
+    MAX_INTERVAL,
+    BulkRetryResult,
+    RetryScheduler,
+)
 from tocsin.store.port import Store
-
-DEFAULT_INTERVAL: Millis = SECOND
 
 
 @with_config(STRICT)
@@ -33,7 +36,7 @@ class IncidentRetriesIn(TypedDict, total=False):
 
 
 class IncidentRetryService(ScopedService):
-    """Retries the executions that failed during an incident, each at most once."""
+    """Retries the runs that failed or were missed during an incident, each at most once."""
 
     def __init__(
         self, *, store: Store, incidents: IncidentService, scheduler: RetryScheduler
@@ -64,13 +67,22 @@ class IncidentRetryService(ScopedService):
             for one in subjects
             if is_runnable(jobs.get(one.id)) and self._scope.can_see(jobs[one.id])
         }
-        selected = select_retries(
-            await self._store.retry_candidates(periods), latest_only=bool(fields.get("latest_only"))
-        )
-        return await self._scheduler.with_scope(self._scope).schedule(
-            selected[:MAX_RETRIED],
+        by_id = {one.id: one for one in subjects}
+        unsuccessful = await self._store.list_unsuccessful(periods)
+        selection = await self._scheduler.select(
+            [one for one in unsuccessful if _belongs_to_incident(one, by_id[one.job_id])],
             jobs,
-            more=len(selected) > MAX_RETRIED,
-            interval=interval,
-            dry_run=bool(fields.get("dry_run")),
+            latest_only=bool(fields.get("latest_only")),
         )
+        result, _ = await self._scheduler.with_scope(self._scope).schedule(
+            selection, interval=interval, dry_run=bool(fields.get("dry_run"))
+        )
+        return result
+
+
+def _belongs_to_incident(execution: Execution, subject: Subject) -> bool:
+    """Whether an execution failed, or is a run that the incident reports as not done."""
+    if execution.state is State.FAILED:
+        return True
+    reported = subject.trouble is Trouble.MISSED or execution.id == subject.execution_id
+    return reported and is_missed_run(execution)

@@ -1,29 +1,34 @@
-"""Bulk retry of failed executions."""
+"""Manual retries: of one execution, or of the failures in a time range."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Annotated, Required
 
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.alerts.retries import RetryCandidate, select_retries
-from tocsin.domain.errors import FieldProblem, InvalidInput
+from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.execution import ErrorKind, Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.periods import is_range_lost
 from tocsin.services.common.durations import read_optional_duration
+from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.schemas import Duration, OptionalInstant, Tag
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.services.executions.retry_scheduler import MAX_INTERVAL, BulkRetryResult, RetryScheduler
-from tocsin.services.executions.service import ExecutionService
+from tocsin.services.executions.retry_scheduler import (
+    DEFAULT_INTERVAL,
+    MAX_INTERVAL,
+    MAX_RETRIED,
+    BulkRetryResult,
+    RetryScheduler,
+    RetrySelection,
+)
+from tocsin.services.executions.service import ExecutionService, RequestedExecution
 from tocsin.services.jobs.service import JobService
 from tocsin.store.port import ExecutionQuery, Store
-
-MAX_RETRIED = 1_000
-"""Maximum retries per request."""
 
 MAX_SCANNED = 5_000
 """Maximum failed executions scanned, including those already retried."""
@@ -49,7 +54,7 @@ class RetriesIn(TypedDict, total=False):
 
 
 class RetryService(ScopedService):
-    """Retries failed executions in bulk, each at most once."""
+    """Retries finished executions, so that each period runs once."""
 
     def __init__(
         self,
@@ -58,11 +63,13 @@ class RetryService(ScopedService):
         executions: ExecutionService,
         jobs: JobService,
         scheduler: RetryScheduler,
+        now: Callable[[], Millis],
     ) -> None:
         self._store = store
         self._executions = executions
         self._jobs = jobs
         self._scheduler = scheduler
+        self._now = now
 
     async def retry(self, data: object) -> BulkRetryResult:
         """Retry the failed executions that match a filter, oldest first; a dry run only counts.
@@ -74,10 +81,58 @@ class RetryService(ScopedService):
         problems: list[FieldProblem] = []
         interval = read_optional_duration(fields, "interval", 0, MAX_INTERVAL, problems)
         query = await self._build_query(fields, problems)
-        found, more, jobs = await self._find_retryable(query)
-        return await self._scheduler.with_scope(self._scope).schedule(
-            found, jobs, more=more, interval=interval, dry_run=bool(fields.get("dry_run"))
+        result, _ = await self._scheduler.with_scope(self._scope).schedule(
+            await self._select_failures(query),
+            interval=interval,
+            dry_run=bool(fields.get("dry_run")),
         )
+        return result
+
+    async def retry_execution(
+        self, ref: str, *, key: str | None = None
+    ) -> tuple[RequestedExecution, BulkRetryResult | None]:
+        """Retry a finished execution, or return the retry of its period that is under way.
+
+        A skipped range is a bulk retry of its periods: this returns the first, and the counts.
+        Raises ``NotFound`` if the execution or its job no longer exists, and ``Conflict`` if the
+        execution is unfinished, a retry of it has succeeded, or the job is cancelled.
+        """
+        executions = self._executions.with_scope(self._scope)
+        before, job = await executions.prepare_retry(ref)
+        namespace, operation = self._scope.namespace, f"executions.retry:{before.id}"
+        keyed = IdempotencyKey.for_request(namespace, operation, key, None)
+        if keyed and key and (stored := await self._store.find_request(namespace, operation, key)):
+            replay = await executions.get(keyed.created_ids(stored)[0])
+            return RequestedExecution(execution=replay, replayed=True), None
+        if is_range_lost(before, job):
+            raise Conflict(
+                f"execution {before.id} stands for {before.skipped_count} fire times of a schedule "
+                f"that job {job.name!r} no longer has; restore that schedule, or trigger the job",
+                code="schedule_changed",
+            )
+        read_at = self._now()
+        periods = await executions.find_periods([(before, job)])
+        covering = [one.covered_by for one in periods if one.covered_by is not None]
+        wanted = [one for one in periods if one.covered_by is None]
+        if wanted and (len(periods) == 1 or not is_runnable(job)):
+            return await executions.retry_period(wanted[0], read_at=read_at, keyed=keyed), None
+        result, added = await self._scheduler.with_scope(self._scope).schedule(
+            RetrySelection(periods=wanted, jobs={job.id: job}, read_at=read_at),
+            interval=DEFAULT_INTERVAL,
+            keyed=keyed,
+        )
+        counts = result if len(periods) > 1 else None
+        if added:
+            return added[0], counts
+        if running := next((one for one in covering if one.live), None):
+            under_way = await executions.get(running.id)
+            return RequestedExecution(execution=under_way, replayed=True), counts
+        if wanted:
+            raise Conflict(
+                f"job {job.name!r} has a full queue; retry when its waiting runs have finished",
+                code="queue_full",
+            )
+        raise _already_retried_error(before, covering[-1])
 
     async def _build_query(self, fields: RetriesIn, problems: list[FieldProblem]) -> ExecutionQuery:
         instants: dict[str, Millis | None] = {}
@@ -105,42 +160,30 @@ class RetryService(ScopedService):
             limit=MAX_RETRIED,
         )
 
-    async def _find_retryable(
-        self, query: ExecutionQuery
-    ) -> tuple[Sequence[RetryCandidate], bool, Mapping[str, Job]]:
-        """Return the executions to retry, a flag that is true if more remain, and their jobs."""
+    async def _select_failures(self, query: ExecutionQuery) -> RetrySelection:
         executions = self._executions.with_scope(self._scope)
-        found: dict[str, RetryCandidate] = {}
+        failed: list[Execution] = []
         jobs: dict[str, Job] = {}
         seen = 0
         cursor = None
-        while seen < MAX_SCANNED:
+        while True:
             page = await executions.page(replace(query, cursor=cursor))
-            seen += len(page.items)
+            seen, cursor = seen + len(page.items), page.next
             jobs |= await self._store.get_jobs(
                 list({one.job_id for one in page.items} - jobs.keys())
             )
-            failed = [one for one in page.items if is_runnable(jobs.get(one.job_id))]
-            found |= {one.id: one for one in await self._select_unretried(failed)}
-            cursor = page.next
-            if cursor is None or len(found) > MAX_RETRIED:
-                break
-        more = cursor is not None or len(found) > MAX_RETRIED
-        return list(found.values())[:MAX_RETRIED], more, jobs
+            failed += [one for one in page.items if is_runnable(jobs.get(one.job_id))]
+            selection = await self._scheduler.select(failed, jobs, more=cursor is not None)
+            if cursor is None or seen >= MAX_SCANNED or len(selection.periods) >= MAX_RETRIED:
+                return selection
 
-    async def _select_unretried(self, failed: Sequence[Execution]) -> Sequence[RetryCandidate]:
-        """Return the latest execution of each failed run that has no successful or active retry."""
-        periods: dict[str, tuple[Millis, Millis]] = {}
-        for one in failed:
-            ended = one.finished_at or one.fire_time
-            first, last = periods.get(one.job_id, (ended, ended))
-            periods[one.job_id] = min(first, ended), max(last, ended)
-        ids = {one.id for one in failed}
-        candidates = [
-            one._replace(matches=one.id in ids)
-            for one in await self._store.retry_candidates(periods)
-        ]
-        return select_retries(candidates, latest_only=False)
+
+def _already_retried_error(execution: Execution, retry: Execution) -> Conflict:
+    return Conflict(
+        f"execution {execution.id} was already retried, and execution {retry.id} succeeded; "
+        "retry that one to run its period once more",
+        code="already_retried",
+    )
 
 
 def is_runnable(job: Job | None) -> bool:

@@ -1,19 +1,27 @@
 """Scheduling of the executions that a bulk retry has selected."""
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
+from operator import attrgetter
 
-from tocsin.domain.alerts.retries import RetryCandidate
 from tocsin.domain.errors import Conflict, NotFound
-from tocsin.domain.execution import State
-from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.execution import Execution, State
+from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.job import DeliveryMode, Job, Overlap
+from tocsin.domain.periods import Period, is_range_lost
 from tocsin.domain.planning import LiveCounts, queue_on_overlap
+from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.executions.service import ExecutionService, RetryTiming
+from tocsin.services.executions.service import ExecutionService, RequestedExecution, RetryTiming
 from tocsin.store.port import ExecutionQuery, Store
+
+MAX_RETRIED = 1_000
+"""Maximum retries per request."""
+
+DEFAULT_INTERVAL: Millis = SECOND
+"""The time between two retries of an incident or a skipped range."""
 
 MAX_INTERVAL: Millis = MINUTE
 """Maximum time between two retries."""
@@ -24,18 +32,31 @@ CONCURRENCY = 16
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class BulkRetryResult:
-    """The numbers of executions that a bulk retry found, started and skipped."""
+    """The numbers of periods that a bulk retry found, started and left out."""
 
     found: int
-    """Failed executions that were not run again yet."""
+    """Periods that were not run again yet. Each is started or left out, except in a dry run."""
     more: bool
     """Whether more executions may match."""
     jobs: int
     at_most_once: int
-    """Executions of at-most-once jobs."""
+    """Periods of at-most-once jobs."""
     started: int = 0
     left_out: int = 0
-    """Retries skipped by the overlap policy."""
+    """Periods that cannot be retried now, usually because their job's queue is full."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RetrySelection:
+    """The periods that a bulk retry has selected, oldest first."""
+
+    periods: Sequence[Period]
+    jobs: Mapping[str, Job]
+    read_at: Millis
+    """An instant before their earlier retries were read."""
+    more: bool = False
+    unknown: int = 0
+    """Further periods, whose fire times are no longer known."""
 
 
 class RetryScheduler(ScopedService):
@@ -48,47 +69,72 @@ class RetryScheduler(ScopedService):
         self._executions = executions
         self._now = now
 
-    async def schedule(
+    async def select(
         self,
-        found: Sequence[RetryCandidate],
+        finished: Sequence[Execution],
         jobs: Mapping[str, Job],
         *,
-        more: bool,
-        interval: Millis | None,
-        dry_run: bool,
-    ) -> BulkRetryResult:
-        """Schedule one retry per ``interval``, in the given order; a dry run only counts.
+        more: bool = False,
+        latest_only: bool = False,
+    ) -> RetrySelection:
+        """Select the periods of finished executions that no other retry covers."""
+        read_at = self._now()
+        periods = await self._executions.find_periods([(one, jobs[one.job_id]) for one in finished])
+        lost = [one for one in finished if is_range_lost(one, jobs[one.job_id])]
+        if latest_only:
+            latest = {one.execution.job_id: one for one in periods}
+            periods, lost = [one for one in periods if one is latest[one.execution.job_id]], []
+        periods = [one for one in periods if one.covered_by is None]
+        return RetrySelection(
+            periods=periods[:MAX_RETRIED],
+            jobs=jobs,
+            read_at=read_at,
+            more=more or len(periods) > MAX_RETRIED,
+            unknown=sum(one.skipped_count or 0 for one in lost),
+        )
 
-        The retries of a job that does not allow overlap queue. Without an interval, all start
-        at once, and each job's own overlap policy applies.
+    async def schedule(
+        self,
+        selection: RetrySelection,
+        *,
+        interval: Millis | None,
+        dry_run: bool = False,
+        keyed: IdempotencyKey | None = None,
+    ) -> tuple[BulkRetryResult, Sequence[RequestedExecution]]:
+        """Schedule one retry per ``interval``, or all at once; a dry run only counts.
+
+        The retries of a job that does not allow overlap queue. ``keyed`` is stored with the first.
         """
-        fitting = found if interval is None else await self._limit_to_queue_space(found, jobs)
+        jobs, job_ids = selection.jobs, [one.execution.job_id for one in selection.periods]
+        fitting = await self._limit_to_queue_space(selection.periods, jobs)
+        found = len(job_ids) + selection.unknown
         result = BulkRetryResult(
-            found=len(found),
-            left_out=len(found) - len(fitting),
-            more=more,
-            jobs=len({one.job_id for one in found}),
+            found=found,
+            left_out=found - len(fitting),
+            more=selection.more,
+            jobs=len(set(job_ids)),
             at_most_once=sum(
-                jobs[one.job_id].spec.delivery is DeliveryMode.AT_MOST_ONCE for one in found
+                jobs[one].spec.delivery is DeliveryMode.AT_MOST_ONCE for one in job_ids
             ),
         )
         if dry_run:
-            return result
+            return result, ()
         if interval is None:
-            states = await self._start_at_once(fitting)
+            added = await self._start_at_once(fitting, selection.read_at)
         else:
-            states = await self._start_paced(fitting, interval)
-        skipped = states.count(State.SKIPPED)
-        return replace(result, started=len(states) - skipped, left_out=result.left_out + skipped)
+            added = await self._start_in_order(fitting, selection.read_at, interval, keyed)
+        found -= sum(one.replayed for one in added)  # A concurrent request has retried these.
+        started = sum(one.execution.live and not one.replayed for one in added)
+        return replace(result, found=found, started=started, left_out=found - started), added
 
     async def _limit_to_queue_space(
-        self, found: Sequence[RetryCandidate], jobs: Mapping[str, Job]
-    ) -> list[RetryCandidate]:
+        self, found: Sequence[Period], jobs: Mapping[str, Job]
+    ) -> list[Period]:
         """Drop the retries for which a job that runs one execution at a time has no queue space."""
         unfinished: dict[str, LiveCounts] = {}
         fitting = []
         for one in found:
-            job = jobs[one.job_id]
+            job = jobs[one.execution.job_id]
             live = unfinished.get(job.id) or await self._count_unfinished(job)
             decision = queue_on_overlap(job.spec.overlap, live)
             if decision.state is not State.SKIPPED:
@@ -110,45 +156,42 @@ class RetryScheduler(ScopedService):
         queued = sum(one.queued for one in live)
         return LiveCounts(running=len(live) - queued, queued=queued)
 
-    async def _start_paced(self, found: Sequence[RetryCandidate], interval: Millis) -> list[State]:
+    async def _start_in_order(
+        self,
+        periods: Iterable[Period],
+        read_at: Millis,
+        interval: Millis,
+        keyed: IdempotencyKey | None = None,
+    ) -> list[RequestedExecution]:
         executions = self._executions.with_scope(self._scope)
-        states = []
+        added = []
         fire_time = due = 0
-        for one in found:
+        for period in periods:
             # A job's queue runs in the order of fire times, so they must differ.
             fire_time = max(self._now(), fire_time + 1)
             due = max(due, self._now())
+            slot = RetryTiming(fire_time=fire_time, due=due)
             try:
-                # Keyed by its id, so concurrent requests share one retry.
-                requested = await executions.retry(
-                    one.id, key=one.id, slot=RetryTiming(fire_time=fire_time, due=due)
-                )
+                one = await executions.retry_period(period, read_at=read_at, keyed=keyed, slot=slot)
             except (NotFound, Conflict):
                 continue  # Its job was deleted or cancelled meanwhile.
-            if requested.execution.state is not State.SKIPPED:
+            keyed = None
+            added.append(one)
+            if one.execution.live:
                 due += interval
-            if not requested.replayed:
-                states.append(requested.execution.state)
-        return states
+        return added
 
-    async def _start_at_once(self, found: Sequence[RetryCandidate]) -> Sequence[State]:
-        """Retry the executions, keeping the order of those that belong to the same job."""
-        executions = self._executions.with_scope(self._scope)
+    async def _start_at_once(
+        self, periods: Sequence[Period], read_at: Millis
+    ) -> list[RequestedExecution]:
+        """Retry the periods, keeping the order of those that belong to the same job."""
         slots = asyncio.Semaphore(CONCURRENCY)
 
-        async def run(some: Sequence[RetryCandidate]) -> Sequence[State]:
-            states = []
+        async def run(some: Sequence[Period]) -> list[RequestedExecution]:
             async with slots:
-                for one in some:
-                    # Keyed by its id, so concurrent requests share one retry.
-                    try:
-                        requested = await executions.retry(one.id, key=one.id)
-                    except (NotFound, Conflict):
-                        continue  # its job was deleted or cancelled meanwhile
-                    if not requested.replayed:
-                        states.append(requested.execution.state)
-            return states
+                return await self._start_in_order(some, read_at, 0)
 
-        by_job = groupby(sorted(found, key=lambda one: one.job_id), key=lambda one: one.job_id)
+        job_id = attrgetter("execution.job_id")
+        by_job = groupby(sorted(periods, key=job_id), key=job_id)
         done = await asyncio.gather(*(run(list(some)) for _, some in by_job))
-        return [state for states in done for state in states]
+        return [one for some in done for one in some]

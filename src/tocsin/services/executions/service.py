@@ -14,9 +14,10 @@ from tocsin.domain.execution import (
     TriggerKind,
     execution_id,
 )
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job, JobStatus, Json
 from tocsin.domain.output import OutputChunk
+from tocsin.domain.periods import Period, find_periods
 from tocsin.domain.planning import (
     LiveCounts,
     OverlapDecision,
@@ -32,17 +33,20 @@ from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.services.jobs.targets.base import Problems
 from tocsin.services.jobs.targets.http import check_json_body
 from tocsin.store.port import (
-    AdmissionCheck,
     ExecutionQuery,
     IdempotentRequest,
     JobView,
     Page,
     Store,
 )
+from tocsin.store.port.executions import KnownRetries
 from tocsin.store.port.pools import PoolWait
 
 LIVE_SHOWN = 100
 """Live executions that the status of a job shows at most."""
+
+CLOCK_MARGIN: Millis = MINUTE
+"""Covers a slow transaction or another node's clock in the search for earlier retries."""
 
 OUTPUT_PAGE = 32
 """Chunks of output in one response."""
@@ -54,7 +58,7 @@ class RequestedExecution:
 
     execution: Execution
     replayed: bool = False
-    """Whether this is the replay of an idempotent request."""
+    """Whether an earlier request created the execution."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -195,7 +199,7 @@ class ExecutionService(AuditedService):
         )
         now = self._now()
         salt = self._new_id() if key is None else key
-        execution = _manual_execution(view.job, TriggerKind.MANUAL, salt, now, body=body)
+        execution = _manual_execution(view.job, TriggerKind.MANUAL, salt, now, body)
         entry = self._new_audit_entry(
             "job.trigger",
             AuditSubject(type="job", id=view.job.id, name=view.job.name),
@@ -203,15 +207,19 @@ class ExecutionService(AuditedService):
         )
         return await self._store_execution(execution, keyed, now, entry)
 
-    async def retry(
-        self, ref: str, *, key: str | None = None, slot: RetryTiming | None = None
-    ) -> RequestedExecution:
-        """Create a new execution that repeats a finished execution with the same input.
+    async def find_periods(self, finished: Sequence[tuple[Execution, Job]]) -> list[Period]:
+        """Return the periods of finished executions with their earlier retries, oldest first."""
+        since: dict[str, Millis] = {}
+        for one, job in finished:
+            first = one.logical_time - CLOCK_MARGIN
+            since[job.id] = max(0, min(first, since.get(job.id, first)))
+        return find_periods(finished, await self._store.list_retries(since))
 
-        With a ``slot``, it starts later, and queues if the job does not allow overlap.
+    async def prepare_retry(self, ref: str) -> tuple[Execution, Job]:
+        """Return a finished execution and its job.
 
-        Raises ``NotFound`` if the execution or its job no longer exists, and ``Conflict`` if the
-        execution is unfinished (``not_final``) or the job is cancelled.
+        Raises ``NotFound`` if either no longer exists, and ``Conflict`` (``not_final``) if the
+        execution is unfinished.
         """
         before = await self.get(ref)
         if before.live:
@@ -220,23 +228,36 @@ class ExecutionService(AuditedService):
                 "retried",
                 code="not_final",
             )
-        view = await self._get_job(before.job_id)
-        keyed = IdempotencyKey.for_request(
-            self._scope.namespace, f"executions.retry:{before.id}", key, None
-        )
+        return before, (await self._get_job(before.job_id)).job
+
+    async def retry_period(
+        self,
+        period: Period,
+        *,
+        read_at: Millis,
+        keyed: IdempotencyKey | None = None,
+        slot: RetryTiming | None = None,
+    ) -> RequestedExecution:
+        """Run a period again with the same input, now or in a ``slot``.
+
+        If another retry was added since ``period`` was read, that one is returned as replayed.
+        Raises the errors of ``prepare_retry``, and ``Conflict`` if the job is cancelled.
+        """
+        before, job = await self.prepare_retry(period.execution.id)
         now = self._now()
-        salt = self._new_id() if key is None else key
-        fire_time = now if slot is None else slot.fire_time
-        execution = _manual_execution(
-            view.job, TriggerKind.RETRY, salt, fire_time, body=before.input, retry_of=before
+        slot = slot or RetryTiming(fire_time=now, due=now)
+        execution = replace(
+            _manual_execution(job, TriggerKind.RETRY, self._new_id(), slot.fire_time, before.input),
+            due=slot.due,
+            available_at=slot.due,
+            retry_of=before.id,
+            original_fire_time=period.fire_time,
         )
         entry = self._audit_entry(
             "execution.retry", before, {"state": before.state}, {"execution": execution.id}
         )
-        if slot is None:
-            return await self._store_execution(execution, keyed, now, entry)
-        paced = replace(execution, due=slot.due, available_at=slot.due)
-        return await self._store_execution(paced, keyed, now, entry, admit=_queue_on_overlap)
+        known = KnownRetries(executions=period.executions, since=read_at - CLOCK_MARGIN)
+        return await self._store_execution(execution, keyed, now, entry, known)
 
     async def cancel(self, ref: str, *, force: bool = False) -> Execution:
         """Cancel an execution; idempotent.
@@ -281,12 +302,13 @@ class ExecutionService(AuditedService):
         keyed: IdempotencyKey | None,
         now: Millis,
         entry: AuditEntry,
-        admit: AdmissionCheck | None = None,
+        known: KnownRetries | None = None,
     ) -> RequestedExecution:
         request = None if keyed is None else keyed.to_record([execution.id], now)
+        admit = _decide_overlap if known is None else _queue_on_overlap
         try:
             added = await self._store.add_execution(
-                execution, admit=admit or _decide_overlap, now=now, request=request, audit=[entry]
+                execution, admit=admit, now=now, known=known, request=request, audit=[entry]
             )
         except Conflict:
             raise Conflict(
@@ -300,6 +322,8 @@ class ExecutionService(AuditedService):
                 execution=await self.get(keyed.created_ids(added)[0]), replayed=True
             )
         stored, replaced = added
+        if stored.id != execution.id:
+            return RequestedExecution(execution=stored, replayed=True)
         self._bus.publish(ExecutionsChanged(executions=[*replaced, stored]))
         return RequestedExecution(execution=stored)
 
@@ -316,13 +340,7 @@ class ExecutionService(AuditedService):
 
 
 def _manual_execution(
-    job: Job,
-    trigger: TriggerKind,
-    salt: str,
-    now: Millis,
-    *,
-    body: Json,
-    retry_of: Execution | None = None,
+    job: Job, trigger: TriggerKind, salt: str, now: Millis, body: Json
 ) -> Execution:
     return Execution(
         id=execution_id(job.id, now, salt),
@@ -337,8 +355,6 @@ def _manual_execution(
         available_at=now,
         lane=job.spec.lane,
         exact=job.spec.claim_when_due,
-        retry_of=None if retry_of is None else retry_of.id,
-        original_fire_time=None if retry_of is None else retry_of.logical_time,
         input=body,
     )
 

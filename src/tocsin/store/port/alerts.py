@@ -8,10 +8,10 @@ from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.alerts.incident import Severity, Subject
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.policy import AlertPolicy
-from tocsin.domain.alerts.retries import RetryCandidate
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.audit import AuditEntry
+from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.value import Value
 
@@ -120,10 +120,10 @@ class AlertStore(Protocol):
     async def incident_subjects(self, incident_id: str) -> Sequence[Subject]:
         """Return all jobs and monitors of an incident; ``IncidentView`` lists only some."""
 
-    async def retry_candidates(
+    async def list_unsuccessful(
         self, periods: Mapping[str, tuple[Millis, Millis]]
-    ) -> Sequence[RetryCandidate]:
-        """Return the executions that failed in given periods, and any later manual retries.
+    ) -> Sequence[Execution]:
+        """Return the unsuccessful executions that ended in periods, without attempts and input.
 
         ``periods`` maps each job id to the start and end of its period, both inclusive.
         """

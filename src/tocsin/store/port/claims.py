@@ -110,7 +110,7 @@ class ClaimStore(Protocol):
         unless their id exists, and the timer moves to ``plan.next``. If there is no next fire, the
         job completes with its version and ``updated_at`` unchanged. Replaced executions are
         cancelled before the insert, and only if the plan has a new execution to run. That execution
-        is queued if a replaced one is deferred, and must wait for its worker.
+        is queued if a replaced one must wait for its worker, or if a manual retry is unfinished.
 
         Pending executions are due at ``available_at``, which remains their start time. A queued
         execution is claimed only if the job's other unfinished executions are all queued behind it

@@ -1,6 +1,6 @@
 """The store contract for querying, adding and cancelling executions."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol, TypeAlias
 
@@ -48,6 +48,16 @@ class BucketCount:
     """The lowest execution id in the bucket."""
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class KnownRetries:
+    """What a caller had read about a period when it decided to retry it."""
+
+    executions: frozenset[str]
+    """The ids of the period's first execution and of its retries."""
+    since: Millis
+    """A retry that the caller has not seen has no earlier fire time than this."""
+
+
 class ExecutionStore(Protocol):
     """Storage for executions."""
 
@@ -57,6 +67,7 @@ class ExecutionStore(Protocol):
         *,
         admit: AdmissionCheck,
         now: Millis,
+        known: KnownRetries | None = None,
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
@@ -64,11 +75,13 @@ class ExecutionStore(Protocol):
 
         ``admit`` receives the locked job and its counts of unfinished executions, and returns the
         state, reason and ``queued`` flag, and whether to cancel (replace) those executions. A
-        skipped execution finishes at ``now``. It is queued behind a replaced, deferred execution.
+        skipped execution finishes at ``now``. It is queued behind a replaced, deferred execution,
+        and behind manual retries, which are not replaced.
 
         Returns the stored and the replaced executions. A reused idempotency key returns the stored
-        request, and a reused id returns the existing execution and replaces nothing. Raises
-        ``NotFound`` if the job is missing or deleted, and ``Conflict`` if it is cancelled.
+        request. A reused id returns the existing execution and changes nothing, and so does a retry
+        of the same period that is not among the ``known`` ones. Raises ``NotFound`` if the job is
+        missing or deleted, and ``Conflict`` if it is cancelled.
         """
 
     async def get_execution(self, execution_id: str) -> Execution | None:
@@ -76,6 +89,9 @@ class ExecutionStore(Protocol):
 
     async def list_executions(self, query: ExecutionQuery) -> Page[Execution]:
         """Return a page of executions with their attempts; the cursor is ``(id,)``."""
+
+    async def list_retries(self, since: Mapping[str, Millis]) -> Sequence[Execution]:
+        """Return each job's manual retries from a fire time on, without attempts and input."""
 
     async def jobs_with_executions(
         self, job_ids: Sequence[str], *, since: Millis, until: Millis, state: State | None = None

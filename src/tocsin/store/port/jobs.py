@@ -184,8 +184,9 @@ class JobStore(Protocol):
         ``job.version`` is the new version. An active job without a timer counts as completed.
         ``cancel_waiting`` cancels pending executions and those that wait for a worker; other
         claimed ones are left to their nodes. A concurrent ``defer_attempts`` commits first, or sees
-        the change. Overlap ``allow`` unqueues executions. ``closing`` holds finished executions to
-        insert if absent. A deleted job becomes a tombstone and frees its name.
+        the change. Without it, ``revise_waiting`` decides what the new definition does to the same
+        executions. ``closing`` holds finished executions to insert if absent. A deleted job becomes
+        a tombstone and frees its name.
 
         Returns the ended executions, or ``None`` if a condition failed. Raises ``InvalidInput`` if
         the name is taken (field ``name``, code ``name_taken``), and ``CapacityExceeded`` if the

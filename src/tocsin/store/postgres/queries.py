@@ -296,7 +296,8 @@ SET_HEALTH = f"""
 
 READ_JOBS = f"SELECT {READ_JOB_SQL} FROM jobs WHERE id = ANY (%s::uuid[])"  # noqa: S608
 INSERT_JOBS = f"""
-    INSERT INTO jobs ({", ".join(JOB_COLUMNS)}) SELECT * FROM {_unnest_sql(_column_types(jobs))}"""  # noqa: S608
+    INSERT INTO jobs ({", ".join(JOB_COLUMNS)})
+    SELECT * FROM {_unnest_sql(_column_types(jobs, JOB_COLUMNS))}"""  # noqa: S608
 REPLACE_JOB = f"UPDATE jobs SET {', '.join(f'{name} = %s' for name in JOB_COLUMNS)} WHERE id = %s"  # noqa: S608
 INSERT_TAGS = f"""
     INSERT INTO job_tags (tag, job_id) SELECT * FROM {_unnest_sql(["text", "uuid"])}

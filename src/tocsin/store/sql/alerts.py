@@ -17,10 +17,10 @@ from typing_extensions import override
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.policy import FOREVER, AlertPolicy, RunLimits
-from tocsin.domain.alerts.retries import RetryCandidate
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.audit import AuditEntry
+from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.port.alerts import (
     AlertProcessingResult,
@@ -35,7 +35,7 @@ from tocsin.store.sql.alert_transactions import process_signals
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, engine_transaction, read_transaction, write_transaction
 from tocsin.store.sql.ids import is_id, min_id_at_time, sorted_chunks
-from tocsin.store.sql.incident_failures import load_incident_subjects, load_retry_candidates
+from tocsin.store.sql.incident_failures import load_incident_subjects, load_unsuccessful
 from tocsin.store.sql.incident_list import (
     delivery_history_query,
     find_deliveries,
@@ -206,13 +206,13 @@ class SqlAlerts(StoreBase, AlertStore):
 
     @override
     @read_transaction
-    def retry_candidates(
+    def list_unsuccessful(
         self, conn: Connection, periods: Mapping[str, tuple[Millis, Millis]]
-    ) -> Sequence[RetryCandidate]:
+    ) -> Sequence[Execution]:
         return [
-            candidate
+            execution
             for job_id, period in periods.items()
-            for candidate in load_retry_candidates(conn, job_id, *period)
+            for execution in load_unsuccessful(conn, job_id, *period)
         ]
 
     @override

@@ -13,7 +13,7 @@ from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import Execution, Reason, State, close_execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job, JobStatus, MisfirePolicy, Overlap
-from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer
+from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer, is_replaceable
 from tocsin.domain.settle import cancellation_reason
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner, newest_work_quota
 from tocsin.store.sql import counters
@@ -259,7 +259,7 @@ class ClaimTransaction:
         if job_id in self._planned_queues and execution.queued:
             execution = self._oldest_queued_execution(execution)
         job = self._jobs.get(job_id)
-        if job_id in self._replaced_jobs:
+        if job_id in self._replaced_jobs and is_replaceable(execution):
             return True
         if job is None and job_id not in self._lost_jobs:
             # The job is unreadable, so postpone the execution.
@@ -359,19 +359,21 @@ class ClaimTransaction:
     def _replace_executions(self, plan: FirePlan) -> FirePlan:
         """Cancel a job's unfinished executions, including any just claimed.
 
-        If one of them waits for its worker to stop, the returned plan queues the new execution.
+        The returned plan queues the new execution behind manual retries, which are kept, and
+        behind an execution that waits for its worker to stop.
         """
         job_id, now = plan.job_id, self._request.now
         self._replaced_jobs.add(job_id)
+        unfinished = lock_unfinished_executions(self._conn, job_id)
         live = [
             taken.execution if (taken := self._taken.pop(one.id, None)) is not None else one
-            for one in lock_unfinished_executions(self._conn, job_id)
+            for one in filter(is_replaceable, unfinished)
         ]
         if (place := vacate_place(self._conn, live)) is not None:
             self._inherited_places[job_id] = place
         cancelled = write_cancellations(self._conn, live, Reason.REPLACED, now)
         self._closed += [one for one in cancelled if not one.live]
-        if not any(one.live for one in cancelled):
+        if len(live) == len(unfinished) and not any(one.live for one in cancelled):
             return plan
         queued = (
             replace(row, state=State.PENDING, owner=None, queued=True) if row.live else row

@@ -20,7 +20,7 @@ from tocsin.domain.job import Job
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.output import OutputChunk
 from tocsin.domain.pools import requested_hold
-from tocsin.domain.settle import cancellation_after_change
+from tocsin.domain.settle import cancellation_reason
 from tocsin.store.port.deferred import (
     DeferredStore,
     HandOverResult,
@@ -132,7 +132,7 @@ class SqlDeferred(StoreBase, DeferredStore):
                     results[execution.id] = execution
             elif execution.owner == incarnation:
                 changed = job is not None and job.version != version
-                if changed and (reason := cancellation_after_change(execution, job)):
+                if changed and (reason := cancellation_reason(execution, job)):
                     after = close_execution(execution, State.CANCELLED, reason, attempt.started_at)
                     cancelled.append(after)
                 else:

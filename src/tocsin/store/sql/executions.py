@@ -1,11 +1,12 @@
 """The SQL implementation of ``ExecutionStore``."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from sqlalchemy import (
     Connection,
     bindparam,
+    null,
     select,
     text,
 )
@@ -16,17 +17,18 @@ from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.execution import Execution, Reason, close_execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import JobStatus
-from tocsin.domain.planning import LiveCounts
+from tocsin.domain.planning import LiveCounts, is_replaceable
 from tocsin.store.port import (
     AdmissionCheck,
     ExecutionStore,
     IdempotentRequest,
 )
+from tocsin.store.port.executions import KnownRetries
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_method, write_transaction
 from tocsin.store.sql.execution_buckets import count_by_bucket, jobs_with_executions
 from tocsin.store.sql.execution_list import list_executions
-from tocsin.store.sql.ids import is_id
+from tocsin.store.sql.ids import is_id, min_id_at_time
 from tocsin.store.sql.live import READ_JOB, lock_unfinished_executions, write_cancellations
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.pool_entries import add_to_pool_queues, vacate_place
@@ -34,9 +36,21 @@ from tocsin.store.sql.requests import find_duplicate_request, store_request
 from tocsin.store.sql.rows import execution_from_row
 from tocsin.store.sql.tables import LIVE, executions, jobs
 
+WITHOUT_BODIES = [
+    null().label(column.name) if column.name in {"attempts", "input"} else column
+    for column in executions.columns
+]
+"""The columns of an execution, with null for the large ones."""
+
 # Prebuilt: building these statements takes longer than running them.
 _BY_ID = select(executions).where(executions.c.id == bindparam("key"))
 _LIVE_BY_ID = _BY_ID.where(text(LIVE)).with_for_update()
+_RETRIES = select(*WITHOUT_BODIES).where(
+    executions.c.job_id == bindparam("job_id"),
+    executions.c.id >= bindparam("first"),
+    executions.c.retry_of.is_not(None),
+)
+_RETRIES_OF_PERIOD = _RETRIES.where(executions.c.original_fire_time == bindparam("period"))
 _LOCK_JOB = select(*READ_JOB).where(jobs.c.id == bindparam("job_id")).with_for_update()
 
 
@@ -48,11 +62,31 @@ def find_execution(conn: Connection, execution_id: str) -> Execution | None:
     return None if row is None else execution_from_row(row)
 
 
+def _list_retries(conn: Connection, since: Mapping[str, Millis]) -> Sequence[Execution]:
+    return [
+        execution_from_row(row)
+        for job_id, first in since.items()
+        for row in conn.execute(_RETRIES, {"job_id": job_id, "first": min_id_at_time(first)})
+    ]
+
+
+def _find_concurrent_retry(
+    conn: Connection, retry: Execution, known: KnownRetries
+) -> Execution | None:
+    """Return a retry of the same period that was added after the caller read its retries."""
+    since = {"job_id": retry.job_id, "first": min_id_at_time(known.since)}
+    for row in conn.execute(_RETRIES_OF_PERIOD, {**since, "period": retry.logical_time}).all():
+        if row.retry_of in known.executions and row.id not in known.executions:
+            return find_execution(conn, row.id)
+    return None
+
+
 class SqlExecutions(StoreBase, ExecutionStore):
     """The SQL implementation of ``ExecutionStore``."""
 
     get_execution = read_method(find_execution)
     list_executions = read_method(list_executions)
+    list_retries = read_method(_list_retries)
     jobs_with_executions = read_method(jobs_with_executions)
     count_by_bucket = read_method(count_by_bucket)
 
@@ -91,6 +125,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
         *,
         admit: AdmissionCheck,
         now: Millis,
+        known: KnownRetries | None = None,
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
@@ -101,6 +136,8 @@ class SqlExecutions(StoreBase, ExecutionStore):
         if taken is not None:
             return taken
         existing = find_execution(conn, execution.id)
+        if existing is None and known is not None:
+            existing = _find_concurrent_retry(conn, execution, known)
         if existing is not None:
             return existing, ()
         if row is None or row.status == JobStatus.DELETED.value:
@@ -111,11 +148,13 @@ class SqlExecutions(StoreBase, ExecutionStore):
         live = self._statements.count_unfinished(conn, [job_id]).get(job_id, LiveCounts())
         admission = admit(job, live)
         replaced: Sequence[Execution] = ()
-        place = None
+        place, queued = None, admission.queued
         if admission.replaces:
             unfinished = lock_unfinished_executions(conn, job_id)
-            place = vacate_place(conn, unfinished)
-            replaced = write_cancellations(conn, unfinished, Reason.REPLACED, now)
+            replaceable = list(filter(is_replaceable, unfinished))
+            place = vacate_place(conn, replaceable)
+            replaced = write_cancellations(conn, replaceable, Reason.REPLACED, now)
+            queued = len(replaced) < len(unfinished) or any(one.live for one in replaced)
             record_outcomes(conn, self._statements, replaced)
         if admission.state.final:
             stored = close_execution(execution, admission.state, admission.reason, now)
@@ -124,7 +163,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
                 execution,
                 state=admission.state,
                 reason=admission.reason,
-                queued=admission.queued or any(one.live for one in replaced),
+                queued=queued,
             )
         self._statements.insert_executions(conn, [stored])
         if stored.state.final:

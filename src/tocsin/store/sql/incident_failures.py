@@ -5,12 +5,12 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, select, text
 
 from tocsin.domain.alerts.incident import Subject
-from tocsin.domain.alerts.retries import RetryCandidate
-from tocsin.domain.execution import State, fire_time_from_id
+from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
-from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.executions import WITHOUT_BODIES
 from tocsin.store.sql.monitoring_rows import SUBJECT
 from tocsin.store.sql.monitoring_tables import incident_subjects
+from tocsin.store.sql.rows import execution_from_row
 from tocsin.store.sql.tables import UNSUCCESSFUL, executions
 
 
@@ -20,26 +20,13 @@ def load_incident_subjects(conn: Connection, incident_id: str) -> Sequence[Subje
     return SUBJECT.load_readable(conn.scalars(rows.order_by(incident_subjects.c.subject_id)))
 
 
-def load_retry_candidates(
+def load_unsuccessful(
     conn: Connection, job_id: str, since: Millis, until: Millis
-) -> Sequence[RetryCandidate]:
-    """Return a job's failures that ended within a period, and its manual retries since then."""
+) -> Sequence[Execution]:
+    """Return a job's executions that ended within a period without success."""
     row = executions.c
-    of_job = select(row.id, row.state, row.retry_of).where(row.job_id == job_id)
-    failures = conn.execute(
-        of_job.where(
-            text(UNSUCCESSFUL),
-            row.state == State.FAILED.value,
-            row.finished_at.between(since, until),
-        ).with_hint(executions, "INDEXED BY executions_notable_job", "sqlite")
-    ).all()
-    if not failures:
-        return []
-    failed = {one.id for one in failures}
-    # Start at the original executions, so that each chain of retries is complete.
-    start = min_id_at_time(fire_time_from_id(min(one.retry_of or one.id for one in failures)))
-    retries = conn.execute(of_job.where(row.id >= start, row.retry_of.is_not(None))).all()
-    return [
-        RetryCandidate(one.id, job_id, State(one.state), one.retry_of, one.id in failed)
-        for one in {*failures, *retries}
-    ]
+    query = select(*WITHOUT_BODIES).where(
+        row.job_id == job_id, text(UNSUCCESSFUL), row.finished_at.between(since, until)
+    )
+    rows = conn.execute(query.with_hint(executions, "INDEXED BY executions_notable_job", "sqlite"))
+    return list(map(execution_from_row, rows))

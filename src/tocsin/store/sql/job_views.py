@@ -4,12 +4,13 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, bindparam, select, text
 
+from tocsin.domain.execution import TriggerKind
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.job import Job, JobStatus
 from tocsin.store.port import JobView
 from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.rows import execution_from_row
-from tocsin.store.sql.tables import FAILING, executions, health, jobs, timers
+from tocsin.store.sql.tables import FAILING, LIVE, executions, health, jobs, timers
 
 _FIRES = select(timers.c.job_id, timers.c.fire_at).where(
     timers.c.job_id.in_(bindparam("ids", expanding=True))
@@ -27,6 +28,11 @@ _BY_IDS = select(executions).where(executions.c.id.in_(bindparam("ids", expandin
 _FAILING = select(health.c.job_id, health.c.since, health.c.failures).where(
     health.c.job_id.in_(bindparam("ids", expanding=True)), text(FAILING)
 )
+_UNFINISHED = (
+    select(executions.c.job_id, executions.c.trigger)
+    .where(executions.c.job_id.in_(bindparam("ids", expanding=True)), text(LIVE))
+    .distinct()
+)
 
 
 def load_job_views(conn: Connection, found: Sequence[Job], now: Millis) -> list[JobView]:
@@ -39,6 +45,10 @@ def load_job_views(conn: Connection, found: Sequence[Job], now: Millis) -> list[
     rows = conn.execute(_BY_IDS, {"ids": [one for one in newest if one is not None]})
     last = {row.job_id: execution_from_row(row) for row in rows}
     failing = {row.job_id: row for row in conn.execute(_FAILING, {"ids": ids})}
+    unfinished: dict[str, set[TriggerKind]] = {}
+    if completed := [job.id for job in found if job.status is JobStatus.COMPLETED]:
+        for job_id, trigger in conn.execute(_UNFINISHED, {"ids": completed}):
+            unfinished.setdefault(job_id, set()).add(TriggerKind(trigger))
     return [
         JobView(
             job=job,
@@ -47,6 +57,7 @@ def load_job_views(conn: Connection, found: Sequence[Job], now: Millis) -> list[
             failing_since=failing[job.id].since if job.id in failing else None,
             # A job whose failures were not counted yet has failed at least once.
             failures=max(1, failing[job.id].failures) if job.id in failing else 0,
+            unfinished=frozenset(unfinished.get(job.id, ())),
         )
         for job in found
     ]

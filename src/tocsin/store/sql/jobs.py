@@ -1,19 +1,18 @@
 """SQL storage for job definitions and their timers."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import Literal
 
-from sqlalchemy import Connection, bindparam, delete, func, or_, select, text, update
+from sqlalchemy import Connection, bindparam, delete, func, select, text, update
 from typing_extensions import override
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.audit import SYSTEM, AuditEntry
-from tocsin.domain.deferred import Phase
 from tocsin.domain.errors import Conflict, InvalidInput, StoreError
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind
+from tocsin.domain.execution import Execution, Reason, TriggerKind
 from tocsin.domain.instant import MAX_INSTANT, MINUTE, Millis
-from tocsin.domain.job import Job, JobStatus, Overlap
+from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.planning import Timer
 from tocsin.store.port import (
     CreateOutcome,
@@ -34,13 +33,12 @@ from tocsin.store.port.jobs import Rebase
 from tocsin.store.sql import counters
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_method, read_transaction, write_transaction
-from tocsin.store.sql.deferred_rows import load_attempt
 from tocsin.store.sql.ids import id_chunks, is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.job_batches import create_job_batches
 from tocsin.store.sql.job_deadlines import clear_deadlines
 from tocsin.store.sql.job_list import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.job_views import load_job_views
-from tocsin.store.sql.live import READ_JOB, write_cancellations
+from tocsin.store.sql.live import READ_JOB
 from tocsin.store.sql.new_jobs import (
     SIZE,
     capacity_error,
@@ -57,7 +55,7 @@ from tocsin.store.sql.requests import (
 )
 from tocsin.store.sql.rewind import RewindTransaction, find_future_rows, reset_future_timestamps
 from tocsin.store.sql.rows import (
-    execution_from_row,
+    PAUSE_COLUMNS,
     job_row,
     name_taken_problem,
     parse_stored_tags,
@@ -72,7 +70,8 @@ from tocsin.store.sql.signals import (
 )
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.sweep import is_job_failing
-from tocsin.store.sql.tables import LIVE, NOT_DELETED, QUEUED, executions, job_tags, jobs, timers
+from tocsin.store.sql.tables import NOT_DELETED, executions, job_tags, jobs, timers
+from tocsin.store.sql.waiting import cancel_waiting_executions, revise_waiting_executions
 
 # Prebuilt: building these statements takes longer than running them.
 _BY_ID = select(*READ_JOB).where(
@@ -88,16 +87,13 @@ _BY_NAMES = select(*READ_JOB).where(
 )
 _OLD = (
     select(jobs.c.version, jobs.c.status, jobs.c.size, jobs.c.spec)
+    .add_columns(*(jobs.c[name] for name in PAUSE_COLUMNS))
     .where(jobs.c.id == bindparam("job_id"))
     .with_for_update()
 )
 _FIRE_AT = select(timers.c.fire_at).where(timers.c.job_id == bindparam("job_id")).with_for_update()
 _DELETE_TIMER = delete(timers).where(timers.c.job_id == bindparam("job_id"))
-_UNQUEUE = (
-    update(executions)
-    .where(executions.c.job_id == bindparam("of_job"), text(QUEUED))
-    .values(queued=False)
-)
+_UPDATE_JOB = update(jobs).where(jobs.c.id == bindparam("job_id"))
 _LAST_PLANNED = (
     select(func.coalesce(executions.c.skipped_until, executions.c.fire_time))
     .where(
@@ -265,6 +261,9 @@ class SqlJobs(StoreBase, JobStore):
             raise InvalidInput([name_taken_problem(job, "name")])
         if over is not None:
             raise over
+        pause = {name: getattr(job, name) for name in PAUSE_COLUMNS}
+        if any(getattr(old, name) != value for name, value in pause.items()):
+            conn.execute(_UPDATE_JOB, {"job_id": job.id, **pause})
         _change_tags(conn, self._statements, job, old.spec)
         update_required_capability(conn, job)
         conn.execute(_DELETE_TIMER, {"job_id": job.id})
@@ -276,11 +275,10 @@ class SqlJobs(StoreBase, JobStore):
             # failure that is being recorded could open an incident for a deleted job.
             self._statements.lock_unfinished(conn, [job.id])
         update_pool_membership(conn, job, old.spec, now)
-        if job.spec.overlap is Overlap.ALLOW:
-            # Overlap is now allowed, so the job might never be idle for its queue.
-            conn.execute(_UNQUEUE, {"of_job": job.id})
-        if cancel_waiting is not None:
-            ended += _cancel_waiting_executions(conn, job.id, cancel_waiting, now)
+        if cancel_waiting is None:
+            ended += revise_waiting_executions(conn, self._statements, job, old.spec, now)
+        else:
+            ended += cancel_waiting_executions(conn, job.id, cancel_waiting, now)
         if closing:
             existed = self._statements.insert_executions(conn, closing)
             ended += [execution for execution in closing if execution.id not in existed]
@@ -349,31 +347,6 @@ def _change_tags(conn: Connection, statements: Statements, job: Job, old_spec: s
         conn.execute(delete(job_tags).where(job_tags.c.tag == tag, job_tags.c.job_id == job.id))
     if new - old:
         statements.insert_tags(conn, [(tag, job.id) for tag in sorted(new - old)])
-
-
-def _cancel_waiting_executions(
-    conn: Connection, job_id: str, reason: Reason, now: Millis
-) -> Iterable[Execution]:
-    """Cancel a job's pending executions, and those that no worker has accepted yet."""
-    rows = conn.execute(
-        select(executions)
-        .where(
-            executions.c.job_id == job_id,
-            text(LIVE),
-            or_(executions.c.state == State.PENDING.value, executions.c.owner.is_(None)),
-        )
-        .order_by(executions.c.id)
-        .with_for_update()
-    ).all()
-    waiting = [one for one in map(execution_from_row, rows) if not _has_started(conn, one)]
-    return write_cancellations(conn, waiting, reason, now)
-
-
-def _has_started(conn: Connection, execution: Execution) -> bool:
-    if not execution.deferred:
-        return False
-    attempt = load_attempt(conn, execution.id, len(execution.attempts) + 1)
-    return attempt is None or attempt.phase is not Phase.WAITING
 
 
 _SET_ASIDE = {

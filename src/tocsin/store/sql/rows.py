@@ -34,10 +34,12 @@ log = structlog.stdlib.get_logger("tocsin.store")
 
 Row: TypeAlias = Sequence[Any]
 
-_UNREADABLE = (ValueError, KeyError, TypeError, AttributeError)
+UNREADABLE = (ValueError, KeyError, TypeError, AttributeError)
 """The errors raised by decoding corrupt JSON."""
 
-JOB_COLUMNS = tuple(column.name for column in jobs.columns)
+PAUSE_COLUMNS = ("paused_version", "paused_until", "skipped_fire_at")
+"""Columns that are null in a new job, and so are left out of inserts."""
+JOB_COLUMNS = tuple(column.name for column in jobs.columns if column.name not in PAUSE_COLUMNS)
 READ_JOB_COLUMNS = (
     "id",
     "namespace",
@@ -47,6 +49,7 @@ READ_JOB_COLUMNS = (
     "created_at",
     "updated_at",
     "spec",
+    *PAUSE_COLUMNS,
 )
 """The columns needed to decode a job; the status is ``EFFECTIVE_STATUS``."""
 READ_JOB_SQL = ", ".join(
@@ -107,7 +110,8 @@ def job_row(job: Job, written: str | None = None) -> tuple[Any, ...]:
 
 def job_from_row(row: Row) -> Job:
     """Decode a job from a ``READ_JOB_COLUMNS`` row."""
-    job_id, namespace, name, status, version, created_at, updated_at, spec = row
+    job_id, namespace, name, status, version, created_at, updated_at, spec = row[:8]
+    paused_version, paused_until, skipped_fire_at = row[8:]
     try:
         return Job(
             id=job_id,
@@ -118,8 +122,11 @@ def job_from_row(row: Row) -> Job:
             version=version,
             created_at=created_at,
             updated_at=updated_at,
+            paused_version=paused_version,
+            paused_until=paused_until,
+            skipped_fire_at=skipped_fire_at,
         )
-    except _UNREADABLE as error:
+    except UNREADABLE as error:
         raise _corrupt_row_error(f"job {name!r} ({job_id})", error) from error
 
 
@@ -326,7 +333,7 @@ def execution_from_row(row: Row) -> Execution:
             attempts=() if attempts is None else attempts_from_json(load_json(attempts)),
             finished_at=finished_at,
         )
-    except _UNREADABLE as error:
+    except UNREADABLE as error:
         raise _corrupt_row_error(f"execution {execution_id}", error) from error
 
 
@@ -334,7 +341,7 @@ def decode_execution_counts(text: str) -> ExecutionCounters:
     """Decode per-minute counts, resetting corrupt data so that counting continues."""
     try:
         return ExecutionCounters.from_json(load_json(text))
-    except _UNREADABLE:
+    except UNREADABLE:
         log.exception("tally.unreadable", remedy="the minute's counts are reset")
         return ExecutionCounters()
 

@@ -29,6 +29,7 @@ NOT_DELETED = "status <> 'deleted'"
 DELETED = "status = 'deleted'"
 PAUSED_OR_CANCELLED = "status IN ('paused', 'cancelled')"
 """Rare statuses, for which a partial index is worthwhile."""
+TIMED_PAUSE = "status = 'paused' AND paused_until IS NOT NULL"
 EFFECTIVE_STATUS = """CASE
     WHEN jobs.status = 'active'
       AND (SELECT own.fire_at FROM timers own WHERE own.job_id = jobs.id) IS NULL
@@ -54,6 +55,9 @@ jobs = Table(
     # Case-folded search text.
     Column("search", Text, nullable=False),
     Column("spec", Text, nullable=False),
+    Column("paused_version", Integer),
+    Column("paused_until", BigInteger),
+    Column("skipped_fire_at", BigInteger),
 )
 # Names of deleted jobs can be reused.
 partial_index("jobs_name", jobs.c.namespace, jobs.c.name, unique=True, where=NOT_DELETED)
@@ -62,6 +66,7 @@ Index("jobs_updated", jobs.c.namespace, jobs.c.updated_at, jobs.c.id)
 partial_index(
     "jobs_set_aside", jobs.c.namespace, jobs.c.status, jobs.c.id, where=PAUSED_OR_CANCELLED
 )
+partial_index("jobs_timed_pause", jobs.c.paused_until, where=TIMED_PAUSE)
 partial_index("jobs_deleted", jobs.c.updated_at, jobs.c.id, where=DELETED)
 
 USES_SECRET = "instr(spec, 'secret') > 0"  # noqa: S105  # a condition

@@ -115,7 +115,7 @@ def _archive_labels(conn: Connection, labels: Iterable[tuple[str, RowLabel, Mill
 
 
 def _job_labels(rows: Iterable[Sequence[Any]]) -> Iterator[tuple[str, RowLabel, Millis]]:
-    for key, namespace, name, status, _, _, updated_at, spec in rows:
+    for key, namespace, name, status, _, _, updated_at, spec, *_ in rows:
         label = RowLabel(
             kind=LabelKind.JOB,
             name=name,

@@ -1,0 +1,99 @@
+"""Selection of the periods that a manual retry runs again.
+
+A period is one fire time of a job, or one trigger, together with all its manual retries.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from tocsin.domain.execution import Execution, Reason, State, TriggerKind, fire_time_from_id
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job
+from tocsin.domain.planning import fire_times_until, range_matches_schedule
+
+_NOT_MISSED = frozenset({Reason.PAUSED, Reason.DELETED, Reason.CHANGED, Reason.PURGED})
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Period:
+    """A period that a user asks to run again."""
+
+    execution: Execution
+    """The finished execution to retry."""
+    fire_time: Millis
+    """The fire time that the target receives."""
+    executions: frozenset[str]
+    """The ids of the period's first execution and of its known retries."""
+    covered_by: Execution | None
+    """A retry that makes another one a duplicate: it is unfinished, or has succeeded since."""
+
+
+def find_periods(
+    finished: Iterable[tuple[Execution, Job]], retries: Sequence[Execution]
+) -> list[Period]:
+    """Return the periods of finished executions, oldest first and each once.
+
+    ``retries`` must hold the manual retries of their jobs since their fire times. A skipped range
+    has a period for each fire time, or none if ``is_range_lost``.
+    """
+    parents = {one.id: one.retry_of for one in retries if one.retry_of is not None}
+
+    def identify(execution: Execution) -> tuple[Millis, str]:
+        first = execution.retry_of or execution.id
+        while first in parents:
+            first = parents[first]
+        if execution.retry_of is None:
+            return execution.fire_time, first
+        return execution.original_fire_time or fire_time_from_id(first), first
+
+    by_period: dict[tuple[Millis, str], list[Execution]] = defaultdict(list)
+    for one in retries:
+        by_period[identify(one)].append(one)
+    newest: dict[tuple[Millis, str], Execution] = {}
+    for one, job in sorted(finished, key=lambda pair: pair[0].finished_at or 0):
+        fire_time, first = identify(one)
+        for each in _skipped_fire_times(one, job) if one.skipped_count else [fire_time]:
+            newest[each, first] = one
+    return [
+        Period(
+            execution=one,
+            fire_time=key[0],
+            executions=frozenset({key[1], one.id, *(retry.id for retry in by_period[key])}),
+            covered_by=next((retry for retry in by_period[key] if _covers(retry, one)), None),
+        )
+        for key, one in sorted(newest.items(), key=lambda item: item[0])
+    ]
+
+
+def is_range_lost(execution: Execution, job: Job) -> bool:
+    """Whether the fire times of a skipped range are unknown, because the schedule has changed."""
+    count, last = execution.skipped_count, execution.skipped_until
+    if count is None or last is None:
+        return False
+    return not range_matches_schedule(job, execution.fire_time, last, count)
+
+
+def is_missed_run(execution: Execution) -> bool:
+    """Whether a scheduled run was skipped or cancelled although the job was meant to run then."""
+    if execution.trigger is not TriggerKind.SCHEDULE or execution.reason in _NOT_MISSED:
+        return False
+    if execution.state is State.SKIPPED:
+        return execution.reason is not Reason.REQUESTED
+    return execution.state is State.CANCELLED
+
+
+def _skipped_fire_times(execution: Execution, job: Job) -> list[Millis]:
+    if is_range_lost(execution, job):
+        return []
+    last, count = execution.skipped_until or 0, execution.skipped_count or 1
+    return fire_times_until(job, execution.fire_time, last, limit=count)
+
+
+def _covers(retry: Execution, execution: Execution) -> bool:
+    if retry.live:
+        return True
+    if retry.state is not State.SUCCEEDED or execution.state is State.SUCCEEDED:
+        return False
+    is_later = (retry.finished_at or 0) >= (execution.finished_at or 0)
+    return is_later and retry.id != execution.retry_of

@@ -1,0 +1,61 @@
+import { Text } from "@mantine/core";
+import { modals } from "@mantine/modals";
+import { notifications } from "@mantine/notifications";
+import { useMutation, useQueryClient } from "@tanstack/react-query";
+import { messageOf } from "../api/problem";
+import { changes, jobQuery, keys } from "../api/queries";
+import type { ExecutionOut } from "../api/schema";
+import { count } from "../lib/text";
+import { AT_MOST_ONCE } from "../lib/words";
+import { askBefore } from "./askBefore";
+
+/** Retries an execution. It asks first for a skipped range, or a job delivered at most once. */
+export function useRetry(execution: ExecutionOut, onDone: (made: ExecutionOut) => void) {
+  const client = useQueryClient();
+  const periods = execution.skipped_count ?? 1;
+  const onError = (error: unknown) =>
+    notifications.show({
+      color: "red",
+      title: `Could not retry ${execution.job_name}`,
+      message: messageOf(error),
+    });
+  const retry = useMutation({
+    mutationFn: () => changes.retry(execution.id),
+    onSuccess: (made) => {
+      if (made.retries?.left_out) {
+        notifications.show({
+          color: "yellow",
+          autoClose: false,
+          title: `${made.retries.started} of ${count(made.retries.found, "run")} scheduled`,
+          message: "The job's queue is full. Retry again when these have finished.",
+        });
+      }
+      onDone(made);
+    },
+    onError,
+    onSettled: () => client.invalidateQueries({ queryKey: [keys.executions] }),
+  });
+  // The retry uses the job's current definition.
+  const ask = useMutation({
+    mutationFn: () => client.fetchQuery(jobQuery(execution.job_id)),
+    onSuccess: ({ name, delivery }) => {
+      if (periods === 1) {
+        askBefore(`Run ${name} again?`, "Run again", delivery, () => retry.mutate());
+        return;
+      }
+      modals.openConfirmModal({
+        title: `Make up for ${count(periods, "skipped run")} of ${name}?`,
+        children: (
+          <Text size="sm">
+            They start one per second, oldest first, each with its original scheduled time.{" "}
+            {delivery === "at_most_once" && AT_MOST_ONCE}
+          </Text>
+        ),
+        labels: { confirm: "Run all", cancel: "Cancel" },
+        onConfirm: () => retry.mutate(),
+      });
+    },
+    onError,
+  });
+  return { start: () => ask.mutate(), pending: ask.isPending || retry.isPending };
+}
