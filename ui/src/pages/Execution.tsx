@@ -69,7 +69,7 @@ function Found({ one }: { one: ExecutionOut }) {
               {one.job_name}
             </Link>
             <span style={{ fontSize: "0.875rem" }} role="status">
-              <StateBadge state={one.state} />
+              <StateBadge state={one.open_attempt?.waits_for ? "pending" : one.state} />
             </span>
           </h1>
           <div className="dim">
