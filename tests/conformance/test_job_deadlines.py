@@ -76,7 +76,7 @@ async def test_a_run_that_outlasts_its_timeout_has_the_longest_run_of_its_rule(d
     await run(desk, 25)
     assert desk.news() == []
     await run(desk, 2)
-    assert (await only_subject(desk)).trouble == "overrun"
+    assert (await only_subject(desk)).trouble == "missed"
 
 
 async def test_a_one_off_job_ignores_the_failure_threshold(desk):

@@ -341,10 +341,15 @@ async def test_only_a_wait_beyond_max_wait_opens_an_incident(desk, store, overla
     ((subject,),) = (view.subjects for view in await desk.incidents())
     assert (subject.trouble, subject.since) == ("late", NOW)
     assert subject.error == "waiting for the pool db: it is paused"
-    await put_pool(store, concurrency=1)
+    await put_pool(store, concurrency=1, max_wait="10m")
     now = desk.clock.now()
     await record(store, succeed(await claim_one(store, now), now), now=now)
     await desk.wait(SECOND)
+    if overlap is Overlap.ALLOW:
+        assert desk.news() == [], "the next run has waited too long as well"
+        while claims := await claim_all(store, now):
+            await record(store, succeed(claims[0], now), now=now)
+        await desk.wait(SECOND)
     assert desk.news() == ["ops closed"]
 
 
@@ -362,11 +367,11 @@ async def test_a_run_that_starts_after_a_permitted_wait_is_not_overdue(desk, sto
     await put_pool(store, concurrency=0, max_wait="1h")
     await desk.job("sync", schedule=every(MINUTE), pool="db", overlap=Overlap.SKIP)
     await minutes(desk, 20)
-    await put_pool(store, concurrency=1)
-    await minutes(desk, 2)
+    await put_pool(store, concurrency=1, max_wait="1h")
+    await minutes(desk, 42)
     assert desk.news() == []
     await minutes(desk, 3)
-    assert desk.news() == ["ops opened sync"], "now it hangs"
+    assert desk.news() == ["ops opened sync"], "it hangs"
 
 
 async def test_waiters_that_are_always_replaced_open_an_incident(desk, store):
@@ -374,6 +379,8 @@ async def test_waiters_that_are_always_replaced_open_an_incident(desk, store):
     await desk.job("sync", schedule=every(MINUTE), pool="db", overlap=Overlap.REPLACE)
     await minutes(desk, 4)
     assert desk.news() == ["ops opened sync"]
+    ((subject,),) = (view.subjects for view in await desk.incidents())
+    assert "succeeded; waiting for the pool db: it is paused" in subject.error
 
 
 async def test_an_expired_run_opens_an_incident(desk, store):

@@ -94,6 +94,7 @@ EXAMPLES = {
     ("monitor", "success_keywords"): {"success_keywords": ["OK"]},
     ("monitor", "unmatched"): {"unmatched": "fail"},
     ("pool", "expire_after"): {"expire_after": "1h"},
+    ("rule", "skipped_percent"): {"skipped_percent": 50},
     ("secret", "source"): {"value": None, "source": "file:/run/secrets/token"},
     ("silence", "recurring.oncalendar"): {"recurring": CALENDAR, "duration": "1h"},
 }

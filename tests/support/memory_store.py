@@ -121,8 +121,8 @@ class MemoryState:
         self.executions: dict[str, Execution] = {}
         self.nodes: dict[str, Node] = {}
         self.health: dict[str, State] = {}
-        self.failing: dict[str, tuple[Millis, int]] = {}
-        """Since when jobs fail that failed last, and how often in a row."""
+        self.failing: dict[str, tuple[Millis, int, Millis]] = {}
+        """Since when jobs fail, how often in a row, and their latest failed period."""
         self.tallies: dict[tuple[Millis, str], ExecutionCounters] = {}
         """By minute and namespace."""
         self.keys: dict[str, ApiKey] = {}
@@ -1543,10 +1543,12 @@ def _end(state: MemoryState, executions: Iterable[Execution]) -> None:
         tally = deepcopy(state.tallies.get(place, ExecutionCounters()))
         tally.add(execution)
         state.put(state.tallies, place, tally)
-        if execution.state in {State.SUCCEEDED, State.FAILED}:
-            state.put(state.health, execution.job_id, execution.state)
+        since, count, period = state.failing.get(execution.job_id, (execution.finished_at, 0, 0))
         if execution.state is State.SUCCEEDED:
-            state.drop(state.failing, execution.job_id)
+            if not execution.logical_time < period <= execution.finished_at:
+                state.put(state.health, execution.job_id, execution.state)
+                state.drop(state.failing, execution.job_id)
         elif execution.state is State.FAILED:
-            since, count = state.failing.get(execution.job_id, (execution.finished_at, 0))
-            state.put(state.failing, execution.job_id, (since, count + 1))
+            state.put(state.health, execution.job_id, execution.state)
+            period = max(period, execution.logical_time)
+            state.put(state.failing, execution.job_id, (since, count + 1, period))

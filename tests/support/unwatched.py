@@ -19,6 +19,9 @@ class Unwatched:
     async def record_overruns(self, found):
         return None
 
+    async def set_job_aside(self, job_id, *, now):
+        return None
+
     async def reconcile_alerts(self, now, *, full):
         return None
 

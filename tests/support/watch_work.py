@@ -40,7 +40,7 @@ def find_unreported(conn):
     """Run every query of an idle node's sweep."""
     swap_metadata(conn, LAST_AVAILABLE_AT, str(NOW))
     for name, find in vars(sweep).items():
-        if name.startswith("find_"):
+        if name.startswith("find_") and find.__module__ == sweep.__name__:
             find(conn, NOW)
 
 

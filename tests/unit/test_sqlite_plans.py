@@ -124,6 +124,7 @@ def without_full_reads(lines: list[str]) -> list[str]:
                 "executions_owned",
                 "executions_queued",
                 "health_failing",
+                "pool_entries_queue",
                 "incident_subjects_down",
                 "incidents_look",
                 "jobs_deleted",

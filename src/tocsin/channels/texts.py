@@ -252,6 +252,8 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
             return f"no longer expected since {format_time(subject.recovered_at, notice)}"
         after = format_elapsed(subject.recovered_at - subject.since)
         return f"recovered {format_time(subject.recovered_at, notice)}, after {after}"
+    if subject.paused_by_rule:
+        return f"{one_line(subject.changed or '')}; it does not run until it is resumed"
     return _describe_failure(subject, notice)
 
 
@@ -265,11 +267,17 @@ def _describe_failure(subject: Subject, notice: Notification) -> str:
 def subjects_to_list(notice: Notification, limit: int) -> tuple[Sequence[Subject], int]:
     """Return up to ``limit`` of an incident's jobs and monitors, and the number omitted.
 
-    Failing ones come first. If the notification reports added failures, the newest come first.
+    Failing ones come first, led by jobs that a rule has paused. If the notification reports added
+    failures, the newest come first.
     """
     incident, grew = notice.incident, notice.notification_type is NotificationType.GREW
     ordered = sorted(
-        incident.subjects, key=lambda one: (one.recovered_at is not None, -one.since if grew else 0)
+        incident.subjects,
+        key=lambda one: (
+            one.recovered_at is not None,
+            not one.paused_by_rule,
+            -one.since if grew else 0,
+        ),
     )
     return ordered[:limit], max(0, len(ordered) - limit) + incident.more
 
@@ -294,12 +302,18 @@ def get_status_label(notice: Notification) -> str:
     if notice.notification_type is NotificationType.ACKNOWLEDGED:
         by = one_line(incident.acknowledged_by or "")
         return f"Acknowledged by {truncate(by, MAX_NAME)}" if by else "Acknowledged"
+    if _count_paused(notice) == incident.down_count > 0:
+        return "Failed and paused"
     if is_reminder(notice):
         return "Still down"
     if notice.notification_type is NotificationType.REOPENED:
         return "Down again"
     troubles = {subject.trouble for subject in incident.down or incident.subjects}
     return _STATES[troubles.pop()] if len(troubles) == 1 else "Down"
+
+
+def _count_paused(notice: Notification) -> int:
+    return sum(subject.paused_by_rule for subject in notice.incident.down)
 
 
 def format_headline(notice: Notification) -> str:
@@ -318,11 +332,19 @@ def _summarize_incident(notice: Notification) -> str:
     if notice.notification_type is NotificationType.TEST:
         return "Test: alerts from Tocsin arrive here"
     down = _list_failing_subjects(notice) or incident.down or incident.subjects
+    count = incident.down_count or incident.subject_count
+    if not incident.down_count:
+        # Neither count a paused job as recovered, nor a recovered one as paused.
+        set_aside = incident.closing in {Closing.PAUSED, Closing.DELETED}
+        alike = [one for one in down if one.set_aside is set_aside] or down
+        down, count = alike, count - len(down) + len(alike)
     text = get_status_label(notice)
     if down:
         text += f": {format_subject_name(down[0])}"
-        if more := (incident.down_count or incident.subject_count) - 1:
-            text += f" and {more:,} more"
+        if count > 1:
+            text += f" and {count - 1:,} more"
+    if incident.open and 0 < (paused := _count_paused(notice)) < count:
+        text += f", {paused:,} paused by a rule"
     if notice.digest or notice.superseded:
         return text
     if not incident.open:
@@ -380,7 +402,7 @@ def format_channel_errors(notice: Notification) -> list[str]:
 
 def describe_last_edit(subject: Subject, notice: Notification) -> str:
     """Return text saying when and by whom a job or monitor was edited; empty if not recently."""
-    text = one_line(subject.changed or "")
+    text = "" if subject.paused_by_rule else one_line(subject.changed or "")
     first, space, rest = text.partition(" ")
     with suppress(ValueError):
         text = format_time(parse_instant(first), notice) + space + rest

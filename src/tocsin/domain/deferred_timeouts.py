@@ -136,7 +136,7 @@ def _check_duration(run: DeferredRun, policy: AlertPolicy, now: Millis) -> Defer
     attempt = run.attempt
     if run.job is None or attempt.phase is not Phase.RUNNING or attempt.overran or attempt.silent:
         return run
-    signal = overrun_signal(run.job, attempt.started_at, policy, now)
+    signal = overrun_signal(run.job, attempt.started_at, policy, now, execution_id=run.execution.id)
     if signal is None:
         return run
     return replace(update_attempt(run, overran=True), signals=(*run.signals, signal))

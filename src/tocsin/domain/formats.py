@@ -77,6 +77,7 @@ FEATURES = [
     Feature(4, "job", "target.failure_keywords"),
     Feature(4, "job", "target.success_keywords"),
     Feature(4, "pool", "expire_after"),
+    Feature(4, "rule", "skipped_percent"),
 ]
 """Everything added after format 1. An entry includes the fields that were released with it."""
 

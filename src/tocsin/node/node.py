@@ -31,7 +31,6 @@ from tocsin.delivery.executors.base import Executor
 from tocsin.delivery.preview import preview_request
 from tocsin.domain.access import ALL_NAMESPACES, DEFAULT_NAMESPACE
 from tocsin.domain.alerts.grouping import JobPauseRequest
-from tocsin.domain.audit import Actor
 from tocsin.domain.errors import Conflict, NotFound, StoreError
 from tocsin.domain.key import Rate
 from tocsin.domain.schedule.zones import active_rules
@@ -429,8 +428,8 @@ class Node:
             self._stopping.set()
 
     async def _pause_job_for_alert_rule(self, pause: JobPauseRequest) -> None:
-        actor = Actor(type="system", name=f"rule {pause.rule}")
-        jobs = self._services.jobs.with_scope(CallerScope(namespace=pause.namespace, actor=actor))
+        scope = CallerScope(namespace=pause.namespace, actor=pause.actor)
+        jobs = self._services.jobs.with_scope(scope)
         # It may be gone, or paused by somebody else.
         with contextlib.suppress(NotFound, Conflict):
             await jobs.pause(pause.job_id)

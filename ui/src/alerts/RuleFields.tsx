@@ -70,6 +70,13 @@ export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
           placeholder="No limit"
           {...editor.input("longest_run", 4)}
         />
+        <TextInput
+          label="Maximum skipped (%)"
+          description="Of a job's last 20 runs."
+          placeholder="No limit"
+          inputMode="numeric"
+          {...editor.input("skipped_percent", 4)}
+        />
       </Section>
       <Section
         title="Escalation"

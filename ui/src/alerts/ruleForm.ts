@@ -21,6 +21,7 @@ export interface RuleForm {
   failures: string;
   late: string;
   longest_run: string;
+  skipped_percent: string;
   severity: Severity | "";
   told: "default" | "these" | "nobody";
   channels: string[];
@@ -40,6 +41,7 @@ export const NEW_RULE: RuleForm = {
   failures: "1",
   late: "",
   longest_run: "",
+  skipped_percent: "",
   severity: "",
   told: "default",
   channels: [],
@@ -61,6 +63,7 @@ export function ruleFormOf(rule: RuleOut): RuleForm {
     failures: String(rule.failures),
     late: rule.late ?? "",
     longest_run: rule.longest_run ?? "",
+    skipped_percent: String(rule.skipped_percent ?? ""),
     severity: rule.severity ?? "",
     told: channels === null ? "default" : channels.length ? "these" : "nobody",
     channels: channels ?? [],
@@ -83,6 +86,7 @@ export function ruleFrom(form: RuleForm): RuleIn {
     failures: number(form.failures),
     late: form.late.trim() || null,
     longest_run: form.longest_run.trim() || null,
+    skipped_percent: number(form.skipped_percent),
     severity: form.severity || null,
     channels: form.told === "default" ? null : form.told === "nobody" ? [] : form.channels,
     recovered: form.recovered,
@@ -131,6 +135,7 @@ export function ruleWords(form: RuleForm): string[] {
   const limits = [
     ...(form.late ? [`starts more than ${form.late} late`] : []),
     ...(form.longest_run ? [`takes longer than ${form.longest_run}`] : []),
+    ...(form.skipped_percent ? [`skips more than ${form.skipped_percent}% of its runs`] : []),
   ];
   if (limits.length) found.push(`Also alerts when a job ${joined(limits, "or")}.`);
   const unless = [

@@ -6901,7 +6901,7 @@ export interface components {
             late?: string | number | null;
             /**
              * Longest Run
-             * @description For jobs: alert if an execution takes longer; off by default.
+             * @description For jobs: alert if a call takes longer; off by default.
              */
             longest_run?: string | number | null;
             /**
@@ -6939,6 +6939,11 @@ export interface components {
              * @description By default set by alert type.
              */
             severity?: ("info" | "warning" | "critical") | null;
+            /**
+             * Skipped Percent
+             * @description For jobs: alert if the overlap policy skipped or replaced more than this percentage of the last 20 runs; off by default.
+             */
+            skipped_percent?: number | null;
             when?: components["schemas"]["ScopeIn"] | null;
         };
         /**
@@ -6989,6 +6994,8 @@ export interface components {
             /** Remind */
             remind: string | null;
             severity: components["schemas"]["Severity"] | null;
+            /** Skipped Percent */
+            skipped_percent: number | null;
             /**
              * Updated At
              * Format: date-time

@@ -198,6 +198,7 @@ class RuleOut(DocumentOut):
     failures: int
     late: DurationText | None
     longest_run: DurationText | None
+    skipped_percent: int | None
     severity: Severity | None
     channels: list[str] | None
     recovered: bool

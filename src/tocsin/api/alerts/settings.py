@@ -26,6 +26,12 @@ from tocsin.store.port.documents import Document, DocumentKind
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes for rules, silences, boards and owners."""
 
+    async def render_rules(documents: Sequence[Document]) -> list[dict[str, Any]]:
+        return [
+            document_json(rule) | {"skipped_percent": rule.data.get("skipped_percent")}
+            for rule in documents
+        ]
+
     async def render_silences(documents: Sequence[Document]) -> list[dict[str, Any]]:
         return [silence_json(document, context.now()) for document in documents]
 
@@ -42,6 +48,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         lambda services: services.rules,
         schemas=(RuleIn, RuleOut, RuleList),
         example=RULE,
+        render=render_rules,
     )
     add_document_routes(
         app,

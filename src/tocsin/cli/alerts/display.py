@@ -125,6 +125,8 @@ def _format_rule_row(one: Item) -> Cells:
         options.append(f"{one['failures']} failures")
     fields = ("late", "longest_run", "severity", "remind", "pause_after")
     options += [f"{field.replace('_', ' ')} {one[field]}" for field in fields if one[field]]
+    if (percent := one.get("skipped_percent")) is not None:
+        options.append(f"over {percent}% skipped")
     if not one["recovered"]:
         options.append("no recoveries")
     return _format_scope(one["when"]), recipients, ", ".join(options)

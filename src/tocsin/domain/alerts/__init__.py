@@ -1,6 +1,7 @@
 """Alerting: detect failing jobs and monitors, and decide whom to notify and when.
 
-- ``job_signals``, ``job_deadlines``, ``monitor_signals``: build signals (health change events)
+- ``job_signals``, ``monitor_signals``: build signals (health change events)
+- ``job_deadlines``, ``job_problems``: by when a job must succeed, and what is overdue
 - ``grouping``: opens, extends and closes incidents in response to signals
 - ``policy``: rules, silences and routing
 - ``lifecycle``: reminders, escalation, acknowledgement and expiry

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from tocsin.domain.alerts.incident import Closing, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import PAUSED_BY_RULE, Closing, Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.job_signals import check_run_limits
 from tocsin.domain.alerts.lifecycle import (
     ONE_OFF_EXPIRY,
@@ -16,10 +16,18 @@ from tocsin.domain.alerts.lifecycle import (
     raise_severity,
     record_relapse,
 )
-from tocsin.domain.alerts.policy import Alert, AlertPolicy, Rule, RunLimits
+from tocsin.domain.alerts.policy import (
+    DEFAULT_SEVERITY,
+    SEVERITY_RANK,
+    Alert,
+    AlertPolicy,
+    Rule,
+    RunLimits,
+)
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.subjects import SubjectInfo
+from tocsin.domain.audit import SYSTEM, Actor
 from tocsin.domain.instant import MINUTE, Millis
 
 JOIN_WINDOW: Millis = 5 * MINUTE
@@ -29,6 +37,8 @@ MAX_SUBJECTS = 10_000
 """The maximum number of jobs and monitors in an incident. One transaction reads them all."""
 
 MAX_NEWEST = 20
+
+_RULE_ACTOR = "rule "
 
 _CLOSINGS = {
     SignalKind.DOWN: Closing.RECOVERED,  # A success within the limits of its own rule.
@@ -60,6 +70,17 @@ class JobPauseRequest:
     job_id: str
     rule: str
 
+    @property
+    def actor(self) -> Actor:
+        """Who pauses the job, for the audit log."""
+        return Actor(type=SYSTEM.type, name=_RULE_ACTOR + self.rule)
+
+
+def pausing_rule(actor: Actor) -> str | None:
+    """Return the name of the alert rule that an actor stands for, if any."""
+    is_rule = actor.type == SYSTEM.type and actor.name.startswith(_RULE_ACTOR)
+    return actor.name.removeprefix(_RULE_ACTOR) if is_rule else None
+
 
 @dataclass(slots=True)
 class GroupingResult:
@@ -68,6 +89,8 @@ class GroupingResult:
     incidents: dict[str, IncidentState] = field(default_factory=dict)
     memberships: dict[tuple[str, str], IncidentMembership] = field(default_factory=dict)
     pauses: dict[str, JobPauseRequest] = field(default_factory=dict)
+    reviews: set[str] = field(default_factory=set)
+    """The open incidents that a paused or deleted subject has left, with its rule and channels."""
 
 
 def apply_signals(
@@ -116,28 +139,44 @@ class _IncidentGrouper:
                 self.mark_resolved(signal)
                 return
             signal, subject = exceeded, info.build_subject(exceeded, exceeded.trouble)
-        alert = policy.evaluate(
-            self._pause_failing_job(subject, info, rule), info.channels, self._now
-        )
-        if info.one_off:  # It has no further run with which to reach a threshold.
-            alert = replace(alert, rule=replace(rule, failures=1))
-        if (current := self._find_open_incident(signal.id)) is not None:
-            self._record_repeat_failure(current, alert, succeeded=signal.lasted is not None)
-        elif alert.meets_rule:
-            self._assign_to_incident(info, alert, info.grouping_key(signal))
+        current = self._find_open_incident(signal.id)
+        if current is None and not info.is_expected(signal):
+            return
+        self._request_pause(signal, info, rule)
+        if signal.paused_by is not None:
+            subject = subject if current is None else self._memberships[info.id][current.id]
+            failures = f"{subject.count} failure{'s in a row' if subject.count > 1 else ''}"
+            subject = replace(
+                subject, changed=f"{PAUSED_BY_RULE} {signal.paused_by}, after {failures}"
+            )
+        alert = policy.evaluate(subject, info.channels, self._now)
+        if info.one_off:
+            alert = replace(alert, rule=rule.for_one_off())
+        if current is None:
+            if alert.meets_rule:
+                self._assign_to_incident(info, alert, info.grouping_key(signal))
+        elif signal.paused_by is not None:
+            self._announce_pause(current, alert)
+        else:
+            succeeded = signal.after_success or signal.lasted is not None
+            self._record_repeat_failure(current, info, alert, succeeded=succeeded)
 
     def mark_resolved(self, signal: Signal) -> None:
         info, closing = self._stored.subjects.get(signal.id), _CLOSINGS[signal.sign]
+        set_aside = closing is not Closing.RECOVERED
         while (state := self._find_open_incident(signal.id)) is not None:
-            subject = replace(
-                self._memberships[signal.id][state.id],
-                recovered_at=min(signal.at, self._now),
-                set_aside=closing is not Closing.RECOVERED,
-            )
+            subject = self._memberships[signal.id][state.id]
+            subject = subject if info is None else info.refresh_subject(subject)
+            if subject.paused_by_rule and not set_aside:
+                return
+            subject = replace(subject, recovered_at=min(signal.at, self._now), set_aside=set_aside)
             state = replace(state, down=state.down - 1)
             if state.down <= 0:
                 state = close_incident(state, closing, self._now)
-            self._save_incident(state, subject if info is None else info.refresh_subject(subject))
+            elif set_aside:
+                state = replace(state, last_join_down=state.last_join_down or state.joined)
+                self.result.reviews.add(state.id)
+            self._save_incident(state, subject)
 
     def _find_open_incident(self, subject_id: str) -> IncidentState | None:
         """Return the open incident in which a job or monitor is down, if any."""
@@ -159,28 +198,43 @@ class _IncidentGrouper:
         recent = self._now - left_at <= info.reopen_within
         return state if recent and state.closing in {None, Closing.RECOVERED} else None
 
-    def _pause_failing_job(self, subject: Subject, info: SubjectInfo, rule: Rule) -> Subject:
-        failed_job = info.kind is SubjectKind.JOB and subject.trouble is Trouble.FAILED
-        if not failed_job or rule.pause_after is None or subject.count < rule.pause_after:
-            return subject
-        pause = JobPauseRequest(namespace=info.namespace, job_id=info.id, rule=rule.name)
-        self.result.pauses[info.id] = pause
-        text = f"paused by the rule {rule.name}, after {subject.count} failures in a row"
-        return replace(subject, changed=text)
+    def _request_pause(self, signal: Signal, info: SubjectInfo, rule: Rule) -> None:
+        failed_job = info.kind is SubjectKind.JOB and signal.trouble is Trouble.FAILED
+        if not failed_job or info.stopped_at is not None or rule.pause_after is None:
+            return
+        if signal.count - signal.unfinished >= rule.pause_after:
+            pause = JobPauseRequest(namespace=info.namespace, job_id=info.id, rule=rule.name)
+            self.result.pauses[info.id] = pause
+
+    def _announce_pause(self, state: IncidentState, alert: Alert) -> None:
+        """Notify the channels of an incident that a rule has paused one of its jobs."""
+        if state.silenced or not alert.silenced:
+            state = replace(
+                _merge_alert(state, alert),
+                acknowledged_at=None,
+                acknowledged_by=None,
+                reminded_at=self._now,
+                newest=(*state.newest, alert.subject.id)[-MAX_NEWEST:],
+            )
+        self._save_incident(state, alert.subject)
 
     def _record_repeat_failure(
-        self, state: IncidentState, alert: Alert, *, succeeded: bool
+        self, state: IncidentState, info: SubjectInfo, alert: Alert, *, succeeded: bool
     ) -> None:
-        """Record another failure of a job or monitor that is already down."""
-        subject = alert.subject
-        before = self._memberships[subject.id][state.id]
+        """Record another problem of a job or monitor that is already down."""
+        stored = self._memberships[info.id][state.id]
+        before, subject = info.refresh_subject(stored), replace(alert.subject, joined=stored.joined)
+        if before.paused_by_rule:
+            subject, succeeded = replace(subject, changed=before.changed), False
         if subject.trouble is before.trouble or subject.trouble is Trouble.FAILED:
             subject = replace(subject, since=min(before.since, subject.since))
-        elif before.trouble is Trouble.FAILED and not succeeded:
-            subject = before  # The error is more useful than the miss that follows it.
+        elif not succeeded and _outranks(before, subject):
+            subject = before
+        after = state
         if alert.meets_rule and (state.silenced or not alert.silenced):
-            state = _merge_alert(state, alert)
-        self._save_incident(state, subject, visible=not alert.silenced)
+            after = _merge_alert(state, alert)
+        if (after, subject) != (state, stored):  # The sweep repeats what is still overdue.
+            self._save_incident(after, subject, visible=not alert.silenced)
 
     def _assign_to_incident(self, info: SubjectInfo, alert: Alert, cause: str | None) -> None:
         """Add a newly failing job or monitor to a matching incident, or open a new incident."""
@@ -240,6 +294,7 @@ class _IncidentGrouper:
             acknowledged_by=None,
             down=1,
             joined_at=self._now,
+            last_join_down=None,
             route=alert.channels,
             muted=alert.muted,
             silenced_until=alert.silenced_until,
@@ -261,8 +316,9 @@ class _IncidentGrouper:
             newest=(*state.newest, info.id)[-MAX_NEWEST:],
             joined_at=max(self._now, state.joined_at),
             expires_at=self._now + ONE_OFF_EXPIRY if expires else None,
+            last_join_down=None,
         )
-        self._save_incident(state, alert.subject)
+        self._save_incident(state, replace(alert.subject, joined=state.joined))
 
     def _save_incident(
         self, state: IncidentState, subject: Subject, *, visible: bool = True
@@ -272,6 +328,13 @@ class _IncidentGrouper:
         self._memberships[subject.id][state.id] = subject
         membership = IncidentMembership(incident_id=state.id, subject=subject)
         self.result.memberships[state.id, subject.id] = membership
+
+
+def _outranks(before: Subject, new: Subject) -> bool:
+    """Whether an incident keeps showing a subject's problem instead of another that follows it."""
+    old_rank, new_rank = (SEVERITY_RANK[DEFAULT_SEVERITY[one.trouble]] for one in (before, new))
+    # An error is more useful than the miss that follows it.
+    return before.trouble is Trouble.FAILED or (new.kind is SubjectKind.JOB and old_rank > new_rank)
 
 
 def _can_join_incident(state: IncidentState, alert: Alert) -> bool:

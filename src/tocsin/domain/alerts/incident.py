@@ -6,6 +6,9 @@ from enum import StrEnum
 
 from tocsin.domain.instant import Millis
 
+PAUSED_BY_RULE = "paused by the rule"
+"""How ``Subject.changed`` begins while an alert rule has paused the job."""
+
 
 class SubjectKind(StrEnum):
     """Whether an alert is about a job or a monitor."""
@@ -101,6 +104,13 @@ class Subject:
     recovered_at: Millis | None = None
     set_aside: bool = False
     """Whether the alert ended by a pause, an edit or a deletion instead of a recovery."""
+    joined: tuple[Millis, int] = (0, 0)
+    """The incident's ``joined`` right after this job or monitor joined it."""
+
+    @property
+    def paused_by_rule(self) -> bool:
+        """Whether an alert rule has paused the job, which keeps it down until it is resumed."""
+        return self.recovered_at is None and (self.changed or "").startswith(PAUSED_BY_RULE)
 
     @property
     def display_name(self) -> str:

@@ -1,56 +1,100 @@
-"""Detection of jobs that were due but did not succeed by a deadline.
+"""The deadline by which each due period of a job must succeed.
 
-Failed executions are reported immediately. The deadline catches runs that were skipped, were
-cancelled, hang or never started.
+Failed executions are reported immediately. The deadline catches periods whose run was skipped or
+cancelled (*lost* periods), and those whose run still waits or hangs.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from tocsin.domain.alerts.incident import SubjectKind, Trouble
-from tocsin.domain.alerts.job_signals import MAX_ERROR, failure_signal
-from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.execution import ErrorKind, Execution, Reason, State, TriggerKind
+from tocsin.domain.alerts.job_signals import is_miss
+from tocsin.domain.execution import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.job import JobSpec, Overlap
 from tocsin.domain.monitors.state import Outage
+from tocsin.domain.schedule import Schedule
 
 GRACE: Millis = MINUTE
-"""The margin that is added to a run's maximum duration before an alert is raised."""
+"""The margin in the deadline of a lost period."""
 
 START_WITHIN: Millis = 5 * MINUTE
-"""A due run that no node has started after this time is missed."""
+"""How long a run may wait for a node."""
 
 CRASH_LOOP_CATCH_UP: Millis = 30 * SECOND
 
-_EXEMPT = frozenset({Reason.PAUSED, Reason.DELETED, Reason.MISFIRE})
-"""Skip reasons that start no deadline. A misfire has its own alert, unless a later run fires."""
+OVERLAP_SKIPS = frozenset({Reason.OVERLAP, Reason.QUEUE_FULL})
 
-_EXPLANATIONS = {
-    Reason.REPLACED: "replaced by the next run before it succeeded",
-    Reason.OVERLAP: "skipped because the previous run had not finished",
-    Reason.QUEUE_FULL: "skipped because too many runs were queued",
-    Reason.REQUESTED: "the run was cancelled",
-    Reason.PURGED: "the run was purged from the queue of its pool",
-    Reason.EXPIRED: "the run expired while it waited for its pool",
-    Reason.CHANGED: "the run was cancelled when the job was changed",
-}
+_EXEMPT = frozenset({Reason.PAUSED, Reason.DELETED, Reason.PURGED, Reason.MISFIRE})
+"""Reasons that start no deadline. A misfire has its own alert, unless a later run fires."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class JobDeadline:
-    """A record that a job's run was due and that the job has not succeeded since."""
+class LostPeriods:
+    """A job's skipped and cancelled periods that no other run has made up for."""
 
-    job_id: str
     due: Millis
-    ended_at: Millis | None
-    """When the run was skipped or cancelled; ``None`` if it was found waiting."""
-    replaced: int
-    """The number of runs that newer runs have cancelled since. They count as failures."""
+    ended_at: Millis
+    """When the first of them was due, and when its run was skipped or cancelled."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Allowance:
+    """The time that each period of a job has to succeed."""
+
+    spec: JobSpec | None
+    """``None`` if the job's definition is unreadable."""
+    max_wait: Millis = 0
+    """That of the job's pool."""
+    longest_run: Millis | None = None
+    """That of the job's alert rule."""
+
+    @property
+    def wait(self) -> Millis:
+        """How long after its due time a run must have started."""
+        grace = None if self.spec is None else self.spec.misfire.grace
+        return max(START_WITHIN, grace or 0) + self.max_wait
+
+    def run_time(self, *, running: bool) -> Millis:
+        """Return how long a run takes if every attempt times out."""
+        if self.spec is None:
+            return 0
+        policy = self.spec.retry
+        retry = replace(policy, jitter=0)
+        delays = sum(retry.delay(one, execution_id="") for one in range(1, retry.max_attempts))
+        attempts = retry.max_attempts * (self.spec.target.expected_duration or 0)
+        total = attempts + round(delays * (1 + policy.jitter))
+        # A timeout cannot interrupt every target.
+        return max(total, self.longest_run or 0) if running else total
+
+    def run_deadline(self, run: Execution) -> Millis:
+        """Return the deadline of an unfinished run, whatever it waits for."""
+        running = run.state is State.CLAIMED
+        has_begun = running or run.queued or run.attempts
+        return run.due + self.wait + (self.run_time(running=running) if has_begun else 0)
+
+    def loss_deadline(self, lost: LostPeriods, *, running: bool) -> Millis:
+        """Return by when another run must have made up for a job's lost periods."""
+        allowed, spec = self.max_wait + self.run_time(running=running), self.spec
+        if spec is not None and spec.overlap is Overlap.REPLACE:
+            # The replacement lasts until the next fire time at most.
+            following = next_fire_time(spec.schedule, lost.ended_at)
+            if following is not None:
+                allowed = min(allowed, following + spec.schedule.jitter - lost.ended_at)
+        return lost.ended_at + allowed + GRACE
+
+
+def next_fire_time(schedule: Schedule, after: Millis) -> Millis | None:
+    """Return a schedule's next fire time; ``None`` also if this node cannot compute it."""
+    try:
+        return schedule.next_after(after)
+    except ValueError:  # An unknown time zone must not prevent the alert.
+        return None
 
 
 def needs_deadline(execution: Execution) -> bool:
     """Whether a skipped or cancelled run must raise an alert unless the job succeeds soon."""
+    if execution.state is State.SKIPPED and execution.reason is Reason.REQUESTED:
+        return False
     was_due = execution.due <= (execution.finished_at or 0)
     return was_due and execution.trigger is TriggerKind.SCHEDULE and execution.reason not in _EXEMPT
 
@@ -60,6 +104,27 @@ def was_replaced_by_newer_run(execution: Execution) -> bool:
     return execution.state is State.CANCELLED and execution.reason is Reason.REPLACED
 
 
+def list_losses(executions: Iterable[Execution], lost: LostPeriods) -> list[Execution]:
+    """Return the executions that belong to a job's lost periods."""
+    return [
+        one
+        for one in executions
+        if one.state in {State.SKIPPED, State.CANCELLED}
+        and (one.finished_at or 0) >= lost.ended_at
+        and (needs_deadline(one) or is_miss(one))
+    ]
+
+
+def stands_for(result: Execution, loss: Execution) -> bool:
+    """Whether a run's result also decides a lost period.
+
+    It does if it is for that period or a later one, or if the period was skipped in its favour.
+    """
+    if loss.reason in OVERLAP_SKIPS and result.fire_time <= (loss.finished_at or 0):
+        return True
+    return result.logical_time >= (loss.skipped_until or loss.fire_time)
+
+
 def grace_after_outage(outage: Outage, previous: Outage | None = None) -> Millis:
     """Return how long job deadlines are postponed after an outage of Tocsin.
 
@@ -67,103 +132,3 @@ def grace_after_outage(outage: Outage, previous: Outage | None = None) -> Millis
     """
     repeated = previous is not None and outage.start - previous.end < START_WITHIN
     return min(outage.end - outage.start, CRASH_LOOP_CATCH_UP if repeated else START_WITHIN)
-
-
-def is_deadline_met(deadline: JobDeadline, recent: Sequence[Execution]) -> bool:
-    """Whether any recent execution of the job succeeded at or after ``deadline.due``."""
-    successes = (one for one in recent if one.state is State.SUCCEEDED)
-    return any((one.finished_at or 0) >= deadline.due for one in successes)
-
-
-def deadline_expiry(
-    deadline: JobDeadline,
-    spec: JobSpec | None,
-    recent: Sequence[Execution],
-    longest_run: Millis | None,
-) -> Millis:
-    """Return the time by which the job must succeed to avoid an alert.
-
-    ``spec`` is ``None`` if the job's definition is unreadable.
-    """
-    if spec is None:
-        return deadline.due + START_WITHIN
-    allowance = _max_run_duration(spec)
-    if _is_running(recent):
-        allowance = max(allowance, longest_run or 0)  # A timeout cannot interrupt every target.
-    if deadline.ended_at is not None:
-        if spec.overlap is Overlap.REPLACE:
-            # The replacement lasts until the next fire time at most.
-            following = spec.schedule.next_after(deadline.ended_at)
-            if following is not None:
-                allowance = min(allowance, following + spec.schedule.jitter - deadline.ended_at)
-        return deadline.ended_at + allowance + GRACE
-    start_by = deadline.due + max(START_WITHIN, spec.misfire.grace or 0)
-    started = _is_running(recent) or any(one.live and one.attempts for one in recent)
-    return start_by + allowance if started else start_by
-
-
-def pool_wait_deadline(
-    deadline: JobDeadline, spec: JobSpec, recent: Sequence[Execution], now: Millis
-) -> Millis:
-    """Return until when to postpone a job's overdue alert because its concurrency pool delays it.
-
-    Returns 0 (no postponement) if newer runs cancel waiting ones. Otherwise ``max_wait`` applies.
-    """
-    oldest = min((one for one in recent if one.live), key=lambda one: one.id, default=None)
-    if spec.pool is None or oldest is None or deadline.replaced:
-        return 0
-    if oldest.waits_for_pool:
-        return now + GRACE
-    if oldest.state is State.CLAIMED:
-        return (oldest.available_at or 0) + _max_run_duration(spec) + GRACE
-    return 0
-
-
-def overdue_signal(
-    deadline: JobDeadline, recent: Sequence[Execution], failures: int, now: Millis
-) -> Signal:
-    """Build the alert signal for a job that did not succeed by its deadline.
-
-    ``recent`` are the job's executions, newest first; ``failures`` counts consecutive failures.
-    """
-    runs = [one for one in recent if (one.finished_at or now) >= deadline.due]
-    reasons = [_EXPLANATIONS[one.reason] for one in runs if one.reason in _EXPLANATIONS]
-    count = max(1, failures + deadline.replaced)
-    for run in runs:
-        attempts = tuple(one for one in run.attempts if one.error_kind is not ErrorKind.CANCELLED)
-        if attempts:
-            signal = failure_signal(
-                replace(run, attempts=attempts), count=count, since=deadline.due
-            )
-            error = "; ".join(filter(None, (signal.error, *reasons[:1])))
-            return replace(signal, at=now, error=error[:MAX_ERROR])
-    if deadline.replaced:
-        trouble, error = Trouble.FAILED, _EXPLANATIONS[Reason.REPLACED]
-    elif _is_running(runs):
-        trouble, error = Trouble.OVERRUN, "the run has not finished"
-    else:
-        trouble, error = Trouble.MISSED, reasons[0] if reasons else "no node has started the run"
-    return Signal(
-        kind=SubjectKind.JOB,
-        id=deadline.job_id,
-        sign=SignalKind.DOWN,
-        at=now,
-        trouble=trouble,
-        since=deadline.due,
-        count=count if deadline.replaced else 1,
-        error=error,
-        execution_id=runs[0].id if runs else None,
-        cause=trouble.value,
-    )
-
-
-def _is_running(executions: Sequence[Execution]) -> bool:
-    return any(one.state is State.CLAIMED for one in executions)
-
-
-def _max_run_duration(spec: JobSpec) -> Millis:
-    """Return how long a run takes if every attempt times out."""
-    retry = replace(spec.retry, jitter=0)
-    delays = sum(retry.delay(number, execution_id="") for number in range(1, retry.max_attempts))
-    timeout = spec.target.expected_duration or 0
-    return retry.max_attempts * timeout + round(delays * (1 + spec.retry.jitter))

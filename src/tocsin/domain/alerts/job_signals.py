@@ -1,21 +1,32 @@
 """Conversion of job executions to alert signals, the events that open and close incidents."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 
-from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.policy import AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.counters import lateness
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import ErrorKind, Execution, Reason, State
+from tocsin.domain.execution import ErrorKind, Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.job import Job
+from tocsin.domain.job import Job, Overlap
 from tocsin.domain.monitors.due_times import run_time_limit
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import Run
 
 MAX_ERROR = 500
 MAX_OUTPUT = 2_000
+
+EXPLANATIONS: Mapping[Reason | None, str] = {
+    Reason.REPLACED: "replaced by the next run before it succeeded",
+    Reason.OVERLAP: "skipped because the previous run had not finished",
+    Reason.QUEUE_FULL: "skipped because too many runs were queued",
+    Reason.REQUESTED: "the run was cancelled",
+    Reason.CHANGED: "the run was cancelled when the job was changed",
+    Reason.EXPIRED: "the run expired while it waited for its pool",
+}
 
 
 def failure_signal(execution: Execution, *, count: int, since: Millis) -> Signal:
@@ -47,24 +58,24 @@ def miss_signal(execution: Execution) -> Signal:
         trouble=Trouble.MISSED,
         since=execution.fire_time,
         count=execution.skipped_count or 1,
+        error=EXPLANATIONS.get(execution.reason),
         execution_id=execution.id,
         cause="missed",
     )
 
 
 def late_or_slow_signal(execution: Execution, limits: RunLimits) -> Signal | None:
-    """Return an alert signal if a successful execution started late or took too long."""
+    """Return an alert signal if a successful execution started late or its call took too long."""
     if not execution.attempts:
         return None
-    ended, began = _end_time(execution), execution.attempts[0].started_at
     measured = Signal(
         kind=SubjectKind.JOB,
         id=execution.job_id,
         sign=SignalKind.DOWN,
-        at=ended,
+        at=_end_time(execution),
         since=execution.due,
         late=lateness(execution),
-        lasted=ended - began,
+        lasted=round(execution.attempts[-1].duration_ms),
     )
     return check_run_limits(measured, limits)
 
@@ -75,37 +86,45 @@ def check_run_limits(measured: Signal, limits: RunLimits) -> Signal | None:
     if limits.longest is not None and lasted > limits.longest:
         trouble, error = Trouble.OVERRUN, f"it took {format_duration(lasted)}"
     elif limits.late is not None and late > limits.late:
-        trouble, error = Trouble.LATE, f"it started {format_duration(late)} late"
+        trouble, error = Trouble.LATE, _describe_delay(late)
     else:
         return None
     return replace(measured, trouble=trouble, error=error, cause=trouble.value)
 
 
-def run_duration_limit(job: Job, policy: AlertPolicy) -> Millis | None:
-    """Return the maximum run duration set by the job's alert rule, if any."""
-    subject = Subject(
+def late_start_signal(execution: Execution, delay: Millis) -> Signal:
+    """Build the alert signal for an unfinished execution that started later than a rule allows."""
+    return Signal(
         kind=SubjectKind.JOB,
-        id=job.id,
-        name=job.name,
-        tags=job.spec.tags,
-        trouble=Trouble.OVERRUN,
-        since=0,
-        last_at=0,
+        id=execution.job_id,
+        sign=SignalKind.DOWN,
+        at=execution.due + delay,
+        trouble=Trouble.LATE,
+        since=execution.due,
+        error=_describe_delay(delay),
+        execution_id=execution.id,
+        cause=Trouble.LATE.value,
     )
-    return policy.rule_for(subject).longest
 
 
-def overrun_signal(job: Job, began: Millis, policy: AlertPolicy, now: Millis) -> Signal | None:
+def overrun_signal(
+    job: Job, began: Millis, policy: AlertPolicy, now: Millis, *, execution_id: str | None = None
+) -> Signal | None:
     """Return an alert signal if a running job has exceeded its maximum duration.
 
-    If no rule sets a maximum, it is derived from the job's schedule, as for monitors.
+    If no rule sets a maximum, it is derived from the job's schedule, as for monitors, unless the
+    job has a timeout and an overlap policy that lets a run outlast the next fire time.
     """
-    expected = MonitorSpec(schedule=job.spec.schedule, longest_run=run_duration_limit(job, policy))
+    spec = job.spec
+    longest = policy.rule_for(as_subject(job)).longest
+    expected = MonitorSpec(schedule=spec.schedule, longest_run=longest)
     limit = run_time_limit(expected, Run(id="", started_at=began, seen_at=began))
-    timeout = job.spec.target.expected_duration
-    if expected.longest_run is None and timeout is not None:
+    timeout = spec.target.expected_duration
+    if longest is None and timeout is not None:
         # Only a target that its timeout cannot interrupt gets this far.
-        limit = min(limit, began + timeout + MINUTE)
+        timed_out = began + timeout + MINUTE
+        may_outlast = spec.overlap in {Overlap.SKIP, Overlap.QUEUE} and spec.target.time_limit
+        limit = timed_out if may_outlast else min(limit, timed_out)
     if now <= limit:
         return None
     return Signal(
@@ -116,24 +135,8 @@ def overrun_signal(job: Job, began: Millis, policy: AlertPolicy, now: Millis) ->
         trouble=Trouble.OVERRUN,
         since=limit,
         error=f"it has been running for more than {format_duration(round(limit - began, -3))}",
-        cause=Trouble.OVERRUN.value,
-    )
-
-
-def long_wait_signal(
-    job_id: str, execution_id: str, pool: str, explanation: str, *, since: Millis, now: Millis
-) -> Signal:
-    """Build the alert signal for an execution that has waited too long for its pool."""
-    return Signal(
-        kind=SubjectKind.JOB,
-        id=job_id,
-        sign=SignalKind.DOWN,
-        at=now,
-        trouble=Trouble.LATE,
-        since=since,
-        error=f"waiting for the pool {pool}: {explanation}"[:MAX_ERROR],
         execution_id=execution_id,
-        cause=f"pool:{pool}",
+        cause=Trouble.OVERRUN.value,
     )
 
 
@@ -145,8 +148,12 @@ def recovery_signal(execution: Execution) -> Signal:
 
 
 def is_miss(execution: Execution) -> bool:
-    """Whether an execution was skipped because it could not start within the misfire grace."""
-    return execution.state is State.SKIPPED and execution.reason is Reason.MISFIRE
+    """Whether an execution was given up because it could not start in time."""
+    return execution.reason is Reason.MISFIRE or execution.reason is Reason.EXPIRED
+
+
+def _describe_delay(delay: Millis) -> str:
+    return f"it started {format_duration(delay)} late"
 
 
 def _end_time(execution: Execution) -> Millis:

@@ -157,6 +157,8 @@ def _update_from_alerts(
             state = raise_severity(state, alert.severity)
     if state.silenced and active and state.expires_at is not None:
         state = replace(state, expires_at=now + ONE_OFF_EXPIRY)
+    if state.last_join_down is not None:
+        state = replace(state, last_join_down=max(alert.subject.joined for alert in alerts))
     return replace(
         apply_rules(state, [alert.rule for alert in active or alerts]),
         route=tuple(dict.fromkeys(name for one in active or alerts for name in one.channels)),

@@ -1,11 +1,12 @@
 """Rules, silences, and the routing of alerts to channels."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule
 
@@ -56,7 +57,9 @@ class Rule:
     late: Millis | None = None
     """Alert if a job starts later than this after its due time."""
     longest: Millis | None = None
-    """Alert if a job's execution takes longer than this."""
+    """Alert if one attempt of a job takes longer than this."""
+    skipped_percent: int | None = None
+    """Alert if a job's overlap policy drops a larger share of its latest fire times."""
     severity: Severity | None = None
     """The severity of the incident; ``None`` uses the default of the alert type."""
     channels: tuple[str, ...] | None = None
@@ -71,6 +74,16 @@ class Rule:
     """The number of consecutive failures after which a job is paused."""
     position: int = 0
     """Rules are evaluated in this order, then by name."""
+
+    def covers(self, problem: Subject | Signal) -> bool:
+        """Whether the rule covers this type of problem, and enough runs have failed to alert."""
+        if self.troubles and problem.trouble not in self.troubles:
+            return False
+        return problem.trouble is not Trouble.FAILED or problem.count >= self.failures
+
+    def for_one_off(self) -> "Rule":
+        """Return the rule without its threshold, which a single run could not reach."""
+        return replace(self, failures=1)
 
 
 DEFAULT_RULE = Rule()
@@ -123,10 +136,11 @@ class Silence:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RunLimits:
-    """The strictest limits on a job's start delay and run duration among a set of alert rules."""
+    """The strictest limits on the runs of jobs among a set of alert rules."""
 
     late: Millis | None = None
     longest: Millis | None = None
+    has_skip_limit: bool = False
 
     @classmethod
     def from_rules(cls, rules: Iterable[Rule]) -> "RunLimits":
@@ -135,8 +149,12 @@ class RunLimits:
         return cls(
             late=min((one.late for one in known if one.late is not None), default=None),
             longest=min((one.longest for one in known if one.longest is not None), default=None),
+            has_skip_limit=any(one.skipped_percent is not None for one in known),
         )
 
+
+NO_LIMITS = RunLimits()
+"""The common case: no alert rule limits the runs of jobs."""
 
 FOREVER: Millis = 253_402_300_799_000
 
@@ -186,11 +204,8 @@ class Alert:
 
     @property
     def meets_rule(self) -> bool:
-        """Whether the rule covers this type of problem, and enough runs have failed to alert."""
-        rule, subject = self.rule, self.subject
-        if rule.troubles and subject.trouble not in rule.troubles:
-            return False
-        return subject.trouble is not Trouble.FAILED or subject.count >= rule.failures
+        """Whether the rule asks for an alert. It always does for a job that it has paused."""
+        return self.subject.paused_by_rule or self.rule.covers(self.subject)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

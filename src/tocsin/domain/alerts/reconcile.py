@@ -179,7 +179,7 @@ def build_notified_state(
         open=state.open,
         revision=state.revision,
         severity=state.severity,
-        joined=(state.joined_at, state.subjects),
+        joined=state.joined,
         acknowledged_at=state.acknowledged_at,
         reminded_at=state.reminded_at,
         escalated_at=state.escalated_at or 0,
@@ -351,7 +351,7 @@ def _message_priority(
         and entry.received
         and not has_severity_risen(state, entry)
     ):
-        grew = (state.joined_at, state.subjects) != entry.received.joined
+        grew = state.has_grown(entry.received.joined)
         return MessagePriority.ALERT if grew else MessagePriority.REMINDER
     return MessagePriority.ALERT
 
@@ -360,8 +360,8 @@ def _next_alert_for_new_subjects(
     state: IncidentState, entry: OutboxEntry, now: Millis
 ) -> Millis | None:
     """Return when to tell a channel that more jobs or monitors joined the incident, if any did."""
-    received, joined = entry.received, (state.joined_at, state.subjects)
-    grew = received is not None and state.subjects > 1 and joined != received.joined
+    received = entry.received
+    grew = received is not None and state.subjects > 1 and state.has_grown(received.joined)
     return _earliest_send_time(entry.alerted_at, now) if grew else None
 
 

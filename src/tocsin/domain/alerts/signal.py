@@ -33,6 +33,8 @@ class Signal:
     """When the problem began, if before ``at``."""
     count: int = 1
     """The number of consecutive failures or missed runs."""
+    unfinished: int = 0
+    """How many of them are overdue runs that may still succeed."""
     error: str | None = None
     host: str | None = None
     output: str | None = None
@@ -43,5 +45,9 @@ class Signal:
     late: Millis | None = None
     lasted: Millis | None = None
     """The start delay and duration of a successful run, to compare with its alert rule's limits."""
+    after_success: bool = False
+    """Whether the job has succeeded since it went down, so that only this problem remains."""
+    paused_by: str | None = None
+    """The name of the alert rule that has just paused the job."""
     cause: str | None = None
     """The key that groups jobs and monitors that fail for the same reason."""

@@ -44,6 +44,8 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     """When a job or monitor last joined the incident."""
     newest: tuple[str, ...] = ()
     """The ids of the jobs and monitors that joined last. Messages always list these."""
+    last_join_down: tuple[Millis, int] | None = None
+    """After a pause or deletion: the latest ``Subject.joined`` of those that are still down."""
 
     route: tuple[str, ...] | None = None
     """The channels configured for its jobs and monitors; ``None`` if written by version 0.1."""
@@ -80,6 +82,15 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     def open(self) -> bool:
         """Whether the incident is open."""
         return self.closed_at is None
+
+    @property
+    def joined(self) -> tuple[Millis, int]:
+        """When the last job or monitor joined, and how many there were. Each join changes it."""
+        return self.joined_at, self.subjects
+
+    def has_grown(self, since: tuple[Millis, int]) -> bool:
+        """Whether a job or monitor has joined since, and has not been paused or deleted."""
+        return self.joined != since if self.last_join_down is None else self.last_join_down > since
 
     @property
     def silenced(self) -> bool:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from tocsin.domain.alerts.incident import Link, Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.state import REOPEN_QUIET, REOPEN_WITHIN
+from tocsin.domain.execution import fire_time_from_id
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.masking import mask_credentials
@@ -12,6 +13,8 @@ from tocsin.domain.monitors.model import Monitor
 
 MAX_DETAIL = 500
 """How many characters of a job's description and of its target an incident keeps."""
+
+_STOPPED = frozenset({JobStatus.PAUSED, JobStatus.CANCELLED})
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -40,6 +43,15 @@ class SubjectInfo:
     """When the definition was last edited, if ever."""
     changed: str | None = None
     """A description of the last edit, for notifications."""
+    stopped_at: Millis | None = None
+    """When a paused or cancelled job was last changed."""
+
+    def is_expected(self, signal: Signal) -> bool:
+        """Whether a problem counts. A stopped job has only the runs that were requested later."""
+        if self.stopped_at is None or signal.paused_by is not None:
+            return True
+        run = signal.execution_id
+        return run is not None and fire_time_from_id(run) > self.stopped_at
 
     @property
     def parent_grouping_key(self) -> str | None:
@@ -76,8 +88,10 @@ class SubjectInfo:
 
     def refresh_subject(self, subject: Subject) -> Subject:
         """Update a job's or monitor's entry in an incident with its name, tags and contacts."""
+        resumed = subject.paused_by_rule and self.stopped_at is None
         return replace(
             subject,
+            changed=self.changed if resumed else subject.changed,
             name=self.name,
             title=self.title,
             description=self.description,
@@ -106,6 +120,7 @@ def job_info(job: Job) -> SubjectInfo | None:
         target=mask_credentials(spec.target.label)[:MAX_DETAIL] or None,
         one_off=spec.schedule.is_once,
         edited_at=job.updated_at if job.updated_at > job.created_at else None,
+        stopped_at=job.updated_at if job.status in _STOPPED else None,
     )
 
 

@@ -65,7 +65,16 @@ class RuleIn(NameField, total=False):
     ]
     longest_run: Annotated[
         Duration,
-        Field(description="For jobs: alert if an execution takes longer; off by default."),
+        Field(description="For jobs: alert if a call takes longer; off by default."),
+    ]
+    skipped_percent: Annotated[
+        int | None,
+        Field(
+            ge=0,
+            le=99,
+            description="For jobs: alert if the overlap policy skipped or replaced more than this "
+            "percentage of the last 20 runs; off by default.",
+        ),
     ]
     severity: Annotated[SeverityName | None, Field(description="By default set by alert type.")]
     channels: Annotated[

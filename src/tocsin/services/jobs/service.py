@@ -6,6 +6,7 @@ from typing import Any, Self, TypeAlias
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain import lifecycle
+from tocsin.domain.alerts.grouping import pausing_rule
 from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.codec import spec_to_json
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound
@@ -250,7 +251,10 @@ class JobService(AuditedService):
         async def decide(view: JobView, now: Millis) -> JobChange | None:
             return lifecycle.plan_pause(view, now=now)
 
-        return await self._change_with_retry(ref, match, decide, "job.pause")
+        paused = await self._change_with_retry(ref, match, decide, "job.pause")
+        if pausing_rule(self._scope.actor) is None:  # A rule may have paused the job before.
+            await self._store.set_job_aside(paused.job.id, now=self._now())
+        return paused
 
     async def resume(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
         """Resume a paused job from its next future fire time."""

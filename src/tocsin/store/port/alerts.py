@@ -106,7 +106,10 @@ class AlertStore(Protocol):
         """Load each namespace's alert policy, and cache its thresholds for late and slow runs."""
 
     async def record_overruns(self, found: Mapping[str, Signal]) -> None:
-        """Raise alerts for executions (by id) that run too long, unless they have finished."""
+        """Raise alerts for executions (by id) that are late or slow, unless they have finished."""
+
+    async def set_job_aside(self, job_id: str, *, now: Millis) -> None:
+        """Take a paused job out of its incident, as a user's pause of an active job does."""
 
     async def next_alert_due(self, now: Millis) -> Millis | None:
         """Return when ``process_alerts`` should next run; ``now`` if work is already waiting."""

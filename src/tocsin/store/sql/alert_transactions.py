@@ -125,6 +125,8 @@ def process_signals(
             save_memberships(conn, result.memberships.values())
             store_pause_requests(conn, result.pauses.values())
             save_incidents(conn, result.incidents.values(), stored.policies, now)
+            for part in sorted_chunks(result.reviews):
+                request_review(conn, incidents.c.id.in_(part))
     except Exception as error:
         try:
             conn.exec_driver_sql("ROLLBACK TO SAVEPOINT alarm")

@@ -14,10 +14,10 @@ from sqlalchemy import (
 )
 from typing_extensions import override
 
-from tocsin.domain.alerts.incident import Subject
+from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.policy import FOREVER, AlertPolicy, RunLimits
-from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.alerts.policy import FOREVER, NO_LIMITS, AlertPolicy, RunLimits
+from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.execution import Execution
@@ -30,7 +30,7 @@ from tocsin.store.port.alerts import (
     IncidentView,
 )
 from tocsin.store.port.documents import DocumentKind
-from tocsin.store.sql import pool_alerts, pool_entries, sweep
+from tocsin.store.sql import pool_entries, sweep
 from tocsin.store.sql.alert_transactions import process_signals
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, engine_transaction, read_transaction, write_transaction
@@ -61,7 +61,6 @@ from tocsin.store.sql.monitoring_tables import (
     notices,
 )
 from tocsin.store.sql.outbox_rows import retry_failed_messages
-from tocsin.store.sql.outcomes import NO_LIMITS
 from tocsin.store.sql.pending_work import NEXT_ALARM
 from tocsin.store.sql.policies import load_documents, load_policies
 from tocsin.store.sql.reliability.incidents import archive_incidents
@@ -69,6 +68,7 @@ from tocsin.store.sql.review import review_due_incidents
 from tocsin.store.sql.signals import (
     FULL_SWEEP_AT,
     add_signals,
+    find_alerting_subjects,
     lock_incidents,
     next_pause_requests,
     request_full_sweep,
@@ -109,7 +109,10 @@ class SqlAlerts(StoreBase, AlertStore):
 
     @override
     async def reconcile_alerts(self, now: Millis, *, full: bool) -> None:
-        check = partial(sweep.check_deadlines, statements=self._statements, cache=self._cache)
+        check, check_stalled = (
+            partial(one, statements=self._statements, cache=self._cache)
+            for one in (sweep.check_deadlines, sweep.check_stalled_jobs)
+        )
         requested = await self._db.read(lambda conn: get_metadata(conn, FULL_SWEEP_AT))
         if int(requested or FOREVER) <= now:
             await self._db.write(lambda conn: swap_metadata(conn, FULL_SWEEP_AT, str(FOREVER)))
@@ -130,13 +133,8 @@ class SqlAlerts(StoreBase, AlertStore):
             await self._find_and_handle_in_batches(
                 sweep.find_overdue_heartbeats, sweep.report_overdue_heartbeats, now
             )
-        await self._find_and_handle_in_batches(
-            sweep.find_stalled_jobs, sweep.add_stalled_job_deadlines, now
-        )
+        await self._find_and_handle_in_batches(sweep.find_stalled_jobs, check_stalled, now)
         await self._find_and_handle_in_batches(sweep.find_due_deadlines, check, now)
-        await self._find_and_handle_in_batches(
-            pool_alerts.find_long_waits, pool_alerts.report_long_waits, now
-        )
         await self._find_and_handle_in_batches(
             pool_entries.find_ended_entries, pool_entries.delete_ended_entries, now
         )
@@ -165,12 +163,16 @@ class SqlAlerts(StoreBase, AlertStore):
     @write_transaction
     def record_overruns(self, conn: Connection, found: Mapping[str, Signal]) -> None:
         # Locked, so that the result's transaction sees the signal and reports the recovery.
-        live = (
-            select(executions.c.id)
-            .where(executions.c.id.in_(found), executions.c.finished_at.is_(None))
-            .with_for_update(skip_locked=True)
-        )
-        add_signals(conn, [found[one] for one in conn.scalars(live).all()])
+        live = select(executions.c.id).where(executions.c.finished_at.is_(None))
+        for ids in sorted_chunks(found):
+            locked = live.where(executions.c.id.in_(ids)).with_for_update(skip_locked=True)
+            add_signals(conn, [found[one] for one in conn.scalars(locked).all()])
+
+    @override
+    async def set_job_aside(self, job_id: str, *, now: Millis) -> None:
+        if await self._db.read(lambda conn: find_alerting_subjects(conn, [job_id])):
+            signal = Signal(kind=SubjectKind.JOB, id=job_id, sign=SignalKind.SET_ASIDE, at=now)
+            await self._db.write(lambda conn: add_signals(conn, [signal]))
 
     @override
     @read_transaction

@@ -6,10 +6,10 @@ from threading import Lock
 import structlog
 from sqlalchemy import Connection
 
+from tocsin.domain.alerts.policy import NO_LIMITS
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.job import Job
 from tocsin.store.sql.ids import CHUNK
-from tocsin.store.sql.outcomes import NO_LIMITS
 from tocsin.store.sql.rows import Row, job_from_row, job_with_status
 from tocsin.store.sql.statements import Statements
 

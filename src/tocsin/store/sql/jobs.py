@@ -6,9 +6,10 @@ from typing import Literal
 from sqlalchemy import Connection, bindparam, delete, func, select, text, update
 from typing_extensions import override
 
+from tocsin.domain.alerts.grouping import pausing_rule
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.audit import SYSTEM, AuditEntry
+from tocsin.domain.audit import AuditEntry
 from tocsin.domain.errors import Conflict, InvalidInput, StoreError
 from tocsin.domain.execution import Execution, Reason, TriggerKind
 from tocsin.domain.instant import MAX_INSTANT, MINUTE, Millis
@@ -35,7 +36,7 @@ from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_method, read_transaction, write_transaction
 from tocsin.store.sql.ids import id_chunks, is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.job_batches import create_job_batches
-from tocsin.store.sql.job_deadlines import clear_deadlines
+from tocsin.store.sql.job_deadlines import clear_deadlines, request_checks
 from tocsin.store.sql.job_list import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.job_views import load_job_views
 from tocsin.store.sql.live import READ_JOB
@@ -69,7 +70,7 @@ from tocsin.store.sql.signals import (
     request_subject_review,
 )
 from tocsin.store.sql.statements import Statements
-from tocsin.store.sql.sweep import is_job_failing
+from tocsin.store.sql.sweep import is_job_failing, report_pause_by_rule
 from tocsin.store.sql.tables import NOT_DELETED, executions, job_tags, jobs, timers
 from tocsin.store.sql.waiting import cancel_waiting_executions, revise_waiting_executions
 
@@ -296,16 +297,22 @@ class SqlJobs(StoreBase, JobStore):
     ) -> None:
         """Update alerts after a job is edited, paused, cancelled or deleted.
 
-        A job paused by a rule stays in its incident, even if edited, because it is still failing.
+        A job that a rule pauses stays in its incident until it is resumed and has succeeded.
         """
         sign = _SET_ASIDE.get(job.status)
         if sign is None or job.status is was:
-            if not request_subject_review(conn, job.id) and is_job_failing(conn, job.id):
+            is_down = request_subject_review(conn, job.id)
+            resumed = is_down and was is JobStatus.PAUSED and sign is None
+            if resumed:
+                request_checks(conn, [job.id], now)  # It may have succeeded during the pause.
+            if resumed or (not is_down and is_job_failing(conn, job.id)):
                 request_full_sweep(conn, now)  # Another rule may apply to it now.
             return
+        rule = next(filter(None, (pausing_rule(entry.actor) for entry in audit)), None)
+        if rule is not None:
+            report_pause_by_rule(conn, job.id, rule, now)
         clear_deadlines(conn, [job.id])
-        by_rule = any(entry.actor.type == SYSTEM.type for entry in audit)
-        if not by_rule and find_alerting_subjects(conn, [job.id]):
+        if rule is None and find_alerting_subjects(conn, [job.id]):
             add_signals(conn, [Signal(kind=SubjectKind.JOB, id=job.id, sign=sign, at=now)])
 
     @override

@@ -16,11 +16,11 @@ from tocsin.domain import deferred
 from tocsin.domain.codec import attempts_to_json
 from tocsin.domain.deferred import DeferredRun
 from tocsin.domain.execution import Execution, Reason, State, close_execution
-from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.planning import may_skip_fires
 from tocsin.store.sql.deferred_rows import load_attempt, write_attempt
-from tocsin.store.sql.job_deadlines import add_stalled_run_deadlines
+from tocsin.store.sql.job_deadlines import request_checks
 from tocsin.store.sql.rows import READ_JOB_COLUMNS, dump_json, execution_from_row, last_error_kind
 from tocsin.store.sql.statements import DueTimer, Statements
 from tocsin.store.sql.tables import EFFECTIVE_STATUS, LIVE, executions, jobs, timers
@@ -136,11 +136,9 @@ def postpone_unprocessable_work(
     """Postpone timers and pending executions that cannot be processed."""
     if job_ids:
         # The sweep would never find them overdue.
-        add_stalled_run_deadlines(conn, dict.fromkeys(job_ids, until - MINUTE))
+        request_checks(conn, job_ids, until)
         conn.execute(update(timers).where(timers.c.job_id.in_(job_ids)).values(due_at=until))
     if execution_ids:
-        owners = select(executions.c.job_id).where(executions.c.id.in_(execution_ids))
-        add_stalled_run_deadlines(conn, dict.fromkeys(conn.scalars(owners), until - MINUTE))
         conn.execute(
             update(executions)
             .where(executions.c.id.in_(execution_ids), executions.c.state == State.PENDING.value)

@@ -219,7 +219,7 @@ partial_index("channel_states_due", channel_states.c.due_at, where=HAS_WORK)
 
 UNCHECKED = "check_at IS NOT NULL"
 
-# See `JobDeadline`. `check_at` is NULL from when the job is reported until it loses another run.
+# The jobs that the sweep checks. With `ended_at`, a row also stands for `LostPeriods`.
 job_deadlines = Table(
     "job_deadlines",
     metadata,

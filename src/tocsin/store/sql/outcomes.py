@@ -13,24 +13,22 @@ from tocsin.domain.alerts.job_signals import (
     miss_signal,
     recovery_signal,
 )
-from tocsin.domain.alerts.policy import RunLimits
+from tocsin.domain.alerts.policy import NO_LIMITS, RunLimits
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.counters import ExecutionCounters, floor_to_minute
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.execution import Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.missed_runs import is_excused
 from tocsin.domain.reliability.counts import JobLookup
 from tocsin.store.sql.counters import EXCUSED, namespaced_name
 from tocsin.store.sql.ids import sorted_chunks
-from tocsin.store.sql.job_deadlines import add_skipped_run_deadlines, clear_deadlines
+from tocsin.store.sql.job_deadlines import add_lost_periods
+from tocsin.store.sql.recoveries import find_still_overdue, load_failed_periods, settle_lost_periods
 from tocsin.store.sql.reliability.journal import append_results
 from tocsin.store.sql.rows import decode_execution_counts, dump_json
-from tocsin.store.sql.signals import add_signals, clear_deadlines_on_success
+from tocsin.store.sql.signals import add_signals, find_alerting_subjects, find_any_trouble
 from tocsin.store.sql.statements import JobHealth, Statements
 from tocsin.store.sql.tables import health
-
-NO_LIMITS = RunLimits()
-"""The common case: no alert rule limits delay or duration."""
 
 NO_NODE = ""
 """The node key for counting executions ended by a user, an edit or a rescue."""
@@ -39,7 +37,6 @@ NO_NODE = ""
 # Enum members bound to module names for speed: see domain/value.py.
 _SUCCEEDED = State.SUCCEEDED
 _FAILED = State.FAILED
-_SKIPPED = State.SKIPPED
 
 
 def record_outcomes(
@@ -60,12 +57,9 @@ def record_outcomes(
     ``cached`` looks up jobs in memory, which avoids a database query for them.
     """
     by_minute: dict[tuple[Millis, str, bool], ExecutionCounters] = {}
-    last: dict[str, Execution] = {}
-    failures: dict[str, int] = {}
-    failing_since: dict[str, Millis] = {}
-    reset_by: dict[str, Execution] = {}
-    transient: list[Signal] = []
+    results: list[Execution] = []
     missed: dict[str, Execution] = {}
+    purged: dict[str, Execution] = {}
     unsuccessful: list[Execution] = []
     for execution in executions:
         if execution.finished_at is None:
@@ -77,23 +71,15 @@ def record_outcomes(
             counts = by_minute[key] = ExecutionCounters()
         counts.add(execution)
         state = execution.state
-        job_id = execution.job_id
-        if state is _SUCCEEDED:
-            if failures and (count := failures.pop(job_id, 0)):
-                failed = last[job_id]
-                since = execution.due if failed.finished_at is None else failed.finished_at
-                transient.append(failure_signal(failed, count=count, since=since))
-            last[job_id] = execution
-        elif state is _FAILED:
-            before = last.get(job_id)
-            if before is not None and before.state is _SUCCEEDED:
-                reset_by[job_id] = before
-            last[job_id] = execution
-            if job_id not in failures:
-                failing_since[job_id] = execution.finished_at
-            failures[job_id] = failures.get(job_id, 0) + 1
-        elif state is _SKIPPED and job_id not in running and is_miss(execution):
-            missed[job_id] = execution
+        if state is _SUCCEEDED or state is _FAILED:
+            results.append(execution)
+        elif execution.reason is Reason.PURGED:
+            purged[execution.job_id] = execution
+        elif execution.reason is Reason.MISFIRE and execution.job_id in running:
+            continue
+        elif is_miss(execution):
+            missed[execution.job_id] = execution
+            unsuccessful.append(execution)
         elif needs_deadline(execution):
             unsuccessful.append(execution)
     # Lock in a fixed order to avoid deadlocks.
@@ -105,55 +91,91 @@ def record_outcomes(
             counts.merge(decode_execution_counts(stored))
         statements.write_minute_counts(conn, minute, counter, dump_json(counts.to_json()))
     append_results(conn, statements, executions, cached)
-    if last:
-        delayed = {} if limits is NO_LIMITS else _late_or_slow_signals(last, failures, limits)
-        signals = _update_health(
-            conn,
-            statements,
-            last,
-            failures,
-            failing_since,
-            reset_by=reset_by,
-            transient=transient,
-            delayed=delayed,
-        )
-        add_signals(conn, signals, now=now)
-    if unsuccessful:
-        add_skipped_run_deadlines(conn, unsuccessful)
-    if missed:
-        add_signals(conn, [miss_signal(missed[job_id]) for job_id in sorted(missed)])
+    if results:
+        add_signals(conn, _record_results(conn, statements, results, limits, now), now=now)
+    # A purge also gives up the fire times that were skipped behind the purged runs.
+    settle_lost_periods(conn, purged, check_again=True)
+    add_lost_periods(conn, unsuccessful)
+    add_signals(conn, [miss_signal(missed[job_id]) for job_id in sorted(missed)])
 
 
-def _update_health(
+class _Streaks:
+    """What a batch of results does to each job's consecutive failures.
+
+    A success counts only if it is for the job's latest failed period or a later one.
+    """
+
+    def __init__(self, results: Sequence[Execution], failed_periods: dict[str, Millis]) -> None:
+        self.last: dict[str, Execution] = {}
+        self.failures: dict[str, int] = {}
+        self.failing_since: dict[str, Millis] = {}
+        self.reset_by: dict[str, Execution] = {}
+        """Successes between two failures."""
+        self.transient: list[Signal] = []
+        """Failures that a success in the same batch has ended."""
+        last, failures = self.last, self.failures
+        for result in results:
+            job_id = result.job_id
+            if result.state is _FAILED:
+                self._add_failure(result)
+                failed_periods[job_id] = max(result.logical_time, failed_periods.get(job_id, 0))
+                continue
+            if job_id in failed_periods:
+                if result.logical_time < failed_periods[job_id]:
+                    continue
+                del failed_periods[job_id]
+                if count := failures.pop(job_id, 0):
+                    since = self.failing_since[job_id]
+                    self.transient.append(failure_signal(last[job_id], count=count, since=since))
+            last[job_id] = result
+
+    def _add_failure(self, result: Execution) -> None:
+        job_id = result.job_id
+        if job_id not in self.failures:
+            self.failing_since[job_id] = result.finished_at or 0
+            if job_id in self.last:
+                self.reset_by[job_id] = self.last[job_id]
+        self.last[job_id] = result
+        self.failures[job_id] = self.failures.get(job_id, 0) + 1
+
+
+def _record_results(
     conn: Connection,
     statements: Statements,
-    last: dict[str, Execution],
-    failures: dict[str, int],
-    failing_since: Mapping[str, Millis],
-    *,
-    reset_by: dict[str, Execution],
-    transient: Sequence[Signal],
-    delayed: Mapping[str, Signal],
+    results: Sequence[Execution],
+    limits: RunLimits,
+    now: Millis,
 ) -> list[Signal]:
     """Update job health, and return alert events for failures, delays and recoveries."""
-    if reset_by:
-        # A success between two failures resets the count.
-        statements.set_health(conn, _health_rows(reset_by, {}, {}))
-        clear_deadlines(conn, reset_by)
-    statements.set_health(conn, _health_rows(last, failures, failing_since))
-    signals = [*transient]
-    if failures:
-        clear_deadlines(conn, failures, failed=True)
-        signals += [
-            failure_signal(last[job_id], count=count, since=since)
-            for job_id, (since, count) in _load_failure_streaks(conn, sorted(failures)).items()
-        ]
-    signals += delayed.values()
-    were_down = clear_deadlines_on_success(
-        conn, [job_id for job_id in last if job_id not in failures]
-    )
-    signals += [recovery_signal(last[job_id]) for job_id in sorted(were_down - delayed.keys())]
-    return signals
+    trouble = find_any_trouble(conn)
+    streaks = _Streaks(results, load_failed_periods(conn, results) if trouble.failing else {})
+    last, failures = streaks.last, streaks.failures
+    for ended, counts in ((streaks.reset_by, {}), (last, failures)):
+        if ended:
+            statements.set_health(conn, _health_rows(ended, counts, streaks.failing_since))
+    behind: set[str] = set()
+    if trouble.deadlines:
+        settle_lost_periods(conn, streaks.reset_by, check_again=False)
+        behind = settle_lost_periods(conn, last, check_again=limits.has_skip_limit)
+    signals = [*streaks.transient]
+    signals += [
+        failure_signal(last[job_id], count=count, since=since)
+        for job_id, (since, count) in _load_failure_streaks(conn, sorted(failures)).items()
+    ]
+    delayed = {} if limits is NO_LIMITS else _late_or_slow_signals(last, failures, limits)
+    if any(trouble) or streaks.transient:
+        # After the writes above, which may have waited for a sweep that opened an incident.
+        succeeded = last.keys() - failures.keys()
+        down = find_alerting_subjects(conn, succeeded)
+        down |= succeeded & {one.id for one in streaks.transient}
+        at = max([now, *(last[job_id].finished_at or 0 for job_id in down)])
+        still_down = down & behind | find_still_overdue(
+            conn, statements, down - behind, at, any_job=limits.has_skip_limit
+        )
+        delayed = {key: one for key, one in delayed.items() if key not in still_down}
+        recovered = sorted(down - still_down - delayed.keys())
+        signals += [recovery_signal(last[job_id]) for job_id in recovered]
+    return [*signals, *delayed.values()]
 
 
 def _late_or_slow_signals(

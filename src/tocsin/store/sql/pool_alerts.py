@@ -1,76 +1,70 @@
-"""The periodic check that raises alerts for executions that wait too long for a pool."""
+"""What alerts need to know about pools: how long runs may wait, since when they do, and why."""
 
 from collections.abc import Sequence
 
-from sqlalchemy import Connection, select
+from sqlalchemy import Connection, bindparam, select
 
-from tocsin.domain.alerts.job_signals import long_wait_signal
-from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
-from tocsin.domain.pools import DEFAULT_MAX_WAIT, describe_wait
+from tocsin.domain.pools import DEFAULT_MAX_WAIT, Pool, describe_wait
 from tocsin.store.port.pools import SHOWN_HOLDERS
+from tocsin.store.sql.monitoring_tables import documents
 from tocsin.store.sql.pool_entries import (
+    IDS,
+    IS_POOL,
     NOT_ADMITTED,
     OF_POOL,
-    QUEUE_ORDER,
     WAITS,
     PoolKey,
     entry,
     list_entries,
-    load_pools_in_use,
     load_wait_reason,
 )
-from tocsin.store.sql.pool_tables import pool_entries
-from tocsin.store.sql.signals import add_signals
-from tocsin.store.sql.sweep import has_caught_up_after_outage, job_is_active, last_incident_end
-from tocsin.store.sql.tables import executions
+from tocsin.store.sql.rows import load_json
 
 _QUEUES = select(entry.namespace, entry.pool).where(NOT_ADMITTED).distinct()
+_LONG_WAITERS = select(entry.job_id).where(OF_POOL, entry.since <= bindparam("by"), WAITS)
+_SINCE = select(entry.execution_id, entry.since).where(entry.execution_id.in_(IDS))
+_DEFINITION = select(documents.c.data).where(
+    IS_POOL, documents.c.namespace == bindparam("space"), documents.c.name == bindparam("name")
+)
 
 
-def find_long_waits(conn: Connection, now: Millis) -> Sequence[str]:
-    """Find executions that have waited too long for a pool slot, at most one per job.
+class PoolWaits:
+    """Reads the waits in pools within one transaction, loading each pool once."""
 
-    Skips jobs with an open incident. After an incident ends, the wait counts from that end.
-    """
-    queues = conn.execute(_QUEUES).all()
-    if not queues or not has_caught_up_after_outage(conn, now):
-        return ()
-    states = load_pools_in_use(conn, now)
-    first: dict[str, str] = {}
-    for namespace, name in queues:
-        state = states.get((namespace, name))
-        by = now - (DEFAULT_MAX_WAIT if state is None else state.load.pool.max_wait)
-        query = select(entry.job_id, entry.execution_id).where(
-            OF_POOL,
-            entry.since <= by,
-            WAITS,
-            job_is_active(entry.job_id),
-            last_incident_end(entry.job_id) <= by,
-        )
-        for row in conn.execute(query.order_by(*QUEUE_ORDER), {"space": namespace, "name": name}):
-            first.setdefault(row.job_id, row.execution_id)
-    return list(first.values())
+    def __init__(self, conn: Connection, now: Millis) -> None:
+        self._conn = conn
+        self._now = now
+        self._limits: dict[PoolKey, Millis] = {}
+        self._explanations: dict[PoolKey, str] = {}
 
+    def max_wait(self, key: PoolKey) -> Millis:
+        """Return a pool's ``max_wait``, or the default if the pool is missing or unreadable."""
+        if key not in self._limits:
+            data = self._conn.scalar(_DEFINITION, {"space": key[0], "name": key[1]})
+            try:
+                self._limits[key] = Pool.from_json(load_json(data or "{}")).max_wait
+            except (ValueError, KeyError, TypeError, AttributeError):
+                self._limits[key] = DEFAULT_MAX_WAIT
+        return self._limits[key]
 
-def report_long_waits(conn: Connection, ids: Sequence[str], now: Millis) -> None:
-    """Raise an alert for each of these executions that is still waiting."""
-    # Locked, so that the transaction of its result sees the alert and reports the recovery.
-    pending = conn.scalars(
-        select(executions.c.id)
-        .where(executions.c.id.in_(ids), executions.c.state == State.PENDING.value)
-        .with_for_update(skip_locked=True)
-    ).all()
-    waiting = select(pool_entries).where(entry.execution_id.in_(pending), NOT_ADMITTED)
-    explanations: dict[PoolKey, str] = {}
-    for row in conn.execute(waiting.order_by(*QUEUE_ORDER)).all():
-        key = (row.namespace, row.pool)
-        if key not in explanations:
-            holders = [
-                one.job_name for one in list_entries(conn, key, SHOWN_HOLDERS, waiting=False)
-            ]
-            explanations[key] = describe_wait(load_wait_reason(conn, key, now), holders)
-        signal = long_wait_signal(
-            row.job_id, row.execution_id, row.pool, explanations[key], since=row.since, now=now
-        )
-        add_signals(conn, [signal])
+    def explain(self, key: PoolKey) -> str:
+        """Say why a pool's waiting executions do not start."""
+        if key not in self._explanations:
+            holders = list_entries(self._conn, key, SHOWN_HOLDERS, waiting=False)
+            reason = load_wait_reason(self._conn, key, self._now)
+            self._explanations[key] = describe_wait(reason, [one.job_name for one in holders])
+        return self._explanations[key]
+
+    def waiting_since(self, execution_ids: Sequence[str]) -> dict[str, Millis]:
+        """Return when each of these waiting executions joined its queue."""
+        return {row[0]: row[1] for row in self._conn.execute(_SINCE, {"ids": execution_ids})}
+
+    def jobs_waiting_too_long(self) -> set[str]:
+        """Return the ids of the jobs with a run that has waited for its pool's ``max_wait``."""
+        found: set[str] = set()
+        for namespace, name in self._conn.execute(_QUEUES).all():
+            by = self._now - self.max_wait((namespace, name))
+            parameters = {"space": namespace, "name": name, "by": by}
+            found.update(self._conn.scalars(_LONG_WAITERS.distinct(), parameters))
+        return found

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 
+from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select, text, update
 
 from tocsin.domain.alerts.grouping import MAX_SUBJECTS
@@ -52,14 +53,16 @@ def review_due_incidents(
     reviewed, edited = [], []
     for state in states:
         policy = policies.get(state.namespace, AlertPolicy())
-        alerts = []
+        alerts, resumed = [], False
         for stored in down[state.id]:
             info = infos.get(stored.id)
             subject = stored if info is None else info.refresh_subject(stored)
             if subject != stored:
                 edited.append(IncidentMembership(incident_id=state.id, subject=subject))
+                resumed |= stored.paused_by_rule and not subject.paused_by_rule
             alerts.append(policy.evaluate(subject, None if info is None else info.channels, now))
-        reviewed.append(review_incident(state, alerts, now) if state.open else state)
+        after = review_incident(state, alerts, now) if state.open else state
+        reviewed.append(replace(after, revision=after.revision + resumed))
     save_memberships(conn, edited)
     save_incidents(conn, reviewed, policies, now, reviewed=True)
     return more

@@ -6,18 +6,19 @@ alert rules.
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
-from sqlalchemy import Connection, bindparam, delete, exists, func, select, text
+from sqlalchemy import Connection, bindparam, delete, exists, func, literal_column, select, text
 
 from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.ids import CHUNK, sorted_chunks
-from tocsin.store.sql.job_deadlines import clear_deadlines
 from tocsin.store.sql.metadata_keys import lock_metadata
 from tocsin.store.sql.monitoring_rows import SIGNAL, Codec
 from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects, job_deadlines, signals
+from tocsin.store.sql.tables import FAILING, health
 from tocsin.store.sql.upsert import insert_new_rows
 
 LAST_INCIDENT = "last_incident"
@@ -33,7 +34,18 @@ _DOWN = select(incident_subjects.c.subject_id).where(text(STILL_DOWN))
 _INCIDENT_OF = select(incident_subjects.c.incident_id).where(
     text(STILL_DOWN), incident_subjects.c.subject_id == bindparam("of")
 )
-_ANY = select(exists(select(signals.c.at)) | exists(_DOWN), exists(select(job_deadlines.c.due)))
+# Ordered, so that PostgreSQL reads the partial index instead of searching the table for a match.
+_FIRST_FAILING = (
+    select(health.c.job_id)
+    .where(text(FAILING))
+    .order_by(health.c.job_id)
+    .limit(literal_column("1"))
+)
+_ANY = select(
+    exists(select(signals.c.at)) | exists(_DOWN),
+    exists(select(job_deadlines.c.due)),
+    _FIRST_FAILING.scalar_subquery().is_not(None),
+)
 _WAITS = signals.c.sign != _PAUSING
 _TAKE = (
     delete(signals)
@@ -54,6 +66,14 @@ class AlertWork:
     """When a full sweep is needed."""
     wake: bool = False
     """Whether the engine has something to send, review or pause after the commit."""
+
+
+class AnyTrouble(NamedTuple):
+    """Whether any subject is down, any job has a deadline row, and any job is failing."""
+
+    down: bool
+    deadlines: bool
+    failing: bool
 
 
 def lock_incidents(conn: Connection) -> int:
@@ -115,18 +135,9 @@ def _last_signal_positions(conn: Connection, ids: Collection[str]) -> dict[str, 
     return found
 
 
-def clear_deadlines_on_success(conn: Connection, job_ids: Collection[str]) -> set[str]:
-    """Clear the alert deadlines of jobs that succeeded; return the ids of any that were down.
-
-    While all jobs are healthy, this takes one statement per batch.
-    """
-    any_down, any_deadline = conn.execute(_ANY).one() if job_ids else (False, False)
-    if any_deadline:
-        clear_deadlines(conn, job_ids)
-    # The deletion may have waited for a check that has just opened an incident.
-    if any_down or (any_deadline and conn.scalar(_ANY)):
-        return find_alerting_subjects(conn, job_ids)
-    return set()
+def find_any_trouble(conn: Connection) -> AnyTrouble:
+    """Tell in one statement which lookups a batch of results needs: none while all is healthy."""
+    return AnyTrouble(*conn.execute(_ANY).one())
 
 
 def find_alerting_subjects(conn: Connection, ids: Collection[str]) -> set[str]:

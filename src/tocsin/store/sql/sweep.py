@@ -1,7 +1,7 @@
 """The periodic scan for jobs and monitors that are down but have raised no alert.
 
 Each ``find_*`` function is read-only, and uses an index that skips healthy jobs and monitors. The
-handler defined below it locks and rechecks the rows that were found.
+next handler below it locks and rechecks the rows that were found.
 """
 
 from collections.abc import Sequence
@@ -9,37 +9,31 @@ from dataclasses import replace
 from typing import Any
 
 import structlog
-from sqlalchemy import Connection, bindparam, exists, func, or_, select, text, union_all, update
+from sqlalchemy import Connection, bindparam, exists, func, or_, select, text, union_all
 
-from tocsin.domain.alerts.incident import SubjectKind, Trouble
-from tocsin.domain.alerts.job_deadlines import (
-    START_WITHIN,
-    JobDeadline,
-    deadline_expiry,
-    grace_after_outage,
-    is_deadline_met,
-    overdue_signal,
-    pool_wait_deadline,
-)
-from tocsin.domain.alerts.job_signals import failure_signal, run_duration_limit
+from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.job_deadlines import START_WITHIN, grace_after_outage
+from tocsin.domain.alerts.job_problems import check_job
+from tocsin.domain.alerts.job_signals import failure_signal
 from tocsin.domain.alerts.lifecycle import ONE_OFF_EXPIRY
 from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
-from tocsin.domain.alerts.policy import FOREVER, AlertPolicy
+from tocsin.domain.alerts.policy import FOREVER, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferred import missing_worker_signal
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.execution import State
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.job import JobStatus
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.monitors.state import Outage
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
-from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.deferred_rows import decode_attempt
 from tocsin.store.sql.deferred_tables import OPEN_ATTEMPT, deferred_attempts
+from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.incidents import request_review
+from tocsin.store.sql.job_activity import load_activities, load_recent_executions
 from tocsin.store.sql.job_cache import JobCache
-from tocsin.store.sql.job_deadlines import add_stalled_run_deadlines, clear_deadlines
+from tocsin.store.sql.job_deadlines import clear_deadlines, request_checks, update_deadline
 from tocsin.store.sql.metadata_keys import get_metadata
 from tocsin.store.sql.monitoring_rows import MONITOR_STATE, monitor_from_row
 from tocsin.store.sql.monitoring_tables import (
@@ -57,7 +51,14 @@ from tocsin.store.sql.monitoring_tables import (
     watches,
 )
 from tocsin.store.sql.policies import load_policies
-from tocsin.store.sql.signals import add_signals, lock_incidents, request_full_sweep
+from tocsin.store.sql.pool_alerts import PoolWaits
+from tocsin.store.sql.rows import parse_stored_tags
+from tocsin.store.sql.signals import (
+    add_signals,
+    find_alerting_subjects,
+    lock_incidents,
+    request_full_sweep,
+)
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import FAILING, LIVE, executions, health, jobs, timers
 
@@ -66,15 +67,12 @@ log = structlog.stdlib.get_logger("tocsin.store")
 CATCH_UP_RECHECK: Millis = 10 * SECOND
 """How often a monitor's missed run is checked again while it is excused by a recent outage."""
 
-RECENT = 20
-"""How many of a job's executions are read to describe why it is down."""
+_IS_ACTIVE = jobs.c.status.in_([JobStatus.ACTIVE.value, JobStatus.COMPLETED.value])
 
 
 def job_is_active(job_id: Any) -> Any:
     """Build the SQL condition that a job is active or completed."""
-    return (
-        select(jobs.c.status).where(jobs.c.id == job_id).scalar_subquery() == JobStatus.ACTIVE.value
-    )
+    return select(jobs.c.id).where(jobs.c.id == job_id, _IS_ACTIVE).scalar_subquery().is_not(None)
 
 
 def last_incident_end(subject_id: Any) -> Any:
@@ -87,36 +85,27 @@ def last_incident_end(subject_id: Any) -> Any:
     return query.scalar_subquery()
 
 
-_LATE_TIMERS = select(timers.c.job_id, timers.c.due_at).where(timers.c.due_at <= bindparam("by"))
-_LATE = union_all(
-    *(_LATE_TIMERS.where(timers.c.exact == exact) for exact in (False, True)),
-    select(executions.c.job_id, executions.c.available_at).where(
-        text(LIVE), executions.c.available_at <= bindparam("by")
-    ),
-).subquery("late")
-_WAITING = select(_LATE).where(~exists().where(job_deadlines.c.job_id == _LATE.c.job_id))
-_OLDEST_DUE = select(
-    jobs.c.id,
-    select(timers.c.due_at).where(timers.c.job_id == jobs.c.id).scalar_subquery(),
-    select(func.min(executions.c.available_at))
-    .where(text(LIVE), executions.c.job_id == jobs.c.id)
-    .scalar_subquery(),
-).where(jobs.c.id.in_(bindparam("ids", expanding=True)))
+def _select_unchecked_work(*conditions: Any) -> Any:
+    """Select the job and due time of work that was due ``by``, unless a check follows ``soon``."""
+    late_timers = select(timers.c.job_id, timers.c.due_at).where(timers.c.due_at <= bindparam("by"))
+    late = union_all(
+        *(late_timers.where(timers.c.exact == exact) for exact in (False, True)),
+        select(executions.c.job_id, executions.c.due).where(
+            text(LIVE), executions.c.due <= bindparam("by"), *conditions
+        ),
+    ).subquery("late")
+    checked = exists().where(
+        job_deadlines.c.job_id == late.c.job_id, job_deadlines.c.check_at <= bindparam("soon")
+    )
+    return select(late).where(~checked)
+
+
+_STALLED = _select_unchecked_work()
+# A node reports the late calls that it is making.
+_DELAYED = _select_unchecked_work(or_(executions.c.owner.is_(None), executions.c.attempt_count > 0))
 _DEADLINES = select(job_deadlines).where(
     text(UNCHECKED), job_deadlines.c.check_at <= bindparam("now")
 )
-_RECHECK = (
-    update(job_deadlines)
-    .where(job_deadlines.c.job_id == bindparam("of"))
-    .values(check_at=bindparam("at"))
-)
-_RECENT = (
-    select(executions)
-    .where(executions.c.job_id == bindparam("of"))
-    .order_by(executions.c.id.desc())
-    .limit(RECENT)
-)
-_OLDEST_LIVE = _RECENT.where(text(LIVE)).order_by(None).order_by(executions.c.id).limit(1)
 _LAST_OUTAGES = select(outages).order_by(outages.c.started_at.desc()).limit(2)
 
 _FAILING_JOBS = select(health).where(
@@ -174,23 +163,56 @@ def is_job_failing(conn: Connection, job_id: str) -> bool:
 
 
 def find_stalled_jobs(conn: Connection, now: Millis) -> Sequence[str]:
-    """Find jobs that have a long overdue timer or execution, but no alert deadline yet."""
+    """Find jobs with a timer or an unfinished execution that may be overdue."""
     if not has_caught_up_after_outage(conn, now):
         return ()
-    return conn.scalars(_WAITING, {"by": now - START_WITHIN}).all()
+    found = conn.scalars(_STALLED, {"by": now - START_WITHIN, "soon": now + START_WITHIN}).all()
+    waiting = PoolWaits(conn, now).jobs_waiting_too_long()
+    return [*found, *(waiting - find_alerting_subjects(conn, waiting)), *_late_jobs(conn, now)]
 
 
-def add_stalled_job_deadlines(conn: Connection, ids: Sequence[str], now: Millis) -> None:
-    """Give each job a deadline to succeed, counted from its oldest overdue run."""
-    rows = conn.execute(_OLDEST_DUE, {"ids": ids})
-    oldest = {job_id: min(timer or now, run or now) for job_id, timer, run in rows}
-    add_stalled_run_deadlines(
-        conn, {job_id: due for job_id, due in oldest.items() if due <= now - START_WITHIN}
-    )
+def _late_jobs(conn: Connection, now: Millis) -> list[str]:
+    """Find jobs with unfinished work that has been due for longer than their rule's ``late``."""
+    policies = load_policies(conn)
+    least = RunLimits.from_rules(rule for one in policies.values() for rule in one.rules).late
+    if least is None:
+        return []
+    oldest: dict[str, Millis] = {}
+    for job_id, due in conn.execute(_DELAYED, {"by": now - least, "soon": now}):
+        oldest[job_id] = min(due, oldest.get(job_id, due))
+    found = []
+    definitions = select(jobs.c.id, jobs.c.namespace, jobs.c.name, jobs.c.spec)
+    for part in sorted_chunks(oldest):
+        for row in conn.execute(definitions.where(jobs.c.id.in_(part))):
+            subject = Subject(
+                kind=SubjectKind.JOB,
+                id=row.id,
+                name=row.name,
+                tags=tuple(parse_stored_tags(row.spec) or ()),
+                trouble=Trouble.LATE,
+                since=oldest[row.id],
+                last_at=now,
+            )
+            policy = policies.get(row.namespace)
+            late = None if policy is None else policy.rule_for(subject).late
+            if late is not None and subject.since + late <= now:
+                found.append(row.id)
+    return found
+
+
+def check_stalled_jobs(
+    conn: Connection, ids: Sequence[str], now: Millis, *, statements: Statements, cache: JobCache
+) -> None:
+    """Check jobs now, and again whenever one of their runs may be overdue."""
+    # Locked, so that a concurrent pause sees the alert and ends it.
+    active = select(jobs.c.id).where(jobs.c.id.in_(ids), _IS_ACTIVE)
+    locked = conn.scalars(active.with_for_update(read=True, key_share=True, skip_locked=True)).all()
+    request_checks(conn, locked, now)
+    check_deadlines(conn, ids, now, statements=statements, cache=cache)
 
 
 def find_due_deadlines(conn: Connection, now: Millis) -> Sequence[str]:
-    """Find the jobs that may have missed their deadline for a successful run."""
+    """Find the jobs whose next check is due."""
     found = conn.scalars(_DEADLINES, {"now": now}).all()
     return found if found and has_caught_up_after_outage(conn, now) else ()
 
@@ -198,35 +220,25 @@ def find_due_deadlines(conn: Connection, now: Millis) -> Sequence[str]:
 def check_deadlines(
     conn: Connection, ids: Sequence[str], now: Millis, *, statements: Statements, cache: JobCache
 ) -> None:
-    """Raise alerts for jobs that did not succeed by their deadline; schedule the next checks."""
+    """Report what is overdue about these jobs, or no longer is; schedule the next checks."""
     job_id = job_deadlines.c.job_id
-    failures = select(health.c.failures).where(health.c.job_id == job_id).scalar_subquery()
-    query = _DEADLINES.add_columns(
-        failures.label("failures"), job_is_active(job_id).label("active")
-    )
-    # A success deletes the row, so the lock orders this check and that success.
-    locked = query.where(job_id.in_(ids)).with_for_update(of=job_deadlines, skip_locked=True)
+    query = _DEADLINES.add_columns(job_is_active(job_id).label("active")).where(job_id.in_(ids))
+    # A result locks the row too, which orders this check and that result.
+    locked = query.with_for_update(of=job_deadlines, skip_locked=True)
     rows = conn.execute(locked, {"now": now}).all()
-    definitions = cache.decode_rows(statements.load_jobs(conn, ids))
-    policies = load_policies(conn)
-    for row in rows:
-        deadline = JobDeadline(
-            job_id=row.job_id, due=row.due, ended_at=row.ended_at, replaced=row.replaced
-        )
-        recent, job = _recent_executions(conn, row.job_id), definitions.get(row.job_id)
-        if not row.active or is_deadline_met(deadline, recent):
-            clear_deadlines(conn, [row.job_id])
-            continue
-        limit = run_duration_limit(job, policies.get(job.namespace, AlertPolicy())) if job else None
-        check_at: Millis | None = deadline_expiry(
-            deadline, job.spec if job else None, recent, limit
-        )
-        if job is not None:
-            check_at = max(check_at or 0, pool_wait_deadline(deadline, job.spec, recent, now))
-        if check_at is not None and check_at <= now:
-            add_signals(conn, [overdue_signal(deadline, recent, row.failures or 0, now)])
-            check_at = _next_missed_run_time(job, now) if deadline.ended_at is None else None
-        conn.execute(_RECHECK, {"of": row.job_id, "at": check_at})
+    active = [row.job_id for row in rows if row.active]
+    done = [row.job_id for row in rows if not row.active]
+    for activity in load_activities(conn, statements, cache, active, now) if active else ():
+        verdict = check_job(activity, now)
+        if verdict.signal is not None:
+            add_signals(conn, [verdict.signal], now=now)
+        if verdict.lost is None and verdict.check_at is None:
+            done.append(activity.job_id)
+        elif verdict.lost is None:
+            update_deadline(conn, activity.job_id, check_at=verdict.check_at, ended_at=None)
+        else:
+            update_deadline(conn, activity.job_id, check_at=verdict.check_at)
+    clear_deadlines(conn, done)
 
 
 def find_failing_jobs(conn: Connection, now: Millis) -> Sequence[str]:
@@ -240,26 +252,35 @@ def report_failing_jobs(conn: Connection, ids: Sequence[str], now: Millis) -> No
         of=health, skip_locked=True
     )
     for row in conn.execute(query, {"expired": now - ONE_OFF_EXPIRY}).all():
-        last = next(
-            (one for one in _recent_executions(conn, row.job_id) if one.state is State.FAILED), None
-        )
-        if last is None:
-            signal = Signal(kind=SubjectKind.JOB, id=row.job_id, sign=SignalKind.DOWN, at=row.since)
-            signal = replace(signal, trouble=Trouble.FAILED, count=row.failures)
-        else:
-            signal = failure_signal(last, count=row.failures, since=row.since)
-        add_signals(conn, [signal], now=now)
+        add_signals(conn, [_last_failure(conn, row.job_id, row.since, row.failures)], now=now)
+
+
+def report_pause_by_rule(conn: Connection, job_id: str, rule: str, now: Millis) -> None:
+    """Announce that an alert rule has paused a job, opening an incident if there is none."""
+    failing = conn.execute(select(health).where(health.c.job_id == job_id, text(FAILING))).first()
+    replaced = conn.scalar(select(job_deadlines.c.replaced).where(job_deadlines.c.job_id == job_id))
+    since, failures = (failing.since, failing.failures) if failing else (now, 0)
+    signal = _last_failure(conn, job_id, since, max(1, failures + (replaced or 0)))
+    add_signals(conn, [replace(signal, at=now, paused_by=rule)])
+
+
+def _last_failure(conn: Connection, job_id: str, since: Millis, count: int) -> Signal:
+    for one in load_recent_executions(conn, job_id):
+        if one.state is State.FAILED:
+            return failure_signal(one, count=count, since=since)
+    signal = Signal(kind=SubjectKind.JOB, id=job_id, sign=SignalKind.DOWN, at=since)
+    return replace(signal, trouble=Trouble.FAILED, count=count)
 
 
 def find_overdue_jobs(conn: Connection, _now: Millis) -> Sequence[str]:
-    """Find jobs with an alert deadline but no incident, e.g. because a rule suppressed it."""
-    uncovered = last_incident_end(job_deadlines.c.job_id) <= job_deadlines.c.due
-    return conn.scalars(select(job_deadlines.c.job_id).where(uncovered)).all()
+    """Find the jobs that may be overdue, whose rule, pool or incident may have changed."""
+    return conn.scalars(select(job_deadlines.c.job_id)).all()
 
 
 def recheck_deadlines(conn: Connection, ids: Sequence[str], now: Millis) -> None:
     """Schedule an immediate check of the jobs' deadlines."""
-    conn.execute(_RECHECK, [{"of": job_id, "at": now} for job_id in ids])
+    for job_id in ids:
+        update_deadline(conn, job_id, check_at=now)
 
 
 def find_overdue_heartbeats(conn: Connection, _now: Millis) -> Sequence[str]:
@@ -330,20 +351,3 @@ def has_caught_up_after_outage(conn: Connection, now: Millis) -> bool:
         return False  # An outage has just ended, and is not recorded yet.
     recent = [Outage(start=start, end=end) for start, end in conn.execute(_LAST_OUTAGES)]
     return not recent or abs(now - recent[0].end) >= grace_after_outage(*recent)
-
-
-def _recent_executions(conn: Connection, job_id: str) -> list[Execution]:
-    """Load a job's newest executions, plus its oldest unfinished execution."""
-    rows = {
-        row.id: row
-        for query in (_RECENT, _OLDEST_LIVE)
-        for row in conn.execute(query, {"of": job_id})
-    }
-    found = map(try_decode_execution, rows.values())
-    return [one for one in found if one is not None]
-
-
-def _next_missed_run_time(job: Job | None, now: Millis) -> Millis | None:
-    """Return when a job's next scheduled run will count as missed if no node starts it."""
-    following = None if job is None else job.spec.schedule.next_after(now)
-    return None if following is None else following + START_WITHIN
