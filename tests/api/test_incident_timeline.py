@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.api.access import guarded
+from tests.api.access import ADMIN, guarded
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.support.build import HOUR, MINUTE, SECOND
 from tests.support.stores import InMemory, make_store
@@ -15,6 +15,7 @@ from tocsin.store.port.alerts import Delivery
 
 INCIDENT = "/api/v1/incidents/1"
 MONITOR = "/api/v1/monitors/backup"
+POOL = "/api/v1/pools/db"
 YEARLY = {"cron": "0 0 1 1 *"}
 OTHER_STORES = [
     pytest.param(one, marks=pytest.mark.exhaustive) for one in ("postgres", "replicated")
@@ -114,7 +115,7 @@ async def test_the_timeline_says_who_did_what_and_why(any_server):
         ("Closed", None, None),
         ("Ended the silence of export, payroll", "ana", None),
     ]
-    assert (await api.get(f"{JOBS}/export"))["pause"]["note"] == "After the incident"
+    assert (await api.get(f"{JOBS}/export/pause"))["pause"]["note"] == "After the incident"
 
 
 async def test_a_key_limited_to_tags_sees_only_what_concerns_its_jobs(server):
@@ -171,6 +172,22 @@ async def test_a_closed_incident_shows_its_retries_and_silences_until_they_end(a
     ]
 
 
+async def test_the_pool_of_a_job_is_in_the_timeline_of_those_who_may_read_pools(server):
+    api = server.api
+    client = AsyncClient("http://tocsin.test", key=ADMIN, http=api.client)
+    await client.pools.put("db", concurrency=1)
+    await fail(api, job="shop")
+    await api.ask("PATCH", f"{JOBS}/job", json={"pool": "db"})
+    await client.pools.pause("db", note="Overloaded")
+    await client.pools.purge("db", note="Stale")
+    assert [(what, note) for what, _, note in await timeline(api.client)][2:] == [
+        ("Edited job", None),
+        ("Paused the pool db", "Overloaded"),
+        ("Purged the pool db", "Stale"),
+    ]
+    assert (await timeline(await server.of(tags=["shop"])))[-1][0] == "Edited job"
+
+
 async def test_a_long_timeline_says_that_it_lacks_its_oldest_events(api, monkeypatch):
     monkeypatch.setattr(incident_timeline, "MAX_ENTRIES", 3)
     await fail(api, job="shop")
@@ -182,16 +199,17 @@ async def test_a_long_timeline_says_that_it_lacks_its_oldest_events(api, monkeyp
     assert (found["truncated"], [one["note"] for one in found["items"][2:]]) == (True, list("bcd"))
 
 
-@pytest.mark.parametrize("path", [f"{JOBS}/backup", MONITOR])
+@pytest.mark.parametrize("path", [f"{JOBS}/backup", MONITOR, POOL])
 async def test_what_is_paused_says_by_whom_and_why(server, path):
     api, ana = server.api, await server.of(name="ana", role="operator")
     await api.create(name="backup")
     await api.ask("PUT", MONITOR, status=201, json={})
+    await api.ask("PUT", POOL, status=201, json={"concurrency": 1})
 
     async def pause_after(action, **body):
         api.clock.now += MINUTE
         assert (await ana.post(f"{path}/{action}", json=body)).is_success
-        return (await api.get(path)).get("pause")
+        return (await api.get(f"{path}/pause"))["pause"]
 
     first = await pause_after("pause", note=" Disk swap ")
     assert first == {"at": format_instant(api.clock.now), "by": "ana", "note": "Disk swap"}
@@ -218,7 +236,7 @@ async def test_what_is_paused_says_by_whom_and_why(server, path):
 async def test_an_invalid_note_does_not_prevent_a_pause(api, body, note, warning):
     await api.create(name="job")
     response = await api.ask("POST", f"{JOBS}/job/pause", json=body)
-    assert (response.json()["status"], response.json()["pause"]["note"]) == ("paused", note)
+    assert (await api.get(f"{JOBS}/job/pause"))["pause"]["note"] == note
     assert response.headers.get("tocsin-warning") == warning
 
 

@@ -62,7 +62,7 @@ def test_an_operator_finishes_an_incident_on_a_phone(
     cause = page.get_by_role("region", name="Cause")
     expect(page.get_by_text("503 Service Unavailable")).to_have_count(1)
     for text in ("too many connections", "127.0.0.1", "Last success", "Last change"):
-        expect(cause.get_by_text(text)).to_be_in_viewport()
+        expect(cause.get_by_text(text).first).to_be_in_viewport()
     expect(cause).not_to_contain_text("None recorded")
     expect(page.get_by_role("region", name="Notifications")).to_contain_text(
         "Nobody was notified. No channel is enabled."

@@ -47,6 +47,8 @@ def test_an_incident_is_taken_care_of(api: FakeApi, capsys: pytest.CaptureFixtur
         ("executions cancel b", "/executions/b/cancel"),
         ("monitors pause b", "/monitors/b/pause"),
         ("monitors cancel b", "/monitors/b/cancel"),
+        ("pools pause b --json", "/pools/b/pause"),
+        ("pools purge b --yes --json", "/pools/b/purge"),
     ],
 )
 def test_a_note_is_sent(api: FakeApi, command: str, path: str) -> None:
@@ -55,6 +57,16 @@ def test_a_note_is_sent(api: FakeApi, command: str, path: str) -> None:
     assert api.tocsin(*command.split(), "--note", "Disk swap") == 0
     assert api.asked[-1].path == path
     assert all(one.body == {"note": "Disk swap"} for one in api.asked)
+
+
+def test_a_paused_job_says_why(api: FakeApi, capsys: pytest.CaptureFixture[str]) -> None:
+    api.on("GET", "/jobs/a", {"name": "a", "status": "paused"})
+    assert api.tocsin("jobs", "show", "a") == 0  # An older server cannot say.
+    pause = {"at": "2026-01-01T02:00:00Z", "by": "ana", "note": "Disk swap"}
+    api.on("GET", "/jobs/a/pause", {"pause": pause})
+    assert api.tocsin("jobs", "show", "a") == 0
+    shown = capsys.readouterr().out
+    assert (shown.count("by ana"), shown.count('"Disk swap"')) == (1, 1)
 
 
 def test_an_incident_is_shown_with_its_timeline_and_what_is_left(

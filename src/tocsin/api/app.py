@@ -5,7 +5,7 @@ from pydantic.alias_generators import to_camel
 from starlette.middleware.cors import CORSMiddleware
 
 from tocsin.api.access import audit, keys, namespaces, sessions, sso
-from tocsin.api.alerts import channels, incidents, quick_silences
+from tocsin.api.alerts import channels, incidents, pauses, quick_silences
 from tocsin.api.alerts import settings as alert_settings
 from tocsin.api.auth.default_key import DefaultKeyMiddleware
 from tocsin.api.auth.throttle import RateLimitMiddleware
@@ -80,6 +80,7 @@ RESOURCES = {
     checks: "monitors",
     incidents: "alerts",
     quick_silences: "alerts",
+    pauses: "alerts",
     channels: "alerts",
     alert_settings: "alerts",
     reliability: "reliability",

@@ -1,20 +1,30 @@
 import { Button } from "@mantine/core";
 import { IconPlayerPause } from "@tabler/icons-react";
-import type { PauseOut } from "../api/schema";
+import { useQuery } from "@tanstack/react-query";
+import { ask } from "../api/client";
+import type { CurrentPauseOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { askForNote } from "./askForNote";
 import { RelTime } from "./Time";
 
-/** Who paused a job or monitor, when and why, at the top of its page. */
+/** Who paused a job, monitor or pool, when and why. Render it only while that is paused. */
 export function PauseNote({
-  pause,
+  path,
   onNote,
 }: {
-  pause: PauseOut | undefined;
-  /** Repeats the pause with a note. */
-  onNote: (note: string) => void;
+  /** The API path of what is paused. */
+  path: string;
+  /** Repeats the pause with a note; `done` reloads it. */
+  onNote: (note: string, done: () => void) => void;
 }) {
   const { refusal } = useSession();
+  const { data, refetch } = useQuery({
+    queryKey: ["pause", path],
+    queryFn: () => ask<CurrentPauseOut>("GET", `${path}/pause`),
+    refetchInterval: 5_000, // A new note causes no event.
+    gcTime: 0,
+  });
+  const pause = data?.pause;
   if (!pause) return null;
   // Repeating a rule's pause would make it the user's, which ends the alerts.
   const editable = refusal("operator") === null && !pause.by.startsWith("rule ");
@@ -33,7 +43,7 @@ export function PauseNote({
             askForNote({
               title: label,
               labels: { confirm: "Save" },
-              onConfirm: (note) => note && onNote(note),
+              onConfirm: (note) => note && onNote(note, () => void refetch()),
             })
           }
         >

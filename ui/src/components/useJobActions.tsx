@@ -40,7 +40,7 @@ export function useJobActions(after?: (verb: Verb, done: readonly Named[]) => vo
 
   async function refresh() {
     await Promise.all(
-      [keys.jobs, keys.job, keys.executions, keys.stats, keys.recent].map((key) =>
+      [keys.jobs, keys.job, keys.executions, keys.stats, keys.recent, "pause"].map((key) =>
         client.invalidateQueries({ queryKey: [key] }),
       ),
     );

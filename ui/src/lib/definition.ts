@@ -19,7 +19,6 @@ export const READ_ONLY: Record<Exclude<keyof JobOut, keyof JobIn>, true> = {
   next_fire_at: true,
   last_execution: true,
   failing_since: true,
-  pause: true,
   failures_in_a_row: true,
 };
 

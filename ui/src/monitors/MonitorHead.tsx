@@ -115,7 +115,12 @@ export function MonitorHead({ monitor }: { monitor: MonitorOut }) {
           )}
         </div>
       </div>
-      <PauseNote pause={monitor.pause} onNote={(note) => explainPause.mutate(note)} />
+      {paused && (
+        <PauseNote
+          path={`/api/v1/monitors/${monitor.id}`}
+          onNote={(note, onSuccess) => explainPause.mutate(note, { onSuccess })}
+        />
+      )}
     </>
   );
 }

@@ -47,10 +47,12 @@ function Found({ job }: { job: JobRead }) {
   return (
     <>
       <JobHead job={job} />
-      <PauseNote
-        pause={job.pause}
-        onNote={(note) => void run("pause", [job], { quiet: true, pause: { note } })}
-      />
+      {job.status === "paused" && (
+        <PauseNote
+          path={`/api/v1/jobs/${job.id}`}
+          onNote={(note) => void run("pause", [job], { quiet: true, pause: { note } })}
+        />
+      )}
       <SubjectSilences kind="job" id={job.id} />
       <JobTrouble job={job} />
       <Tabs

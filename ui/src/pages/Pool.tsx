@@ -9,7 +9,7 @@ import { Lines, Panel } from "../components/Panel";
 import { Problem } from "../components/Problem";
 import { RelTime } from "../components/Time";
 import { useTitle } from "../lib/useTitle";
-import { PoolActions } from "../pools/PoolActions";
+import { PoolActions, PoolPauseNote } from "../pools/PoolActions";
 import { limitsOf, poolPage, poolUseQuery } from "../pools/query";
 import { NotFound } from "./NotFound";
 
@@ -46,6 +46,7 @@ export default function Pool() {
         </div>
       </div>
       <Stopped pool={pool} />
+      <PoolPauseNote pool={pool} />
       <div className="grid">
         <Entries title="Running" since="Started" entries={queue.running} total={pool.running} />
         <Entries title="Waiting" since="Since" entries={queue.waiting} total={pool.waiting} />

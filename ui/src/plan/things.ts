@@ -39,7 +39,6 @@ export const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn
   due_at: true,
   deadline_at: true,
   paused_until: true,
-  pause: true,
   last_report_at: true,
   last_duration_ms: true,
   runs: true,

@@ -1,21 +1,36 @@
-import { Button, Text } from "@mantine/core";
-import { modals } from "@mantine/modals";
+import { Button } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { ask } from "../api/client";
 import { messageOf } from "../api/problem";
 import type { PoolOut, PoolPurgeOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
+import { PauseNote } from "../components/PauseNote";
 import { poolPath } from "./query";
+
+const onError = (error: unknown) =>
+  notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
+
+/** Who paused a pool and why. */
+export function PoolPauseNote({ pool }: { pool: PoolOut }) {
+  const path = poolPath(pool.name);
+  if (!pool.paused) return null;
+  return (
+    <PauseNote
+      path={path}
+      onNote={(note, done) => void ask("POST", `${path}/pause`, { note }).then(done, onError)}
+    />
+  );
+}
 
 /** The buttons that pause, resume and purge a pool. */
 export function PoolActions({ pool }: { pool: PoolOut }) {
   const client = useQueryClient();
   const refused = useSession().refusal("operator");
   const handlers = {
-    onError: (error: unknown) =>
-      notifications.show({ color: "red", title: "Action failed", message: messageOf(error) }),
+    onError,
     onSettled: () => client.invalidateQueries({ queryKey: ["pools"] }),
   };
   const change = useMutation({
@@ -23,7 +38,8 @@ export function PoolActions({ pool }: { pool: PoolOut }) {
     ...handlers,
   });
   const purge = useMutation({
-    mutationFn: () => ask<PoolPurgeOut>("POST", `${poolPath(pool.name)}/purge`),
+    mutationFn: (note: string | null) =>
+      ask<PoolPurgeOut>("POST", `${poolPath(pool.name)}/purge`, { note }),
     onSuccess: ({ purged }) =>
       notifications.show({
         message: `Purged ${pool.name}: ${purged.toLocaleString("en")} cancelled`,
@@ -31,17 +47,12 @@ export function PoolActions({ pool }: { pool: PoolOut }) {
     ...handlers,
   });
   const askToPurge = () =>
-    modals.openConfirmModal({
+    askForNote({
       title: `Purge the backlog of ${pool.name}?`,
-      children: (
-        <Text size="sm">
-          All waiting executions are cancelled, now {pool.waiting.toLocaleString("en")}. Running
-          ones continue, and the jobs keep their schedules.
-        </Text>
-      ),
+      text: `All waiting executions are cancelled, now ${pool.waiting.toLocaleString("en")}. Running ones continue, and the jobs keep their schedules.`,
       labels: { confirm: "Purge", cancel: "Keep waiting" },
-      confirmProps: { color: "red.8" },
-      onConfirm: () => purge.mutate(),
+      danger: true,
+      onConfirm: (note) => purge.mutate(note),
     });
   const button = (label: string, onClick: () => void, reason = refused) => (
     <Guarded reason={reason}>

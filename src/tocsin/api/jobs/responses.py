@@ -7,10 +7,8 @@ import orjson
 from starlette.responses import Response
 
 from tocsin.api.http.conditions import etag
-from tocsin.api.http.notes import pause_json
 from tocsin.api.http.responses import JSON, replay_headers
 from tocsin.api.jobs.render import job_json
-from tocsin.domain.audit import AuditEntry
 from tocsin.services.jobs.creation import SavedBatch
 from tocsin.store.port import JobView
 
@@ -19,16 +17,11 @@ BATCH_SLICE = 50
 
 
 def job_response(
-    view: JobView,
-    status: int = 200,
-    headers: Mapping[str, str] | None = None,
-    *,
-    pause: AuditEntry | None = None,
+    view: JobView, status: int = 200, headers: Mapping[str, str] | None = None
 ) -> Response:
-    """Build a job response with its ETag; ``pause`` is the audit entry of its current pause."""
-    rendered = {**job_json(view), **pause_json(pause)}
+    """Build a job response with its ETag."""
     return Response(
-        orjson.dumps(rendered), status, {"ETag": etag(view.job), **(headers or {})}, JSON
+        orjson.dumps(job_json(view)), status, {"ETag": etag(view.job), **(headers or {})}, JSON
     )
 
 

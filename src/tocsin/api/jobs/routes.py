@@ -154,8 +154,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def get_job(ref: JobRef, request: Request) -> Response:
-        view = await scoped(request).get(ref)
-        return job_response(view, pause=await scoped(request).find_pause(view.job))
+        return job_response(await scoped(request).get(ref))
 
     @app.put(
         f"{PREFIX}/{{ref}}",
@@ -218,8 +217,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.PAUSE)
     async def pause_job(ref: JobRef, request: Request) -> Response:
         jobs = scoped(request).with_note(await read_note(request))
-        view = await jobs.pause(ref, match=parse_if_match(request))
-        return job_response(view, pause=await jobs.find_pause(view.job))
+        return job_response(await jobs.pause(ref, match=parse_if_match(request)))
 
     @app.post(
         f"{PREFIX}/{{ref}}/resume",

@@ -6,7 +6,6 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.executions.schemas import ExecutionSummary
-from tocsin.api.http.notes import PauseOut
 from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant, LinkOut, page_schema
 from tocsin.domain.job import DeliveryMode, JobStatus, MisfirePolicy, Overlap
 from tocsin.services.jobs.targets.registry import SCHEMAS
@@ -79,7 +78,6 @@ class JobOut(TypedDict):
     owner: NotRequired[str]
     links: NotRequired[list[LinkOut]]
     status: JobStatus
-    pause: NotRequired[PauseOut]
     version: Annotated[int, Field(description="Increases with each change; also the ETag.")]
     created_at: Instant
     updated_at: Instant

@@ -12,7 +12,7 @@ from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json, read_optional_json
 from tocsin.api.http.conditions import parse_if_match
-from tocsin.api.http.notes import note_docs, pause_json, read_note
+from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IF_MATCH, request_docs, response_docs
 from tocsin.api.http.paging import (
     DEFAULT_LIMIT,
@@ -99,10 +99,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         rendered = monitor_json(record, context.now(), ping_base=ping_base_url(request))
         return json_response(rendered, status, headers)
 
-    async def response_with_pause(record: MonitorWithState, request: Request) -> Response:
-        rendered = monitor_json(record, context.now(), ping_base=ping_base_url(request))
-        return json_response(rendered | pause_json(await scoped(request).find_pause(record)))
-
     @app.post(
         PREFIX,
         status_code=201,
@@ -155,7 +151,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def get_monitor(ref: MonitorRef, request: Request) -> Response:
-        return await response_with_pause(await scoped(request).get(ref), request)
+        return monitor_response(await scoped(request).get(ref), request)
 
     @app.put(
         _ONE,
@@ -223,7 +219,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         text = fields.get("until")
         until = None if text is None else require_instant(text, "until")
         paused = await scoped(request).with_note(fields.get("note")).pause(ref, until=until)
-        return await response_with_pause(paused, request)
+        return monitor_response(paused, request)
 
     @app.post(
         f"{_ONE}/resume",

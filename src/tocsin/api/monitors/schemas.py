@@ -5,7 +5,6 @@ from typing import Annotated, Any, Literal, NotRequired, TypeAlias
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.http.notes import PauseOut
 from tocsin.api.http.schemas import Instant, LinkOut, page_schema
 from tocsin.api.jobs.schemas import ScheduleOut
 from tocsin.domain.alerts.incident import Trouble
@@ -82,7 +81,6 @@ class MonitorOut(TypedDict):
     version: int
     created_at: Instant
     updated_at: Instant
-    pause: NotRequired[PauseOut]
     ignored_fields: NotRequired[IgnoredFields]
 
 

@@ -10,6 +10,7 @@ from tocsin.api.alerts.render import document_json
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
+from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.responses import json_response
 from tocsin.api.pools.render import pool_entry_json
@@ -58,11 +59,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         "/api/v1/pools/{name}/pause",
         summary="Pause a pool",
         responses=response_docs(200, PoolOut, "The pool", 404, 422),
+        openapi_extra=note_docs(),
     )
     @requires(Action.PAUSE, all_tags=True)
     async def pause_pool(name: DocumentRef, request: Request) -> Response:
         """No attempt starts until the pool is resumed. Running attempts continue."""
-        (item,) = await render([await scoped(request).pause(name)])
+        pools = scoped(request).with_note(await read_note(request))
+        (item,) = await render([await pools.pause(name)])
         return json_response(item)
 
     @app.post(
@@ -80,11 +83,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         "/api/v1/pools/{name}/purge",
         summary="Cancel the executions that wait for a pool",
         responses=response_docs(200, PoolPurgeOut, "How many were cancelled", 404, 422),
+        openapi_extra=note_docs(),
     )
     @requires(Action.CANCEL, all_tags=True)
     async def purge_pool(name: DocumentRef, request: Request) -> Response:
         """They end as `cancelled` with the reason `purged`. Running attempts continue."""
-        return json_response({"purged": await scoped(request).purge(name)})
+        pools = scoped(request).with_note(await read_note(request))
+        return json_response({"purged": await pools.purge(name)})
 
     @app.get(
         "/api/v1/pools/{name}/queue",

@@ -33,7 +33,6 @@ READ_ONLY_FIELDS = {
         "next_fire_at",
         "last_execution",
         "failing_since",
-        "pause",
         "failures_in_a_row",
     ),
     MONITORS: (
@@ -46,7 +45,6 @@ READ_ONLY_FIELDS = {
         "due_at",
         "deadline_at",
         "paused_until",
-        "pause",
         "ignored_fields",
         "last_report_at",
         "last_duration_ms",

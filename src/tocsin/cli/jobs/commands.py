@@ -49,7 +49,7 @@ from tocsin.cli.remote.operations import (
     delete_resources,
     list_items,
     run_for_each_resource,
-    show_item,
+    show_with_pause,
 )
 
 if TYPE_CHECKING:
@@ -138,7 +138,7 @@ def list_jobs(
 @app.command(rich_help_panel=READ_PANEL)
 def show(job: JobRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a job with its schedule, policies and last result."""
-    show_item(server, resource_path("jobs", job), print_job, as_json=as_json)
+    show_with_pause(server, resource_path("jobs", job), print_job, as_json=as_json)
 
 
 app.command(rich_help_panel=READ_PANEL)(preview)

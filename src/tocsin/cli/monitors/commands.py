@@ -43,7 +43,7 @@ from tocsin.cli.remote.operations import (
     delete_resources,
     list_items,
     run_for_each_resource,
-    show_item,
+    show_with_pause,
 )
 
 HEALTHS = ("new", "up", "late", "down", "unknown", "paused")
@@ -109,7 +109,7 @@ def list_monitors(
 @app.command(rich_help_panel=READ_PANEL)
 def show(monitor: MonitorRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a monitor's schedule, health and live runs."""
-    show_item(server, resource_path("monitors", monitor), print_monitor, as_json=as_json)
+    show_with_pause(server, resource_path("monitors", monitor), print_monitor, as_json=as_json)
 
 
 @app.command(rich_help_panel=READ_PANEL)

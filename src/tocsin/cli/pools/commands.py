@@ -7,7 +7,7 @@ import typer
 
 from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.common.groups import create_command_group
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server, Yes
+from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Note, Server, Yes, note_body
 from tocsin.cli.display.output import print_json, print_json_lines, print_line, print_note
 from tocsin.cli.pools.display import format_limits, print_pool, print_pools
 from tocsin.cli.remote.api import call_api, connect, resource_path
@@ -35,6 +35,8 @@ def show(name: PoolName, server: Server = DEFAULT_SERVER, as_json: AsJson = Fals
     with connect(server) as client:
         pool = client.get(resource_path("pools", name))
         queue = client.get(resource_path("pools", name, "queue"), limit=20)
+        if pool.get("paused") and not as_json:
+            pool |= client.get(resource_path("pools", name, "pause"))
     if as_json:
         print_json(pool | {"queue": queue})
     else:
@@ -104,9 +106,11 @@ def set_pool(
 
 
 @app.command("pause")
-def pause(name: PoolName, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
+def pause(
+    name: PoolName, note: Note = None, server: Server = DEFAULT_SERVER, as_json: AsJson = False
+) -> None:
     """Start no more attempts in a pool. 'tocsin apply' does not undo this."""
-    pool = call_api(server, "POST", resource_path("pools", name, "pause"))
+    pool = call_api(server, "POST", resource_path("pools", name, "pause"), body=note_body(note))
     if as_json:
         print_json(pool)
     else:
@@ -127,7 +131,11 @@ def resume(name: PoolName, server: Server = DEFAULT_SERVER, as_json: AsJson = Fa
 
 @app.command("purge")
 def purge(
-    name: PoolName, yes: Yes = False, server: Server = DEFAULT_SERVER, as_json: AsJson = False
+    name: PoolName,
+    yes: Yes = False,
+    note: Note = None,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
 ) -> None:
     """Cancel the executions that are waiting for a pool."""
     with connect(server) as client:
@@ -135,7 +143,7 @@ def purge(
             waiting = client.get(resource_path("pools", name))["waiting"]
             if not typer.confirm(f"Cancel the backlog of {name} ({waiting:,} waiting)?", err=True):
                 raise CommandFailed("nothing was cancelled")
-        result = client.call("POST", resource_path("pools", name, "purge"))
+        result = client.call("POST", resource_path("pools", name, "purge"), body=note_body(note))
     if as_json:
         print_json(result)
     else:

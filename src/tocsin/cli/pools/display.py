@@ -60,6 +60,7 @@ def print_pool(pool: Mapping[str, Any], queue: Mapping[str, Any]) -> None:
     details = DetailView()
     if state := _format_state(pool, now):
         details.add("State", state)
+    details.add_pause(pool, now)
     details.add("Limits", format_limits(pool))
     details.add("Incident", f"after a wait of {pool['max_wait']}")
     if pool.get("expire_after"):

@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 import typer
@@ -19,6 +20,7 @@ from tocsin.cli.display.output import (
     print_note,
 )
 from tocsin.cli.remote.api import call_api, connect, resource_path
+from tocsin.cli.remote.errors import ApiError
 
 FIRST_NOTE = "the first {}; --all shows all"
 NEWEST_NOTE = "the newest {}; -n or --all show more"
@@ -73,6 +75,18 @@ def list_items(
 def show_item(server: str, path: str, display: Callable[[Item], None], *, as_json: bool) -> None:
     """Fetch one resource and print it as JSON or with the given detail printer."""
     (print_json if as_json else display)(call_api(server, "GET", path))
+
+
+def show_with_pause(
+    server: str, path: str, display: Callable[[Item], None], *, as_json: bool
+) -> None:
+    """Show a job or monitor like ``show_item``; its details say why it is paused."""
+    with connect(server) as client:
+        item = client.get(path)
+        if not as_json and "paused" in {item.get("status"), item.get("health")}:
+            with suppress(ApiError):  # Older servers lack the route.
+                item |= client.get(f"{path}/pause")
+    (print_json if as_json else display)(item)
 
 
 def delete_resources(server: str, collection: str, refs: Sequence[str], *, yes: bool) -> None:

@@ -278,17 +278,19 @@ class AsyncPools:
         for one in (await self._transport.call("GET", "/pools"))["items"]:
             yield Pool.of(one)
 
-    async def pause(self, name: str) -> Pool:
+    async def pause(self, name: str, *, note: str | None = None) -> Pool:
         """Let no attempt start in a pool until it is resumed; ``put`` does not undo this."""
-        return Pool.of(await self._transport.call("POST", _path("pools", name, "pause")))
+        body = given({"note": note})
+        return Pool.of(await self._transport.call("POST", _path("pools", name, "pause"), body=body))
 
     async def resume(self, name: str) -> Pool:
         """End a pool's pause, and a hold by ``Retry-After``."""
         return Pool.of(await self._transport.call("POST", _path("pools", name, "resume")))
 
-    async def purge(self, name: str) -> int:
+    async def purge(self, name: str, *, note: str | None = None) -> int:
         """Cancel the executions that are waiting for a pool, and return how many."""
-        return int((await self._transport.call("POST", _path("pools", name, "purge")))["purged"])
+        path, body = _path("pools", name, "purge"), given({"note": note})
+        return int((await self._transport.call("POST", path, body=body))["purged"])
 
     async def delete(self, name: str) -> None:
         """Delete a pool; raise ``Conflict`` while jobs use it."""

@@ -263,7 +263,6 @@ READ_ONLY: Final = frozenset(
         "next_fire_at",
         "last_execution",
         "failing_since",
-        "pause",
         "failures_in_a_row",
     }
 )

@@ -101,8 +101,9 @@ class JobService(AuditedService):
             raise _job_not_found(ref)
         return view
 
-    async def find_pause(self, job: Job) -> AuditEntry | None:
+    async def find_pause(self, ref: str) -> AuditEntry | None:
         """Return the audit entry that says who paused a job and why; ``None`` if it is unknown."""
+        job = (await self.get(ref)).job
         return await self._find_pause("job", job.id) if job.status is JobStatus.PAUSED else None
 
     async def resolve_id(self, ref: str) -> str:

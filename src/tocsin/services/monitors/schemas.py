@@ -285,7 +285,6 @@ READ_ONLY: Final = frozenset(
         "error",
         "failures_in_a_row",
         "paused_until",
-        "pause",
         "ignored_fields",
     }
 )

@@ -232,8 +232,9 @@ class MonitorService(AuditedService):
 
         return await self._apply_change(ref, decide, "monitor.pause")
 
-    async def find_pause(self, found: MonitorWithState) -> AuditEntry | None:
+    async def find_pause(self, ref: str) -> AuditEntry | None:
         """Return the audit entry that says who paused a monitor and why; ``None`` if unknown."""
+        found = await self.get(ref)
         paused = found.state.health is Health.PAUSED
         return await self._find_pause("monitor", found.monitor.id) if paused else None
 

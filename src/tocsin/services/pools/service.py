@@ -7,7 +7,7 @@ from difflib import get_close_matches
 from typing_extensions import override
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, WorkDue
-from tocsin.domain.audit import AuditSubject
+from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.formats import Feature
@@ -109,8 +109,18 @@ class PoolService(DocumentService):
         """Let no attempt start in a pool until it is resumed; idempotent."""
         pool = await self.get(name)
         (await UpgradeGuard.load(self._store, self._now())).require([_PAUSE])
+        if await self._is_paused(pool):
+            await self._record_note("pool.pause", AuditSubject(type="pool", name=name))
         await self._set_paused(pool, paused=True)
         return pool
+
+    async def find_pause(self, name: str) -> AuditEntry | None:
+        """Return the audit entry that says who paused a pool and why; ``None`` if it is unknown."""
+        paused = await self._is_paused(await self.get(name))
+        return await self._find_pause("pool", name) if paused else None
+
+    async def _is_paused(self, pool: Document) -> bool:
+        return (await self.usage(pool.namespace)).get(pool.name, PoolUsage()).paused
 
     async def resume(self, name: str) -> Document:
         """End a pool's pause, and a hold that a target asked for; idempotent."""
@@ -120,8 +130,11 @@ class PoolService(DocumentService):
         return pool
 
     async def _set_paused(self, pool: Document, *, paused: bool) -> None:
-        entry = self._new_audit_entry(
-            "pool.pause" if paused else "pool.resume", AuditSubject(type="pool", name=pool.name)
+        subject = AuditSubject(type="pool", name=pool.name)
+        entry = (
+            self._new_audit_entry("pool.pause", subject, {"status": "active"}, {"status": "paused"})
+            if paused
+            else self._new_audit_entry("pool.resume", subject)
         )
         await self._store.set_pool_paused(
             pool.namespace, pool.name, paused=paused, now=self._now(), audit=[entry]
@@ -141,6 +154,8 @@ class PoolService(DocumentService):
         ):
             self._bus.publish(ExecutionsChanged(executions=purged))
             count += len(purged)
+        if not count:
+            await self._record_note("pool.purge", subject)
         return count
 
     async def usage(self, namespace: str) -> Mapping[str, PoolUsage]:
