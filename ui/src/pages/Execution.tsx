@@ -3,7 +3,6 @@ import { notifications } from "@mantine/notifications";
 import { IconArrowBack, IconBan, IconNote, IconRefresh } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "react-router";
-import { jobQuery } from "../api/jobs";
 import { ApiError, messageOf } from "../api/problem";
 import { changes, executionQuery, keys, sentQuery } from "../api/queries";
 import type { ExecutionOut } from "../api/schema";
