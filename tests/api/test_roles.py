@@ -51,6 +51,8 @@ NEEDS = {
     ("DELETE", "/api/v1/jobs/{ref}"): "define",
     ("POST", "/api/v1/jobs/{ref}/pause"): "pause",
     ("POST", "/api/v1/jobs/{ref}/resume"): "resume",
+    ("POST", "/api/v1/jobs/{ref}/skip"): "pause",
+    ("POST", "/api/v1/jobs/{ref}/unskip"): "resume",
     ("POST", "/api/v1/jobs/{ref}/cancel"): "cancel",
     ("POST", "/api/v1/jobs/{ref}/trigger"): "trigger",
     ("POST", "/api/v1/executions/{ref}/cancel"): "cancel",

@@ -444,6 +444,11 @@ class MemoryStore(pools.MemoryPools, Unwatched):
             state.note(audit)
             return ended
 
+    async def list_ended_pauses(self, *, now: Millis, limit: int) -> Sequence[tuple[str, str]]:
+        async with self._transaction("list_ended_pauses") as state:
+            ended = [job for job in _timed_pauses(state) if job.paused_until <= now]
+            return [(job.namespace, job.id) for job in ended[:limit]]
+
     async def last_planned_fire(self, job_id: str, *, until: Millis = MAX_INSTANT) -> Millis | None:
         async with self._transaction("last_planned_fire") as state:
             return _last_planned(state, job_id, until)
@@ -734,6 +739,7 @@ class MemoryStore(pools.MemoryPools, Unwatched):
             owners = {one.owner for one in state.all_live() if one.state is State.CLAIMED}
             return PendingWork(
                 lease_end_at=min((one.lease_until for one in state.nodes.values()), default=None),
+                resume_at=next((job.paused_until for job in _timed_pauses(state)), None),
                 orphans=not owners <= set(state.nodes),
                 secrets=sum(one.updated_at + one.version for one in state.secrets.values()),
                 metadata=state.facts.get(key),
@@ -1284,6 +1290,11 @@ def _usage(state: MemoryState, namespace: str | None = None) -> StorageUsage:
 
 def _replaceable(state: MemoryState, job_id: str) -> list[Execution]:
     return list(filter(is_replaceable, state.live_of(job_id)))
+
+
+def _timed_pauses(state: MemoryState) -> list[Job]:
+    paused = (job for job in state.jobs.values() if job.status is JobStatus.PAUSED)
+    return sorted((job for job in paused if job.paused_until), key=lambda job: job.paused_until)
 
 
 def _views(state: MemoryState, jobs: Sequence[Job], now: Millis) -> list[JobView]:

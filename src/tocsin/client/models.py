@@ -101,6 +101,9 @@ class Job:
     tags: Sequence[str]
     next_fire_at: datetime | None
     last_execution: Execution | None
+    paused_until: datetime | None = None
+    skipped_fire_at: datetime | None = None
+    """A fire time that will be skipped; ``next_fire_at`` is the one that runs."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @classmethod
@@ -117,6 +120,8 @@ class Job:
             tags=tuple(data.get("tags") or ()),
             next_fire_at=instant(data.get("next_fire_at")),
             last_execution=None if last is None else Execution.of(last),
+            paused_until=instant(data.get("paused_until")),
+            skipped_fire_at=instant(data.get("skipped_fire_at")),
             data=data,
         )
 

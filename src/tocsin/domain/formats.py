@@ -82,6 +82,11 @@ FEATURES = [
 """Everything added after format 1. An entry includes the fields that were released with it."""
 
 
+TIMED_PAUSE = Feature(4, "pause", "until")
+SKIP = Feature(4, "skip")
+"""Actions whose stored state a node of an older format would ignore."""
+
+
 def current_format() -> int:
     """Return the format that this version publishes."""
     return max(feature.format for feature in FEATURES)

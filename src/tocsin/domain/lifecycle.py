@@ -1,4 +1,4 @@
-"""Job transitions: edit, pause, resume, cancel and delete.
+"""Job transitions: edit, pause, resume, skip, cancel and delete.
 
 Each is a pure function that returns a ``JobChange``, or ``None`` if nothing changes.
 """
@@ -72,6 +72,22 @@ class JobView(Value, frozen=True, kw_only=True):
         """The status that users see: a job is completed only when its last run has ended."""
         finishing = TriggerKind.SCHEDULE in self.unfinished
         return _ACTIVE if finishing and self.job.status is JobStatus.COMPLETED else self.job.status
+
+    @property
+    def skipped_fire_at(self) -> Millis | None:
+        """The fire time that a user chose to skip, until it is recorded as skipped."""
+        skipped, fire_at = self.job.skipped_fire_at, self.next_fire_at
+        if skipped is None or self.job.status is JobStatus.PAUSED:
+            return skipped
+        return skipped if fire_at is not None and fire_at <= skipped else None
+
+    @property
+    def next_run_at(self) -> Millis | None:
+        """The next fire time that is not skipped."""
+        fire_at = self.next_fire_at
+        if fire_at is None or fire_at != self.job.skipped_fire_at:
+            return fire_at
+        return self.job.spec.schedule.next_after(fire_at)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -180,7 +196,12 @@ def plan_edit(
         status = JobStatus.COMPLETED
     if unchanged and status is old.status:
         return None
-    job = _next_version(replace(old, name=name, spec=spec, status=status), now)
+    skipped = view.skipped_fire_at
+    if skipped is not None and spec.schedule.next_after(skipped - 1) != skipped:
+        skipped = None
+    job = _next_version(
+        replace(old, name=name, spec=spec, status=status, skipped_fire_at=skipped), now
+    )
     runs = status is JobStatus.ACTIVE and fire_at is not None
     return JobChange(
         job=job,
@@ -190,19 +211,30 @@ def plan_edit(
     )
 
 
-def plan_pause(view: JobView, *, now: Millis) -> JobChange | None:
-    """Pause a job; raises ``Conflict`` if it has ended."""
+def plan_pause(view: JobView, *, now: Millis, until: Millis | None = None) -> JobChange | None:
+    """Pause a job, or change when its pause ends; raises ``Conflict`` if it has ended."""
     old = view.job
+    if until is not None and until <= now:
+        raise InvalidInput.of("until", "must be in the future")
     if old.status is JobStatus.PAUSED:
-        return None
+        if until == old.paused_until:
+            return None
+        job = _next_version(replace(old, paused_until=until), now)
+        return JobChange(job=job, timer=None, event="paused")
     if old.status is not JobStatus.ACTIVE and not view.unfinished:
         raise _wrong_status_error(old, "paused", "only an active job can be")
     change = _plan_stop(view, JobStatus.PAUSED, Reason.PAUSED, now)
-    return replace(change, job=replace(change.job, paused_version=change.job.version))
+    job = replace(
+        change.job,
+        paused_version=change.job.version,
+        paused_until=until,
+        skipped_fire_at=view.skipped_fire_at,
+    )
+    return replace(change, job=job)
 
 
 def plan_resume(view: JobView, *, now: Millis, last_planned: Millis | None) -> JobChange | None:
-    """Plan resuming a paused job.
+    """Plan resuming a paused job, from now or from the end of its pause if that has passed.
 
     If the job's one-off time passed during the pause, that run is skipped and the job completes.
     """
@@ -213,8 +245,8 @@ def plan_resume(view: JobView, *, now: Millis, last_planned: Millis | None) -> J
         raise _wrong_status_error(
             old, "resumed", "only a paused job can be; give it a new schedule"
         )
-    after = now if last_planned is None else max(now, last_planned)
-    fire_at = old.spec.schedule.next_after(after)
+    after = now if old.paused_until is None else min(now, old.paused_until - 1)
+    fire_at = old.spec.schedule.next_after(max(after, last_planned or after))
     closing: tuple[Execution, ...] = ()
     at = old.spec.schedule.at
     if fire_at is None and at is not None:
@@ -228,6 +260,33 @@ def plan_resume(view: JobView, *, now: Millis, last_planned: Millis | None) -> J
         timer=None if fire_at is None else build_timer(old.id, old.spec, fire_at),
         event="completed" if fire_at is None else "resumed",
         closing=closing,
+    )
+
+
+def plan_skip(view: JobView, *, now: Millis) -> JobChange | None:
+    """Mark a job's next fire time to be skipped; raises ``Conflict`` if it has none."""
+    if view.next_fire_at is None:
+        raise Conflict(
+            f"job {view.job.name!r} is {view.status.value} and has no next fire time to skip; "
+            "to stop a run that has fired, cancel its execution",
+            code="wrong_status",
+        )
+    return _plan_skipped_fire(view, view.next_fire_at, now)
+
+
+def plan_unskip(view: JobView, *, now: Millis) -> JobChange | None:
+    """Undo a skip, unless its fire time has been recorded as skipped."""
+    return _plan_skipped_fire(view, None, now)
+
+
+def _plan_skipped_fire(view: JobView, skipped: Millis | None, now: Millis) -> JobChange | None:
+    old, fire_at = view.job, view.next_fire_at
+    if skipped == view.skipped_fire_at:
+        return None
+    return JobChange(
+        job=_next_version(replace(old, skipped_fire_at=skipped), now),
+        timer=None if fire_at is None else build_timer(old.id, old.spec, fire_at),
+        event="updated",
     )
 
 

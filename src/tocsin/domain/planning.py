@@ -161,6 +161,8 @@ def _plan_single_fire(job: Job, timer: Timer, window: ClaimWindow) -> FirePlan |
         return None
     schedule, lane, exact = spec.schedule, timer.lane, spec.claim_when_due
     fire_at, job_id = timer.fire_at, job.id
+    if fire_at == job.skipped_fire_at:
+        return None
     next_fire = schedule.next_after(fire_at)
     following = None
     if next_fire is not None:
@@ -214,11 +216,15 @@ def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimW
 
     replaces = False
     running, queued, claimed = live.running, live.queued, 0
-    last_run = max((fire.fire_time for fire in seen if fire.fire_time not in skipped), default=0)
+    runs = {fire.fire_time for fire in seen} - skipped - {job.skipped_fire_at}
+    last_run = max(runs, default=0)
     rows = _PlanBuilder(job, window.now)
     for fire in seen:
         if fire.fire_time in live.planned:
             rows.end_skipped_range()
+            continue
+        if fire.fire_time == job.skipped_fire_at:
+            rows.add_skip(fire, Reason.REQUESTED)
             continue
         if fire.fire_time in skipped:
             rows.add_skip(fire, Reason.MISFIRE)
@@ -267,10 +273,14 @@ def _list_due_fires(
     while fire_time is not None and due <= window.until and len(seen) < MAX_FIRES_PER_PLAN:
         late = window.now - due
         # The default grace is slow to compute, so check its bound first.
-        missed = late > 0 and (
-            late > MAX_GRACE or late > schedule.default_grace(fire_time)
-            if fixed_grace is None
-            else late > fixed_grace
+        missed = (
+            late > 0
+            and fire_time != job.skipped_fire_at
+            and (
+                late > MAX_GRACE or late > schedule.default_grace(fire_time)
+                if fixed_grace is None
+                else late > fixed_grace
+            )
         )
         seen.append(_DueFire(fire_time, due, missed))
         fire_time = schedule.next_after(fire_time)

@@ -37,6 +37,7 @@ from tocsin.domain.schedule.zones import active_rules
 from tocsin.domain.secrets import SIGNING
 from tocsin.engine.clock import Clock, SharedClock
 from tocsin.engine.engine import Engine
+from tocsin.engine.loop import MaintenanceTask
 from tocsin.node import databases
 from tocsin.node.demo import demo_jobs
 from tocsin.node.first_key import create_key_directly, ensure_first_key
@@ -57,6 +58,7 @@ from tocsin.services.access.sign_in import SignInService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import ChannelDependencies, Services, make_services
+from tocsin.services.jobs.timed_pauses import JobResumer
 from tocsin.services.secrets.vault import Vault
 from tocsin.services.stats.cluster import ClusterService
 from tocsin.services.stats.store_probe import StoreProbe
@@ -128,6 +130,7 @@ class Node:
         self._rate = parse_rate(settings.rate_limit)
         self._rates = RateCounters(redis=settings.redis, prefix=f"tocsin:{cluster}")
         self._services = self._make_services()
+        resumer = JobResumer(store=store, jobs=self._services.jobs)
         self.engine = Engine(
             store=store,
             caller=self._out.router,
@@ -142,11 +145,14 @@ class Node:
             pause=self._pause_job_for_alert_rule,
             on_forecast=self._out.on_forecast,
             defer_attempts=self._services.command_runs.early_takes.defer_attempts,
-            also=self._out.maintenance_tasks(
-                lambda: self.engine.problems(),  # noqa: PLW0108  # not made yet
-                lambda: self._services,
-                first=role is None or role.does_initial_setup,
-            ),
+            also=[
+                MaintenanceTask(name="resume", has_work=resumer.has_work, step=resumer.step),
+                *self._out.maintenance_tasks(
+                    lambda: self.engine.problems(),  # noqa: PLW0108  # not made yet
+                    lambda: self._services,
+                    first=role is None or role.does_initial_setup,
+                ),
+            ],
         )
         store.set_alert_listener(self.engine.poller.wake)
         self._bind_engine_metrics()

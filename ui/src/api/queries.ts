@@ -8,8 +8,8 @@ import type {
   ExecutionOut,
   JobIn,
   JobOut,
+  JobPauseIn,
   KeyOut,
-  NoteIn,
   operations,
   State,
 } from "./schema";
@@ -266,10 +266,13 @@ export const changes = {
         params: { path: { ref }, header: { "Idempotency-Key": randomUuid() } },
       }),
     ),
-  pause: (ref: string, body: NoteIn = {}) =>
+  pause: (ref: string, body: JobPauseIn = {}) =>
     take(api.POST("/api/v1/jobs/{ref}/pause", { params: { path: { ref } }, body })),
   resume: (ref: string) =>
     take(api.POST("/api/v1/jobs/{ref}/resume", { params: { path: { ref } } })),
+  skip: (ref: string) => take(api.POST("/api/v1/jobs/{ref}/skip", { params: { path: { ref } } })),
+  unskip: (ref: string) =>
+    take(api.POST("/api/v1/jobs/{ref}/unskip", { params: { path: { ref } } })),
   remove: async (ref: string) => {
     await takeWhole(api.DELETE("/api/v1/jobs/{ref}", { params: { path: { ref } } }));
   },

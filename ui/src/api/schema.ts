@@ -838,7 +838,10 @@ export interface paths {
         /** Get a job's pause */
         get: operations["getJobPause"];
         put?: never;
-        /** Pause a job */
+        /**
+         * Pause a job
+         * @description With `until`, it resumes by itself. Pausing a paused job replaces that time.
+         */
         post: operations["pauseJob"];
         delete?: never;
         options?: never;
@@ -900,6 +903,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/jobs/{ref}/skip": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Skip a job's next run
+         * @description The job shows the fire time as `skipped_fire_at` until it is recorded as `skipped`. Repeating the request before then skips no further run.
+         */
+        post: operations["skipJobRun"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/jobs/{ref}/stats": {
         parameters: {
             query?: never;
@@ -945,6 +968,23 @@ export interface paths {
         put?: never;
         /** Run a job now */
         post: operations["triggerJob"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/jobs/{ref}/unskip": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Undo the skip of a job's next run */
+        post: operations["unskipJobRun"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4158,10 +4198,20 @@ export interface components {
             overlap: components["schemas"]["Overlap"];
             /** Owner */
             owner?: string;
+            /**
+             * Paused Until
+             * @description When its pause ends by itself, if it does.
+             */
+            paused_until?: string | null;
             /** Pool */
             pool?: string;
             retry: components["schemas"]["RetryOut"];
             schedule: components["schemas"]["ScheduleOut"];
+            /**
+             * Skipped Fire At
+             * @description A fire time that will be skipped; `next_fire_at` omits it.
+             */
+            skipped_fire_at?: string | null;
             status: components["schemas"]["JobStatus"];
             /** Success */
             success: string[];
@@ -4244,6 +4294,27 @@ export interface components {
             /** Tags */
             tags?: string[] | null;
             target?: components["schemas"]["TargetIn"] | null;
+        };
+        /**
+         * JobPauseIn
+         * @description How long a job's pause lasts, and why.
+         */
+        JobPauseIn: {
+            /**
+             * Note
+             * @description Why. Shown in the timeline of incidents.
+             */
+            note?: string | null;
+            /**
+             * Reason
+             * @description Another name of `note`.
+             */
+            reason?: string | null;
+            /**
+             * Until
+             * @description By default until it is resumed.
+             */
+            until?: string | null;
         };
         /**
          * JobPutIn
@@ -4416,6 +4487,16 @@ export interface components {
             name: string;
             /** Next Fire At */
             next_fire_at: string | null;
+            /**
+             * Paused Until
+             * @description When its pause ends by itself, if it does.
+             */
+            paused_until: string | null;
+            /**
+             * Skipped Fire At
+             * @description A fire time that will be skipped; `next_fire_at` omits it.
+             */
+            skipped_fire_at: string | null;
             status: components["schemas"]["JobStatus"];
             /** Version */
             version: number;
@@ -8621,6 +8702,7 @@ export type JobLineOut = components['schemas']['JobLineOut'];
 export type JobOut = components['schemas']['JobOut'];
 export type JobPage = components['schemas']['JobPage'];
 export type JobPatch = components['schemas']['JobPatch'];
+export type JobPauseIn = components['schemas']['JobPauseIn'];
 export type JobPutIn = components['schemas']['JobPutIn'];
 export type JobPutOut = components['schemas']['JobPutOut'];
 export type JobPutsOut = components['schemas']['JobPutsOut'];
@@ -15573,10 +15655,11 @@ export interface operations {
             content: {
                 /**
                  * @example {
+                 *       "until": "2036-12-27T08:00:00Z",
                  *       "note": "The database is being restored."
                  *     }
                  */
-                "application/json": components["schemas"]["NoteIn"];
+                "application/json": components["schemas"]["JobPauseIn"];
             };
         };
         responses: {
@@ -16030,6 +16113,153 @@ export interface operations {
             };
         };
     };
+    skipJobRun: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description Only if the resource still has this version, as `"3"`; `*`: any. */
+                "If-Match"?: string;
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "note": "The database is being restored."
+                 *     }
+                 */
+                "application/json": components["schemas"]["NoteIn"];
+            };
+        };
+        responses: {
+            /** @description The updated job */
+            200: {
+                headers: {
+                    /** @description The job's version, quoted */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["JobOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The If-Match or If-None-Match precondition failed */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     getJobStats: {
         parameters: {
             query?: {
@@ -16288,6 +16518,117 @@ export interface operations {
             };
             /** @description Unsupported media type */
             415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    unskipJobRun: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description Only if the resource still has this version, as `"3"`; `*`: any. */
+                "If-Match"?: string;
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The updated job */
+            200: {
+                headers: {
+                    /** @description The job's version, quoted */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["JobOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The If-Match or If-None-Match precondition failed */
+            412: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -5,7 +5,7 @@ import { useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { messageOf } from "../api/problem";
 import { changes, keys } from "../api/queries";
-import type { NoteIn } from "../api/schema";
+import type { JobPauseIn } from "../api/schema";
 import { count } from "../lib/text";
 import { askBefore } from "./askBefore";
 import { askForNote } from "./askForNote";
@@ -14,21 +14,32 @@ export interface Named {
   id: string;
   name: string;
   delivery?: string;
+  paused_until?: string | null;
 }
 
-export type Verb = "trigger" | "pause" | "resume" | "remove";
+export type Verb = "trigger" | "pause" | "resume" | "skip" | "unskip" | "remove";
 
 const DONE: Record<Verb, string> = {
   trigger: "triggered",
   pause: "paused",
   resume: "resumed",
+  skip: "set to skip a run",
+  unskip: "set to run as scheduled",
   remove: "deleted",
 };
 const DOING: Record<Verb, string> = {
   trigger: "Triggering",
   pause: "Pausing",
   resume: "Resuming",
+  skip: "Skipping the next run of",
+  unskip: "Undoing the skip of",
   remove: "Deleting",
+};
+const UNDO: Partial<Record<Verb, Verb>> = {
+  pause: "resume",
+  resume: "pause",
+  skip: "unskip",
+  unskip: "skip",
 };
 const AT_ONCE = 6;
 /** So many take long enough to say that they are under way. */
@@ -50,7 +61,7 @@ export function useJobActions(after?: (verb: Verb, done: readonly Named[]) => vo
   async function run(
     verb: Verb,
     jobs: readonly Named[],
-    { quiet = false, pause }: { quiet?: boolean; pause?: NoteIn } = {},
+    { quiet = false, pause }: { quiet?: boolean; pause?: JobPauseIn } = {},
   ): Promise<void> {
     const failures: { job: Named; error: unknown }[] = [];
     const done: Named[] = [];
@@ -62,10 +73,11 @@ export function useJobActions(after?: (verb: Verb, done: readonly Named[]) => vo
         for (let job = waiting.shift(); job; job = waiting.shift()) {
           try {
             const result = await (verb === "pause"
-              ? changes.pause(job.id, pause)
+              ? changes.pause(job.id, { until: job.paused_until ?? null, ...pause })
               : changes[verb](job.id));
             if (verb === "trigger" && result) execution = result.id;
-            done.push(job);
+            // A note or an undo repeats the pause, which must keep its end.
+            done.push(pause?.until ? { ...job, paused_until: pause.until } : job);
           } catch (error) {
             failures.push({ job, error });
           }
@@ -106,7 +118,7 @@ export function useJobActions(after?: (verb: Verb, done: readonly Named[]) => vo
 
   function say(verb: Verb, done: readonly Named[], execution: string | undefined) {
     const what = done.length === 1 ? (done[0] as Named).name : count(done.length, "job");
-    const undo: Verb | null = verb === "pause" ? "resume" : verb === "resume" ? "pause" : null;
+    const undo = UNDO[verb];
     const id = `done-${Date.now()}`;
     notifications.show({
       id,
@@ -165,7 +177,7 @@ export function useJobActions(after?: (verb: Verb, done: readonly Named[]) => vo
   function ask(verb: Verb, jobs: readonly Named[]): void {
     if (jobs.length === 0) return;
     const many = jobs.length > 1;
-    if (verb === "pause" || verb === "resume") {
+    if (UNDO[verb]) {
       void run(verb, jobs);
       return;
     }

@@ -1,11 +1,13 @@
 import { Button, Menu } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import {
+  IconClockPause,
   IconCopy,
   IconDots,
   IconPencil,
   IconPlayerPause,
   IconPlayerPlay,
+  IconPlayerSkipForward,
   IconPlayerTrackNext,
   IconTrash,
   IconX,
@@ -14,6 +16,7 @@ import { Link, useNavigate } from "react-router";
 import { Links } from "../alerts/Links";
 import { SilenceMenu } from "../alerts/SilenceMenu";
 import { useDoor, useSession } from "../api/session";
+import { askForPauseEnd } from "../components/askForPauseEnd";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { StatusBadge } from "../components/State";
@@ -22,13 +25,15 @@ import { useJobActions } from "../components/useJobActions";
 import { copyText } from "../lib/copy";
 import type { Job } from "../lib/definition";
 import { asCurl, asPython, asYaml } from "../lib/export";
+import { useZone } from "../lib/prefs";
 
 /** The name of a job, and what can be done with it. */
 export function JobHead({ job }: { job: Job }) {
   const navigate = useNavigate();
   const { refusal } = useSession();
   const door = useDoor();
-  const { ask } = useJobActions((verb) => {
+  const zone = useZone();
+  const { ask, run } = useJobActions((verb) => {
     if (verb === "remove") void navigate("/jobs");
   });
   const operate = refusal("operator") === null;
@@ -135,6 +140,27 @@ export function JobHead({ job }: { job: Job }) {
             </Button>
           </Menu.Target>
           <Menu.Dropdown>
+            {operate && (
+              <>
+                <Menu.Item
+                  leftSection={<IconClockPause size={15} aria-hidden="true" />}
+                  disabled={!pausable}
+                  onClick={() =>
+                    askForPauseEnd(zone, (until) => void run("pause", [job], { pause: { until } }))
+                  }
+                >
+                  Pause until…
+                </Menu.Item>
+                <Menu.Item
+                  leftSection={<IconPlayerSkipForward size={15} aria-hidden="true" />}
+                  disabled={!job.next_fire_at || Boolean(job.skipped_fire_at)}
+                  onClick={() => ask("skip", [job])}
+                >
+                  Skip next run
+                </Menu.Item>
+                <Menu.Divider />
+              </>
+            )}
             <Menu.Label>Copy as</Menu.Label>
             <Menu.Item
               leftSection={<IconCopy size={15} aria-hidden="true" />}

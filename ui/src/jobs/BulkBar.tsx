@@ -85,7 +85,7 @@ export function BulkBar({
   );
 }
 
-const NONE: Record<Verb, string> = {
+const NONE: Record<Exclude<Verb, "skip" | "unskip">, string> = {
   pause: "No selected job is active.",
   resume: "No selected job is paused.",
   trigger: "All selected jobs are cancelled.",

@@ -99,6 +99,12 @@ function Cells({
       </span>
       <span className="num" role="cell">
         <RelTime at={job.next_fire_at} none="none" />
+        {job.skipped_fire_at && <div className="dim small">skips one</div>}
+        {job.paused_until && (
+          <div className="dim small">
+            resumes <RelTime at={job.paused_until} />
+          </div>
+        )}
       </span>
       <span role="cell">{recent && <Strip executions={recent.executions} />}</span>
       <span

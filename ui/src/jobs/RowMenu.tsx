@@ -4,6 +4,7 @@ import {
   IconPencil,
   IconPlayerPause,
   IconPlayerPlay,
+  IconPlayerSkipForward,
   IconPlayerTrackNext,
   IconTrash,
 } from "@tabler/icons-react";
@@ -84,6 +85,13 @@ export function RowMenu({
             Pause
           </Menu.Item>
         )}
+        <Menu.Item
+          leftSection={<IconPlayerSkipForward size={15} aria-hidden="true" />}
+          disabled={operate || !(job.next_fire_at || job.skipped_fire_at)}
+          onClick={() => act(job.skipped_fire_at ? "unskip" : "skip")}
+        >
+          {job.skipped_fire_at ? "Do not skip" : "Skip next run"}
+        </Menu.Item>
         {refusal("editor") === null && (
           <>
             <Menu.Divider />

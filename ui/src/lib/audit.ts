@@ -6,6 +6,8 @@ const VERBS: Record<string, string> = {
   delete: "Deleted",
   pause: "Paused",
   resume: "Resumed",
+  skip: "Skipped a run of",
+  unskip: "Undid a skip of",
   trigger: "Triggered",
   try: "Tested",
   cancel: "Cancelled",

@@ -17,6 +17,8 @@ export const READ_ONLY: Record<Exclude<keyof JobOut, keyof JobIn>, true> = {
   created_at: true,
   updated_at: true,
   next_fire_at: true,
+  paused_until: true,
+  skipped_fire_at: true,
   last_execution: true,
   failing_since: true,
   failures_in_a_row: true,

@@ -11,6 +11,7 @@ import { Problem } from "../components/Problem";
 import { useJobActions } from "../components/useJobActions";
 import { JobDefinition } from "../job/JobDefinition";
 import { JobHead } from "../job/JobHead";
+import { JobHolds } from "../job/JobHolds";
 import { JobOverview } from "../job/JobOverview";
 import { JobTrouble } from "../job/JobTrouble";
 import type { Job as JobRead } from "../lib/definition";
@@ -53,6 +54,7 @@ function Found({ job }: { job: JobRead }) {
           onNote={(note) => void run("pause", [job], { quiet: true, pause: { note } })}
         />
       )}
+      <JobHolds job={job} />
       <SubjectSilences kind="job" id={job.id} />
       <JobTrouble job={job} />
       <Tabs

@@ -27,3 +27,4 @@ REHEARSAL: Mapping[str, Any] = {
     "jobs": [{"name": "nightly-report", **JOB}],
     "until": None,
 }
+PAUSE = {"until": "2036-12-27T08:00:00Z", "note": "The database is being restored."}

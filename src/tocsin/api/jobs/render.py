@@ -28,11 +28,16 @@ def job_json(view: JobView, encoded: Mapping[str, Any] | None = None) -> JobOut:
         "version": job.version,
         "created_at": _format_cached(job.created_at),
         "updated_at": _format_cached(job.updated_at),
-        "next_fire_at": _format_cached(view.next_fire_at),
+        "next_fire_at": _format_cached(view.next_run_at),
         "last_execution": None if last is None else summary_json(last),
         "failing_since": _format_cached(view.failing_since),
         "failures_in_a_row": view.failures,
     }
+    # Absent unless set: clients that send a job back remove only the read-only fields they know.
+    if job.paused_until is not None:
+        data["paused_until"] = format_instant(job.paused_until)
+    if (skipped := view.skipped_fire_at) is not None:
+        data["skipped_fire_at"] = format_instant(skipped)
     return cast("JobOut", data)
 
 
@@ -53,7 +58,9 @@ def job_status_json(state: JobState) -> JobStatusOut:
         "name": job.name,
         "status": state.view.status,
         "version": job.version,
-        "next_fire_at": format_optional(state.view.next_fire_at),
+        "next_fire_at": format_optional(state.view.next_run_at),
+        "paused_until": format_optional(job.paused_until),
+        "skipped_fire_at": format_optional(state.view.skipped_fire_at),
         "live": {
             "items": [summary_json(one) for one in state.live.items],
             "more": state.live.next is not None,

@@ -7,7 +7,8 @@ from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import is_ndjson, mark_body_read, parse_json, read_json, read_json_bytes
 from tocsin.api.http.conditions import is_create_only, parse_if_match, prefers_minimal
-from tocsin.api.http.notes import note_docs, read_note
+from tocsin.api.http.lenient_body import read_lenient
+from tocsin.api.http.notes import note_docs, read_note, select_note
 from tocsin.api.http.openapi import (
     ETAG,
     IDEMPOTENCY_KEY,
@@ -24,7 +25,7 @@ from tocsin.api.http.paging import encode_cursor, read_job_cursor
 from tocsin.api.http.parameters import JobFilterQuery, JobRef
 from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.jobs.batching import tune_for_batch
-from tocsin.api.jobs.examples import BATCH, JOB, PATCH
+from tocsin.api.jobs.examples import BATCH, JOB, PATCH, PAUSE
 from tocsin.api.jobs.lines import JOB_LINES, JobLineOut
 from tocsin.api.jobs.render import job_json
 from tocsin.api.jobs.responses import batch_response, job_response
@@ -32,8 +33,9 @@ from tocsin.api.jobs.schemas import JobBatchOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
 from tocsin.domain.access import Action
 from tocsin.domain.execution import State
+from tocsin.services.common.instants import require_instant
 from tocsin.services.common.slots import SlotLimiter
-from tocsin.services.jobs.schemas import BatchIn, JobIn, JobPatch
+from tocsin.services.jobs.schemas import BatchIn, JobIn, JobPatch, JobPauseIn
 from tocsin.services.jobs.service import JobService
 from tocsin.store.port import JobQuery, JobSort
 
@@ -211,13 +213,16 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}/{{ref}}/pause",
         summary="Pause a job",
+        description="With `until`, it resumes by itself. Pausing a paused job replaces that time.",
         responses=response_docs(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
-        openapi_extra=note_docs(headers=[IF_MATCH]),
+        openapi_extra=request_docs(JobPauseIn, PAUSE, required=False, headers=[IF_MATCH]),
     )
     @requires(Action.PAUSE)
     async def pause_job(ref: JobRef, request: Request) -> Response:
-        jobs = scoped(request).with_note(await read_note(request))
-        return job_response(await jobs.pause(ref, match=parse_if_match(request)))
+        fields = await read_lenient(request, JobPauseIn)
+        until = None if (text := fields.get("until")) is None else require_instant(text, "until")
+        jobs = scoped(request).with_note(select_note(request, fields))
+        return job_response(await jobs.pause(ref, until=until, match=parse_if_match(request)))
 
     @app.post(
         f"{PREFIX}/{{ref}}/resume",
@@ -228,6 +233,29 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.RESUME)
     async def resume_job(ref: JobRef, request: Request) -> Response:
         return job_response(await scoped(request).resume(ref, match=parse_if_match(request)))
+
+    @app.post(
+        f"{PREFIX}/{{ref}}/skip",
+        summary="Skip a job's next run",
+        description="The job shows the fire time as `skipped_fire_at` until it is recorded as "
+        "`skipped`. Repeating the request before then skips no further run.",
+        responses=response_docs(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
+        openapi_extra=note_docs(headers=[IF_MATCH]),
+    )
+    @requires(Action.PAUSE)
+    async def skip_job_run(ref: JobRef, request: Request) -> Response:
+        jobs = scoped(request).with_note(await read_note(request))
+        return job_response(await jobs.skip(ref, match=parse_if_match(request)))
+
+    @app.post(
+        f"{PREFIX}/{{ref}}/unskip",
+        summary="Undo the skip of a job's next run",
+        responses=response_docs(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
+        openapi_extra=request_docs(headers=[IF_MATCH]),
+    )
+    @requires(Action.RESUME)
+    async def unskip_job_run(ref: JobRef, request: Request) -> Response:
+        return job_response(await scoped(request).unskip(ref, match=parse_if_match(request)))
 
     @app.post(
         f"{PREFIX}/{{ref}}/cancel",

@@ -57,6 +57,12 @@ class MisfireOut(TypedDict):
 FailingSince: TypeAlias = Annotated[
     Instant | None, Field(description="null: the last run did not fail.")
 ]
+PausedUntil: TypeAlias = Annotated[
+    Instant | None, Field(description="When its pause ends by itself, if it does.")
+]
+SkippedFireAt: TypeAlias = Annotated[
+    Instant | None, Field(description="A fire time that will be skipped; `next_fire_at` omits it.")
+]
 
 
 class JobOut(TypedDict):
@@ -82,6 +88,8 @@ class JobOut(TypedDict):
     created_at: Instant
     updated_at: Instant
     next_fire_at: Annotated[Instant | None, Field(description="null: no further fire.")]
+    paused_until: NotRequired[PausedUntil]
+    skipped_fire_at: NotRequired[SkippedFireAt]
     last_execution: ExecutionSummary | None
     failing_since: FailingSince
     failures_in_a_row: int
@@ -111,6 +119,8 @@ class JobStatusOut(TypedDict):
     status: JobStatus
     version: int
     next_fire_at: Instant | None
+    paused_until: PausedUntil
+    skipped_fire_at: SkippedFireAt
     live: LiveExecutions
     last_execution: ExecutionSummary | None
     last_succeeded: ExecutionSummary | None

@@ -33,6 +33,8 @@ READ_ONLY_FIELDS = {
         "next_fire_at",
         "last_execution",
         "failing_since",
+        "paused_until",
+        "skipped_fire_at",
         "failures_in_a_row",
     ),
     MONITORS: (

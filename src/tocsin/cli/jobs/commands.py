@@ -36,7 +36,7 @@ from tocsin.cli.display.output import (
     print_note,
 )
 from tocsin.cli.jobs.create import create
-from tocsin.cli.jobs.definition import read_json_option
+from tocsin.cli.jobs.definition import parse_time_option, read_json_option
 from tocsin.cli.jobs.details import print_confirmation, print_execution, print_job
 from tocsin.cli.jobs.ndjson_import import import_jobs
 from tocsin.cli.jobs.parameters import JobRef, JobRefs
@@ -150,10 +150,36 @@ app.command("import", rich_help_panel=WRITE_PANEL)(import_jobs)
 
 @app.command(rich_help_panel=CONTROL_PANEL)
 def pause(
-    jobs: JobRefs, note: Note = None, server: Server = DEFAULT_SERVER, as_json: AsJson = False
+    jobs: JobRefs,
+    until: Annotated[
+        str | None,
+        typer.Option(
+            metavar="INSTANT", help="Resume automatically: 18:00, 'in 2h', 2026-12-24T18:00:00Z."
+        ),
+    ] = None,
+    note: Note = None,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
 ) -> None:
     """Pause jobs and cancel their pending executions."""
-    _post_job_action(server, jobs, "pause", "paused", as_json, body=note_body(note))
+    body: dict[str, Any] | None = note_body(note)
+    if until is not None:
+        body = {**(body or {}), "until": parse_time_option("--until", until, None)}
+    _post_job_action(server, jobs, "pause", "paused", as_json, body=body)
+
+
+@app.command(rich_help_panel=CONTROL_PANEL)
+def skip(
+    jobs: JobRefs, note: Note = None, server: Server = DEFAULT_SERVER, as_json: AsJson = False
+) -> None:
+    """Skip the next run of jobs, without an alert."""
+    _post_job_action(server, jobs, "skip", "skipping a run of", as_json, body=note_body(note))
+
+
+@app.command(rich_help_panel=CONTROL_PANEL)
+def unskip(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
+    """Undo 'jobs skip' before the fire time."""
+    _post_job_action(server, jobs, "unskip", "skipping no run of", as_json)
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)

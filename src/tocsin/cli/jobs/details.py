@@ -29,6 +29,7 @@ from tocsin.cli.runners.results import is_command_result, print_command_result
 from tocsin.domain.instant import Millis
 
 _MAX_BODY = 2_000
+_HOLDS = (("Resumes", "paused_until"), ("Skips", "skipped_fire_at"))
 
 
 def print_confirmation(verb: str, job: Item, *, as_json: bool) -> None:
@@ -41,8 +42,9 @@ def print_confirmation(verb: str, job: Item, *, as_json: bool) -> None:
         line.append(f"  {description}", style="")
     out = console()
     out.print(line, soft_wrap=True)
-    if next_fire := job.get("next_fire_at"):
-        out.print(f"next fire {format_timestamp(next_fire, now_ms())}", soft_wrap=True)
+    for label, field in (*_HOLDS, ("Next fire", "next_fire_at")):
+        if at := job.get(field):
+            out.print(f"{label.lower()} {format_timestamp(at, now_ms())}", soft_wrap=True)
     target = job.get("target") or {}
     if target.get("redirects") and (method := target.get("method")) not in {"GET", "HEAD"}:
         out.print(
@@ -67,6 +69,9 @@ def print_job(job: Item) -> None:
     schedule = job.get("schedule") or {}
     table.add("Schedule", schedule.get("description") or format_schedule(schedule))
     table.add("", Text(_format_schedule_details(schedule), style="dim"))
+    for label, field in _HOLDS:
+        if at := job.get(field):
+            table.add(label, format_timestamp(at, now))
     for line in _format_next_fire(job, now):
         table.add(*line)
     _add_target_rows(table, job.get("target") or {})

@@ -59,14 +59,25 @@ class AsyncJobs:
         """Update the given fields of a job; nested objects are merged rather than replaced."""
         return Job.of(await self._transport.call("PATCH", _path("jobs", ref), body=job_of(fields)))
 
-    async def pause(self, ref: str, *, note: str | None = None) -> Job:
-        """Pause a job, so that it does not run until it is resumed."""
-        body = given({"note": note})
+    async def pause(
+        self, ref: str, until: Instant | None = None, *, note: str | None = None
+    ) -> Job:
+        """Pause a job until a given time, or until it is resumed."""
+        body = given({"until": until, "note": note})
         return Job.of(await self._transport.call("POST", _path("jobs", ref, "pause"), body=body))
 
     async def resume(self, ref: str) -> Job:
         """Resume a paused job."""
         return Job.of(await self._transport.call("POST", _path("jobs", ref, "resume")))
+
+    async def skip(self, ref: str, *, note: str | None = None) -> Job:
+        """Skip a job's next run; raise ``Conflict`` if it has none."""
+        body = given({"note": note})
+        return Job.of(await self._transport.call("POST", _path("jobs", ref, "skip"), body=body))
+
+    async def unskip(self, ref: str) -> Job:
+        """Undo the skip of a job's next run."""
+        return Job.of(await self._transport.call("POST", _path("jobs", ref, "unskip")))
 
     async def cancel(self, ref: str, *, note: str | None = None) -> Job:
         """Cancel a job and its unfinished executions."""

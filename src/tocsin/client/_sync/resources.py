@@ -58,14 +58,23 @@ class Jobs:
         """Update the given fields of a job; nested objects are merged rather than replaced."""
         return Job.of(self._transport.call("PATCH", _path("jobs", ref), body=job_of(fields)))
 
-    def pause(self, ref: str, *, note: str | None = None) -> Job:
-        """Pause a job, so that it does not run until it is resumed."""
-        body = given({"note": note})
+    def pause(self, ref: str, until: Instant | None = None, *, note: str | None = None) -> Job:
+        """Pause a job until a given time, or until it is resumed."""
+        body = given({"until": until, "note": note})
         return Job.of(self._transport.call("POST", _path("jobs", ref, "pause"), body=body))
 
     def resume(self, ref: str) -> Job:
         """Resume a paused job."""
         return Job.of(self._transport.call("POST", _path("jobs", ref, "resume")))
+
+    def skip(self, ref: str, *, note: str | None = None) -> Job:
+        """Skip a job's next run; raise ``Conflict`` if it has none."""
+        body = given({"note": note})
+        return Job.of(self._transport.call("POST", _path("jobs", ref, "skip"), body=body))
+
+    def unskip(self, ref: str) -> Job:
+        """Undo the skip of a job's next run."""
+        return Job.of(self._transport.call("POST", _path("jobs", ref, "unskip")))
 
     def cancel(self, ref: str, *, note: str | None = None) -> Job:
         """Cancel a job and its unfinished executions."""

@@ -57,6 +57,7 @@ ACTIONS = {
     "job.pause": (_Kind.PAUSED, "Paused {names}"),
     "job.resume": (_Kind.RESUMED, "Resumed {names}"),
     "job.skip": (_Kind.SKIPPED, "Skipped the next run of {names}"),
+    "job.unskip": (_Kind.RESUMED, "Undid the skip of {names}"),
     "job.cancel": (_Kind.CANCELLED, "Cancelled {names}"),
     "job.trigger": (_Kind.TRIGGERED, "Triggered {runs} of {names}"),
     "job.update": (_Kind.EDITED, "Edited {names}"),

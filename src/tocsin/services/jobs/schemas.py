@@ -9,6 +9,7 @@ from pydantic import Field, WithJsonSchema, with_config
 from typing_extensions import TypedDict
 
 from tocsin.services.common.links import LinksIn
+from tocsin.services.common.notes import NoteIn
 from tocsin.services.common.schemas import (
     DURATION_SCHEMA,
     INSTANT_SCHEMA,
@@ -214,6 +215,13 @@ class JobIn(TypedDict, total=False):
     links: LinksIn
 
 
+@with_config(STRICT)
+class JobPauseIn(NoteIn, total=False):
+    """How long a job's pause lasts, and why."""
+
+    until: Annotated[OptionalInstant, Field(description="By default until it is resumed.")]
+
+
 class JobPatch(JobIn, total=False):
     """A partial definition. Omitted fields are unchanged; null restores the default."""
 
@@ -263,6 +271,8 @@ READ_ONLY: Final = frozenset(
         "next_fire_at",
         "last_execution",
         "failing_since",
+        "paused_until",
+        "skipped_fire_at",
         "failures_in_a_row",
     }
 )

@@ -11,13 +11,14 @@ from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.codec import spec_to_json
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound
 from tocsin.domain.execution import Execution, Reason
-from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.formats import SKIP, TIMED_PAUSE
+from tocsin.domain.instant import MINUTE, Millis, format_optional
 from tocsin.domain.job import Job, JobStatus, Json, same_spec
 from tocsin.domain.lifecycle import JobChange, JobDefinition
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.services.common.upgrades import require_format
+from tocsin.services.common.upgrades import UpgradeGuard, require_format
 from tocsin.services.common.validation import require_object
 from tocsin.services.common.versions import VersionCondition
 from tocsin.services.credentials.catalog import CredentialCatalog
@@ -246,25 +247,54 @@ class JobService(AuditedService):
 
         return await self._change_with_retry(ref, match, decide, "job.update")
 
-    async def pause(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
-        """Pause a job and cancel its waiting executions."""
+    async def pause(
+        self, ref: str, *, until: Millis | None = None, match: VersionCondition | None = None
+    ) -> JobView:
+        """Pause a job, optionally until an instant, and cancel its waiting executions."""
+        by_rule = pausing_rule(self._scope.actor) is not None
+        if until is not None:
+            (await UpgradeGuard.load(self._store, self._now())).require([TIMED_PAUSE])
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
-            return lifecycle.plan_pause(view, now=now)
+            if by_rule and view.job.status is JobStatus.PAUSED:
+                return None  # A rule must not prolong a user's pause.
+            return lifecycle.plan_pause(view, now=now, until=until)
 
         paused = await self._change_with_retry(ref, match, decide, "job.pause")
-        if pausing_rule(self._scope.actor) is None:  # A rule may have paused the job before.
+        if not by_rule:  # A rule may have paused the job before.
             await self._store.set_job_aside(paused.job.id, now=self._now())
         return paused
 
-    async def resume(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
+    async def resume(
+        self, ref: str, *, match: VersionCondition | None = None, if_pause_ended: bool = False
+    ) -> JobView:
         """Resume a paused job from its next future fire time."""
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
+            until = view.job.paused_until
+            if if_pause_ended and (until is None or until > now):
+                return None
             last = await self._store.last_planned_fire(view.job.id, until=now + MAX_PLAN_AHEAD)
             return lifecycle.plan_resume(view, now=now, last_planned=last)
 
         return await self._change_with_retry(ref, match, decide, "job.resume")
+
+    async def skip(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
+        """Skip a job's next fire time; idempotent. Raises ``Conflict`` if it has none."""
+        (await UpgradeGuard.load(self._store, self._now())).require([SKIP])
+
+        async def decide(view: JobView, now: Millis) -> JobChange | None:
+            return lifecycle.plan_skip(view, now=now)
+
+        return await self._change_with_retry(ref, match, decide, "job.skip")
+
+    async def unskip(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
+        """Undo a skip that has not taken effect; idempotent."""
+
+        async def decide(view: JobView, now: Millis) -> JobChange | None:
+            return lifecycle.plan_unskip(view, now=now)
+
+        return await self._change_with_retry(ref, match, decide, "job.unskip")
 
     async def cancel(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
         """Cancel a job and its live executions; idempotent."""
@@ -343,7 +373,7 @@ class JobService(AuditedService):
         if new.status is JobStatus.DELETED:
             before, after = masked_definition(job_fields(old)), None
         else:
-            before, after = masked_diff(job_fields(old), job_fields(new))
+            before, after = masked_diff(_audited_fields(old), _audited_fields(new))
         return self._new_audit_entry(action, _audit_subject(new), before, after)
 
     def _publish_change(self, change: JobChange, ended: Sequence[Execution]) -> None:
@@ -407,6 +437,11 @@ class JobService(AuditedService):
 def job_fields(job: Job) -> dict[str, Any]:
     """Return a job's name, status and definition as JSON, for comparing versions of the job."""
     return {"name": job.name, "status": job.status.value, **spec_to_json(job.spec)}
+
+
+def _audited_fields(job: Job) -> dict[str, Any]:
+    instants = {"paused_until": job.paused_until, "skipped_fire_at": job.skipped_fire_at}
+    return job_fields(job) | {name: format_optional(at) for name, at in instants.items() if at}
 
 
 def _audit_subject(job: Job) -> AuditSubject:

@@ -114,12 +114,14 @@ async def _upcoming_job_ids(scheduled: ScheduledJobList, axis: TimeAxis) -> set[
 
 
 def _future_spans(job: Job, axis: TimeAxis) -> Sequence[Span]:
-    fires = group_fires_into_spans(
-        job.spec.schedule,
-        since=axis.future_start,
-        until=axis.until,
-        origin=axis.since,
-        step=axis.step,
+    since, skipped = axis.future_start, job.skipped_fire_at or 0
+    parts = [(since, min(skipped, axis.until)), (max(since, skipped + 1), axis.until)]
+    fires = (
+        span
+        for first, end in parts
+        for span in group_fires_into_spans(
+            job.spec.schedule, since=first, until=end, origin=axis.since, step=axis.step
+        )
     )
     return merge_spans(fires, origin=axis.since, step=axis.step)
 

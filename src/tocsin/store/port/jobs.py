@@ -193,6 +193,9 @@ class JobStore(Protocol):
         ``bytes`` limit would be exceeded.
         """
 
+    async def list_ended_pauses(self, *, now: Millis, limit: int) -> Sequence[tuple[str, str]]:
+        """Return the namespace and id of jobs paused until ``now`` or earlier, earliest first."""
+
     async def last_planned_fire(self, job_id: str, *, until: Millis = MAX_INSTANT) -> Millis | None:
         """Return the job's latest fire time up to ``until`` that was claimed, run or skipped."""
 

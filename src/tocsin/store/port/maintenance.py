@@ -40,6 +40,8 @@ class PendingWork:
     """The requested time of the next full ``reconcile_alerts``."""
     deferred_at: Millis | None = None
     """When a deferred attempt is next due for ``check_run_timeouts``."""
+    resume_at: Millis | None = None
+    """When the first pause of a job ends."""
     lease_end_at: Millis | None = None
     """When the first lease ends."""
     orphans: bool = False

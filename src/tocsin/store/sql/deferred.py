@@ -70,6 +70,7 @@ _UPCOMING_TIMERS = (
         timers.c.exact.in_((False, True)),  # The first column of the index ``timers_due``.
         timers.c.due_at.between(bindparam("first"), bindparam("last")),
         timers.c.lane == bindparam("lane"),
+        timers.c.fire_at.is_distinct_from(jobs.c.skipped_fire_at),
     )
     .limit(bindparam("limit"))
 )

@@ -71,7 +71,7 @@ from tocsin.store.sql.signals import (
 )
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.sweep import is_job_failing, report_pause_by_rule
-from tocsin.store.sql.tables import NOT_DELETED, executions, job_tags, jobs, timers
+from tocsin.store.sql.tables import NOT_DELETED, TIMED_PAUSE, executions, job_tags, jobs, timers
 from tocsin.store.sql.waiting import cancel_waiting_executions, revise_waiting_executions
 
 # Prebuilt: building these statements takes longer than running them.
@@ -95,6 +95,11 @@ _OLD = (
 _FIRE_AT = select(timers.c.fire_at).where(timers.c.job_id == bindparam("job_id")).with_for_update()
 _DELETE_TIMER = delete(timers).where(timers.c.job_id == bindparam("job_id"))
 _UPDATE_JOB = update(jobs).where(jobs.c.id == bindparam("job_id"))
+_ENDED_PAUSES = (
+    select(jobs.c.namespace, jobs.c.id)
+    .where(text(TIMED_PAUSE), jobs.c.paused_until <= bindparam("now"))
+    .order_by(jobs.c.paused_until)
+)
 _LAST_PLANNED = (
     select(func.coalesce(executions.c.skipped_until, executions.c.fire_time))
     .where(
@@ -284,6 +289,8 @@ class SqlJobs(StoreBase, JobStore):
             existed = self._statements.insert_executions(conn, closing)
             ended += [execution for execution in closing if execution.id not in existed]
         record_outcomes(conn, self._statements, ended)
+        if job.spec.schedule.is_once and any(one.reason is Reason.CHANGED for one in ended):
+            clear_deadlines(conn, [job.id])  # Its only run was moved, not lost.
         self._signal_job_change(conn, job, status, now, audit)
         # Last: counter rows are contended, so their holder must not wait for other locks.
         self._statements.add_to_counters(conn, changes)
@@ -339,6 +346,16 @@ class SqlJobs(StoreBase, JobStore):
             return transaction.run(future)
 
         return RewindResult(jobs=await self._db.write(work), next=future.next)
+
+    @override
+    @read_transaction
+    def list_ended_pauses(
+        self, conn: Connection, *, now: Millis, limit: int
+    ) -> Sequence[tuple[str, str]]:
+        return [
+            (row.namespace, row.id)
+            for row in conn.execute(_ENDED_PAUSES.limit(limit), {"now": now})
+        ]
 
     last_planned_fire = read_method(_last_planned_fire)
 

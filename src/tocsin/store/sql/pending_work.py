@@ -29,7 +29,7 @@ from tocsin.store.sql.monitoring_tables import (
     watches,
 )
 from tocsin.store.sql.signals import FULL_SWEEP_AT
-from tocsin.store.sql.tables import CLAIMED, executions, facts, nodes, secrets
+from tocsin.store.sql.tables import CLAIMED, TIMED_PAUSE, executions, facts, jobs, nodes, secrets
 
 
 def _select_minimum(column: Column[Any], condition: str) -> Select[Any]:
@@ -57,6 +57,7 @@ _ALL = NEXT_ALARM.add_columns(
     select(facts.c.value).where(facts.c.name == bindparam("key")).scalar_subquery(),
     _select_minimum(deferred_attempts.c.check_at, OPEN_ATTEMPT).scalar_subquery().label("deferred"),
     select(facts.c.value).where(facts.c.name == FULL_SWEEP_AT).scalar_subquery().label("sweep"),
+    _select_minimum(jobs.c.paused_until, TIMED_PAUSE).scalar_subquery().label("resume"),
 )
 
 
@@ -81,6 +82,7 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         outbox_at=outbox_at,
         sweep_at=None if found.sweep is None else int(found.sweep),
         deferred_at=found.deferred,
+        resume_at=found.resume,
         lease_end_at=lease_end_at,
         orphans=owner is not None
         and not set(conn.scalars(_LIVING)).issuperset(list_claim_owners(conn)),

@@ -69,6 +69,7 @@ def load_next_fires(
             select(timers.c.due_at, *READ_JOB)
             .select_from(timers.join(jobs, jobs.c.id == timers.c.job_id))
             .where(timers.c.exact == exact, jobs.c.status == JobStatus.ACTIVE.value, *inside)
+            .where(timers.c.fire_at.is_distinct_from(jobs.c.skipped_fire_at))
             .order_by(timers.c.due_at, timers.c.job_id)
             .limit(limit)
         ).all()

@@ -1,0 +1,40 @@
+"""Timed pauses, skips and skipped triggers in the CLI, in ``apply`` and in the client library."""
+
+from datetime import UTC, datetime, timedelta
+
+from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
+from tests.support.process import KEY, wait_until
+from tocsin.client import Client
+
+# ruff: noqa: F811  # the fixtures
+
+
+def test_a_skip_and_a_timed_pause_are_shown_and_outlast_apply(shell):
+    shell.write("jobs:\n  - {name: backup, schedule: {every: 30d}, target: {log: hi}}\n")
+    shell.apply()
+    assert "\nskips " in shell.run("jobs", "skip", "backup")
+    assert "\nresumes " in shell.run("jobs", "pause", "backup", "--until", "in 2h")
+    shell.write(shell.run("export").replace("log: hi", "log: ho"))
+    assert "1 updated" in shell.apply()
+    shown = shell.run("jobs", "show", "backup")
+    assert "Resumes" in shown
+    assert "Skips" in shown
+    assert "\nskips " not in shell.run("jobs", "unskip", "backup")
+
+
+def test_a_trigger_that_is_skipped_fails(shell):
+    shell.run("pools", "set", "db", "--concurrency", "0")
+    job = ("backup", "--every", "30d", "--log", "hi", "--pool", "db", "--overlap", "skip")
+    shell.run("jobs", "create", *job)
+    assert shell.run("jobs", "trigger", "backup").startswith("triggered backup")
+    shell.run("jobs", "trigger", "backup", status=1)
+
+
+def test_the_client_skips_and_a_node_ends_the_pause(server):
+    with Client(f"127.0.0.1:{server.port}", key=KEY, namespace="holds") as client:
+        first = client.jobs.create(name="backup", every="30d", log="hi").next_fire_at
+        assert client.jobs.skip("backup").skipped_fire_at == first
+        assert client.jobs.unskip("backup").next_fire_at == first
+        until = datetime.now(UTC).replace(microsecond=0) + timedelta(seconds=3)
+        assert client.jobs.pause("backup", until).paused_until == until
+        wait_until(lambda: client.jobs.get("backup").status == "active", "it resumes")

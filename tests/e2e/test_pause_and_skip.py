@@ -1,0 +1,46 @@
+"""Timed pauses, skips and the retry of an incident in the web UI."""
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.support.process import wait_until
+
+pytestmark = pytest.mark.exhaustive
+
+
+def test_a_run_is_skipped_and_a_pause_gets_an_end(visit, node):
+    node.create([{"name": "report", "schedule": {"every": "30d"}, "target": {"log": "hi"}}])
+    page = visit().open("/jobs/report")
+
+    def choose(item):
+        page.get_by_role("button", name="More", exact=True).click()
+        page.get_by_role("menuitem", name=item).click()
+
+    choose("Skip next run")
+    expect(page.get_by_test_id("skipped-run")).to_contain_text("Skips the run due")
+    choose("Pause until…")
+    page.get_by_role("dialog").get_by_role("button", name="Pause", exact=True).click()
+    expect(page.get_by_test_id("paused-until")).to_contain_text("Resumes")
+    page.get_by_role("button", name="Add a note").click()
+    page.get_by_role("dialog").get_by_role("textbox").fill("Restore")
+    page.get_by_role("button", name="Save").click()
+    expect(page.get_by_test_id("pause")).to_contain_text("Restore")
+    assert node.get("/jobs/report")["paused_until"]
+    page.screenshot(path="/tmp/lc_job.png")  # SHOT
+    page.get_by_role("button", name="Do not skip").click()
+    page.get_by_role("button", name="Stay paused").click()
+    expect(page.get_by_test_id("skipped-run")).to_be_hidden()
+    expect(page.get_by_test_id("paused-until")).to_be_hidden()
+
+
+def test_retry_on_an_incident_runs_its_execution_and_not_a_newer_one(visit, node, receiver):
+    target = {"url": receiver.url("/hang"), "timeout": "1s"}
+    job = {"name": "invoice", "schedule": {"every": "30d"}, "overlap": "skip", "target": target}
+    node.create([job | {"retry": {"max_attempts": 1}}])
+    failed = node.post("/jobs/invoice/trigger", expect=202)["id"]
+    node.post("/jobs/invoice/trigger", expect=202)  # Skipped, as the first is still running.
+    wait_until(lambda: node.get("/incidents")["items"], "the incident opens")
+    page = visit().open("/incidents/1")
+    page.get_by_role("button", name="Retry invoice").click()
+    expect(page.get_by_role("alert").filter(has_text="Retrying invoice")).to_be_visible()
+    assert node.get("/executions")["items"][0]["retry_of"] == failed

@@ -1,0 +1,51 @@
+import { Button } from "@mantine/core";
+import { IconClockPause, IconPlayerSkipForward } from "@tabler/icons-react";
+import type { JobOut } from "../api/schema";
+import { useSession } from "../api/session";
+import { ClockTime, RelTime } from "../components/Time";
+import { useJobActions } from "../components/useJobActions";
+
+/** When a job's pause ends and which run it skips, each with a way to undo it. */
+export function JobHolds({ job }: { job: JobOut }) {
+  const operate = useSession().refusal("operator") === null;
+  const { run } = useJobActions();
+  return (
+    <>
+      {job.paused_until && (
+        <div className="note silence-note trouble" data-testid="paused-until">
+          <IconClockPause size={17} className="tone-warn" aria-hidden="true" />
+          <div className="grow wrap">
+            <strong>
+              Resumes <RelTime at={job.paused_until} />
+            </strong>{" "}
+            <ClockTime at={job.paused_until} />
+          </div>
+          {operate && (
+            <Button
+              variant="default"
+              onClick={() => void run("pause", [job], { quiet: true, pause: { until: null } })}
+            >
+              Stay paused
+            </Button>
+          )}
+        </div>
+      )}
+      {job.skipped_fire_at && (
+        <div className="note silence-note trouble" data-testid="skipped-run">
+          <IconPlayerSkipForward size={17} className="tone-warn" aria-hidden="true" />
+          <div className="grow wrap">
+            <strong>
+              Skips the run due <RelTime at={job.skipped_fire_at} />
+            </strong>{" "}
+            <ClockTime at={job.skipped_fire_at} />
+          </div>
+          {operate && (
+            <Button variant="default" onClick={() => void run("unskip", [job], { quiet: true })}>
+              Do not skip
+            </Button>
+          )}
+        </div>
+      )}
+    </>
+  );
+}
