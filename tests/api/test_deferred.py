@@ -159,6 +159,17 @@ async def test_a_silent_attempt_can_keep_its_slot_and_open_an_incident(lab):
     assert await lab.outcome(second) == ("failed", None, ["timeout"])
 
 
+async def test_a_silent_attempt_is_not_forgotten_when_a_later_run_succeeds(lab):
+    await lab.create(WAITING)
+    await lab.trigger()
+    await lab.advance(2 * MINUTE)
+    await lab.trigger()
+    await lab.finish("succeeded")
+    assert [trouble for trouble, _ in await lab.troubles()] == ["stale"]
+    await lab.finish("succeeded", lab.urls[0])
+    assert await lab.troubles() == []
+
+
 async def test_time_without_any_node_is_not_silence(lab):
     await lab.create(BEATING)
     reporting, dead = await lab.trigger(), await lab.trigger()

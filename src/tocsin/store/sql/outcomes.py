@@ -148,7 +148,8 @@ def _record_results(
 ) -> list[Signal]:
     """Update job health, and return alert events for failures, delays and recoveries."""
     trouble = find_any_trouble(conn)
-    streaks = _Streaks(results, load_failed_periods(conn, results) if trouble.failing else {})
+    failed_periods = load_failed_periods(conn, results) if trouble.failing else {}
+    streaks = _Streaks(results, dict(failed_periods))
     last, failures = streaks.last, streaks.failures
     for ended, counts in ((streaks.reset_by, {}), (last, failures)):
         if ended:
@@ -163,7 +164,7 @@ def _record_results(
         for job_id, (since, count) in _load_failure_streaks(conn, sorted(failures)).items()
     ]
     delayed = {} if limits is NO_LIMITS else _late_or_slow_signals(last, failures, limits)
-    if any(trouble) or streaks.transient:
+    if trouble.down or trouble.deadlines or failed_periods or streaks.transient:
         # After the writes above, which may have waited for a sweep that opened an incident.
         succeeded = last.keys() - failures.keys()
         down = find_alerting_subjects(conn, succeeded)

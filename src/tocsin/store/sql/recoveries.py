@@ -59,7 +59,7 @@ _WITH_OTHER_WORK = union(
 def load_failed_periods(conn: Connection, results: Sequence[Execution]) -> dict[str, Millis]:
     """For failing jobs with a success in ``results``, return their latest failed period.
 
-    It is omitted if no success is for an earlier one. Failures in ``results`` are not considered.
+    It is 0 if no success is for an earlier one. Failures in ``results`` are not considered.
     """
     succeeded = (one.job_id for one in results if one.state is State.SUCCEEDED)
     failing = {
@@ -80,8 +80,7 @@ def load_failed_periods(conn: Connection, results: Sequence[Execution]) -> dict[
             "since": failing[job_id],
             "ids": [one.id for one in own],
         }
-        if (period := conn.scalar(_LAST_FAILED_PERIOD, parameters)) is not None:
-            found[job_id] = period
+        found[job_id] = conn.scalar(_LAST_FAILED_PERIOD, parameters) or 0
     return found
 
 
