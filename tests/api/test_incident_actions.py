@@ -31,6 +31,12 @@ async def test_silence_and_retry_reach_more_jobs_than_an_incident_lists(server):
     assert (await server.api.get(INCIDENT))["suppressed"]
     assert (await operator.post(f"{INCIDENT}/retry")).json()["started"] == 101
 
+    await operator.post(f"{INCIDENT}/close")
+    closed = await server.api.get(INCIDENT)
+    assert (len(closed["silences"]), closed["unfinished_retries"]) == (2, 101)
+    events = (await server.api.get(f"{INCIDENT}/timeline"))["items"]
+    assert "Silenced job-000, job-001, job-002 and 98 more" in [one["summary"] for one in events]
+
     for one in created * 2:
         ended = await operator.post(f"/api/v1/silences/{one['name']}/end")
         assert ended.json()["active"] is False

@@ -43,6 +43,13 @@ class SubjectSelector:
             and (not self.tags or not set(self.tags).isdisjoint(subject.tags))
         )
 
+    def select(self, subjects: Iterable[Subject]) -> list[Subject]:
+        """Return the matching jobs and monitors; fast even for many, and many exact names."""
+        if self.names and set("*?[").isdisjoint("".join(self.names)):
+            exact, rest = set(self.names), SubjectSelector(kinds=self.kinds, tags=self.tags)
+            return [one for one in subjects if one.name in exact and rest.matches(one)]
+        return [one for one in subjects if self.matches(one)]
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Rule:

@@ -226,7 +226,7 @@ def _covered_names(
     silence = silence_from_json(entry.subject.name, stored)
     if silence.active_until(entry.at) is None:
         return silence, ()
-    return silence, tuple(one.name for one in subjects if silence.scope.matches(one))
+    return silence, tuple(one.name for one in silence.scope.select(subjects))
 
 
 def _merge(events: Sequence[IncidentEvent]) -> Iterator[IncidentEvent]:

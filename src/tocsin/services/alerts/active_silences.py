@@ -89,6 +89,6 @@ def _covering_silences(
     found = [
         ActiveSilence(silence=silence, active_until=until, subject_ids=ids)
         for silence, until in active
-        if (ids := [one.id for one in subjects if silence.scope.matches(one)])
+        if (ids := [one.id for one in silence.scope.select(subjects)])
     ]
     return sorted(found, key=lambda one: -one.active_until)
