@@ -26,6 +26,7 @@ from bench import (
     reliability,
     runners,
     scaling,
+    simple_targets,
     takeover,
     ui,
     versions,
@@ -70,6 +71,7 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
         f"pg-{name}": (partial(https.run, name=name, postgres=True), f"{name} on PostgreSQL")
         for name in https.WORKLOADS
     },
+    "simple-targets": (simple_targets.run, "another client's wait at HTTPS servers of few workers"),
     "scaling": (scaling.run, "the same burst among 1,000 .. 1,000,000 other jobs"),
     "pg-scaling": (scaling.on_postgres, "the same on PostgreSQL, with 1, 2 and 4 processes"),
     "pings": (watch.pings, "pings of 10,000 monitors"),

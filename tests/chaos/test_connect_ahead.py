@@ -6,6 +6,7 @@ A busy machine may miss any one fire time, so jobs repeat until the expected cas
 import ssl
 import threading
 import time
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -20,6 +21,7 @@ from tests.chaos.conftest import ClusterFactory, NodeFactory
 from tests.support.cluster import LONG_LEASES
 from tests.support.process import Tocsin, now_ms, rfc3339, wait_until
 from tests.support.scale import sampled
+from tests.support.simple_targets import CASES, create_jobs, lost_attempts, serve
 
 
 @dataclass
@@ -33,7 +35,7 @@ class Visit:
 
 
 class Target(ThreadingTCPServer):
-    """An HTTPS server that closes each connection after one response."""
+    """An HTTPS server that offers keep-alive, but closes each connection after one response."""
 
     daemon_threads = True
 
@@ -56,7 +58,7 @@ class Target(ThreadingTCPServer):
                 visit.first_byte = time.time() * 1_000
                 visit.path, _, fire_time = data.split()[1].decode().partition("?")
                 visit.fire_time = int(fire_time)
-                tls.sendall(b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+                tls.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
 
     def job(self, name: str, schedule: dict[str, str], **fields: str) -> dict[str, Any]:
         url = f"https://127.0.0.1:{self.server_address[1]}/{name}?{{{{ fire_time_ms }}}}"
@@ -106,7 +108,12 @@ def test_each_kind_of_job_connects_early_and_sends_on_time(
     def early() -> set[str]:
         return {one.path[1:] for one in target.requests() if one.connected < one.fire_time}
 
-    wait_until(lambda: early() == kinds.keys(), "each job has used an early connection")
+    # Of two nodes, neither knows beforehand that it will make the call of an exact job.
+    expected = set(kinds) if database == "sqlite" else {"ordinary"}
+    wait_until(
+        lambda: early() >= expected and {one.path[1:] for one in target.requests()} == set(kinds),
+        "each job has run, and used an early connection if it can",
+    )
     requests = target.requests()
     # Timers may be a millisecond early, and nodes on PostgreSQL follow the clock of the database.
     tolerance = 2 if database == "sqlite" else 100
@@ -161,3 +168,36 @@ def test_when_it_is_off_the_call_connects_and_that_time_is_lateness(
     metrics = one.client.get("/metrics").text
     assert 'tocsin_lateness_seconds_bucket{le="0.25"} 0' in metrics
     assert "tocsin_connections_ahead_total 0" in metrics
+
+
+@pytest.mark.parametrize("name", sampled(CASES, "gunicorn"))
+def test_a_simple_server_sees_no_idle_connection_after_the_first_fire(
+    name: str, node: NodeFactory, tmp_path: Path
+) -> None:
+    case = CASES[name]
+    with serve(tmp_path, case.workers) as target:
+        options = ("--processes", str(case.processes))
+        one = node(env=LONG_LEASES | target.env, options=options).start()
+        create_jobs(one, target, case, first=now_ms() + 2_000, every="2s", timeout="30s")
+        if not case.paused:
+            wait_until(lambda: succeeded(one), "the first call has ended", poll=0.1)
+        # Connections for the next fire may be under way already.
+        informed = now_ms() + 1_000
+
+        def later_fires() -> int:
+            rows = one.rows().executions(f"fire_time > {informed}")
+            return sum(case.paused or row.state == "succeeded" for row in rows)
+
+        wait_until(lambda: later_fires() >= 2 * case.jobs, "two more fires", poll=0.1)
+        one.terminate()
+        target.visit()  # It has then accepted all earlier connections.
+    assert lost_attempts(one) == []
+    requests, connections = target.seen("request"), target.seen("connection")
+    # A timer may be a millisecond early.
+    early = [call for call in requests if call.accepted < call.fire_time - 2]
+    unused = Counter(x.accepted for x in connections) - Counter(x.accepted for x in requests)
+    assert [call for call in early if call.fire_time > informed] == []
+    assert [at for at in unused if at > informed] == []
+    if case.pooled or case.processes > 1:
+        assert not unused
+        assert max(Counter(call.fire_time for call in early).values(), default=0) <= case.pooled

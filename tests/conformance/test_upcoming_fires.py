@@ -2,9 +2,10 @@
 
 from typing import Any
 
-from tests.support.build import NOW, SECOND, at, job
-from tests.support.drive import add, claim, join
-from tocsin.domain.job import DeliveryMode, Job
+from tests.support.build import NOW, SECOND, at, job, triggered
+from tests.support.drive import add, claim, join, trigger
+from tests.support.pools import put_pool
+from tocsin.domain.job import DeliveryMode, Job, Overlap
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.port import Store
 
@@ -47,3 +48,38 @@ async def test_a_burst_does_not_hide_the_next_fire_of_its_lane(store: Store) -> 
     for bound in ({"per_lane": 3}, {"limit": 4}):
         *burst, last = await upcoming(store, **bound)
         assert (len(burst), last) == (3, "lone")
+
+
+async def test_fires_that_overlap_would_skip_or_queue_are_left_out(store: Store) -> None:
+    jobs = [due(one.value, seconds, overlap=one) for seconds, one in enumerate(Overlap, 1)]
+    await add(store, *jobs)
+    assert await upcoming(store) == ["allow", "skip", "queue", "replace"]
+    for one in jobs:
+        await trigger(store, triggered(one))
+    assert await upcoming(store) == ["allow", "replace"]
+
+
+async def test_only_the_fires_that_a_pool_will_start_are_returned(store: Store) -> None:
+    await join(store)
+    await add(store, *(due(name, 1, pool="db") for name in "abcd"), due("later", 3, pool="db"))
+    assert await upcoming(store) == [], "the pool is missing"
+    await put_pool(store, rate="30/minute")
+    assert (await upcoming(store))[1:] == ["later"]
+    await put_pool(store, concurrency=2)
+    await store.set_pool_paused("default", "db", paused=True, now=NOW)
+    assert await upcoming(store) == []
+    await store.set_pool_paused("default", "db", paused=False, now=NOW)
+    expected = await upcoming(store)
+    claims = (await claim(store, NOW + SECOND)).claims
+    assert sorted(expected) == sorted(one.job.name for one in claims)
+    await put_pool(store, concurrency=3)
+    assert await upcoming(store) == [], "others wait for the free slot"
+
+
+async def test_exact_fires_are_left_out_if_another_node_may_claim_them(
+    store: Store, store_kind: str
+) -> None:
+    await add(store, due("ordinary", 1), due("exact", 2, overlap=Overlap.SKIP))
+    await join(store, "inc-a", "inc-b")
+    only_leader_claims = store_kind == "replicated"
+    assert await upcoming(store) == ["ordinary", "exact"][: 1 + only_leader_claims]

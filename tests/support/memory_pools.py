@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, replace
 
-from tocsin.domain.execution import State
+from tocsin.domain.execution import State, execution_id
 from tocsin.domain.pools import Pool, PoolLoad, WaitReason
 from tocsin.store.port import Claim
 from tocsin.store.port.documents import DocumentKind
@@ -109,6 +109,22 @@ def admit(state, request, limit):
             again.append(now + 1)
     again += [loads[key].wait_ends_at for key in queues(state) if key in loads]
     return claims, [at for at in again if at is not None]
+
+
+def without_waiting(state, timers, now):
+    """The timers whose fires need not wait for a pool, even if no attempt ends."""
+    loads, kept = {}, []
+    for timer in sorted(timers, key=lambda one: execution_id(one.job_id, one.due_at)):
+        job = state.jobs[timer.job_id]
+        if job.spec.pool:
+            key = (job.namespace, job.spec.pool)
+            pool = loads.get(key) or load(state, key, now)
+            pool = pool and replace(pool, now=timer.due_at)
+            if not pool or key in queues(state) or not pool.free_slots(1):
+                continue
+            loads[key] = pool.with_started_attempts(1)
+        kept.append(timer)
+    return kept
 
 
 def hold(state, result):

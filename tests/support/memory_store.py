@@ -727,6 +727,16 @@ class MemoryStore(pools.MemoryPools, Unwatched):
                     if place <= per_lane:
                         ranked.append((place, timer))
             chosen = [timer for _, timer in sorted(ranked, key=lambda one: one[0])[:limit]]
+            chosen = [
+                one
+                for one in chosen
+                if not (one.exact and len(state.nodes) > 1)
+                and not (
+                    state.jobs[one.job_id].spec.overlap in {Overlap.SKIP, Overlap.QUEUE}
+                    and state.live_of(one.job_id)
+                )
+            ]
+            chosen = pools.without_waiting(state, chosen, after)
             return [
                 UpcomingFire(
                     job=state.jobs[one.job_id], due_at=one.due_at, lane=one.lane, exact=one.exact

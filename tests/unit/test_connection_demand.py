@@ -90,6 +90,11 @@ def test_a_few_fires_are_left_to_the_node_that_claims_them_unless_they_are_exact
     assert asked.by_host() == {"exact": 1}
 
 
+def test_the_lane_of_a_pooled_job_stays_in_the_forecast_because_it_takes_slots() -> None:
+    plain = fire(calling("http://plain/", pool="db"))
+    assert Requested().source.preconnect_upcoming([plain]) == {plain.lane}
+
+
 def test_each_call_that_is_made_at_most_once_gets_a_connection_of_its_own() -> None:
     once = calling("https://one/", delivery=DeliveryMode.AT_MOST_ONCE)
     shared = calling("https://one/", overlap=Overlap.SKIP)

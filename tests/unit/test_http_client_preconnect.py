@@ -1,6 +1,7 @@
 """Connections that are opened before their calls, on real sockets."""
 
 import asyncio
+import http.server
 import os
 import socket
 import ssl
@@ -13,6 +14,7 @@ from hostile_server import (
     OK,
     Peer,
     answered,
+    answering,
     authority,
     calling,
     certified,
@@ -25,7 +27,7 @@ from hostile_server import (
 from tests.support.manual_clock import until
 from tests.support.process import WAIT_TIMEOUT, wait_until
 
-from tocsin.delivery.http import HttpClient, HttpOutcome, preconnect, tls_stream
+from tocsin.delivery.http import HttpClient, HttpOutcome, preconnect, stalls, tls_stream
 from tocsin.delivery.http.preconnect import ConnectionRequest
 from tocsin.delivery.http.tls import ResumingContext
 from tocsin.delivery.http.url import parse_url, single_use_url
@@ -38,6 +40,7 @@ def unhurried(monkeypatch: pytest.MonkeyPatch) -> None:
     """Connections are begun an hour ahead, so that no test depends on the machine's speed."""
     for name in ("MARGIN", "FRESH_LEAD", "FRESH_AGE"):
         monkeypatch.setattr(preconnect, name, HOUR)
+    monkeypatch.setattr(stalls, "STALL", HOUR)
 
 
 def demands(
@@ -325,6 +328,79 @@ async def test_at_most_once_does_not_take_an_old_connection() -> None:
         client.pool._reserved[connection] = monotonic() - 1
         outcome = answered(await client.call(request(server.url(), fresh_connection=True)))
         assert outcome.timings.tls_ms is not None
+
+
+@pytest.mark.parametrize("fresh", [False, True])
+@on_both_loops
+async def test_a_call_waits_for_the_connection_that_is_being_opened_for_it(fresh: bool) -> None:
+    async with serving(tls=tls()) as server, calling() as client:
+        ahead = client.preconnector
+        ahead.forecast(demands(server.url(), 2, fresh=fresh))
+        ahead._open_connections(2, monotonic())
+        calls = [client.call(request(server.url(), fresh_connection=fresh)) for _ in range(2)]
+        for outcome in await asyncio.gather(*calls):
+            answered(outcome)
+        assert ahead.opened == server.connections == 2
+
+
+@on_both_loops
+async def test_a_call_that_waits_for_its_connection_keeps_its_timeout() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as deaf:
+        async with calling(connect_timeout=HOUR) as client:
+            (demand,) = demands(url := f"https://127.0.0.1:{deaf.getsockname()[1]}")
+            client.preconnector.forecast([demand])
+            await until(lambda: client.open_connections)
+            failed(await client.call(request(url, timeout=0.01)), "timeout", written=False)
+            await until(lambda: not client.pool.has_connections(demand.url.origin))
+
+
+@pytest.mark.parametrize("fresh", [False, True])
+@on_both_loops
+async def test_a_server_gets_no_connection_ahead_while_it_refuses_keep_alive(fresh: bool) -> None:
+    closing = answering(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+    async with serving(closing, polite, tls=tls()) as server, calling() as client:
+        for _ in range(2):
+            await prepared(client, demands(server.url(), fresh=fresh))
+            assert client.preconnector.opened == 1
+            answered(await client.call(request(server.url(), fresh_connection=fresh)))
+            fresh = False
+        await prepared(client, demands(server.url(), 2))
+        assert client.preconnector.opened > 1
+
+
+@on_both_loops
+async def test_a_close_that_the_call_asked_for_says_nothing_about_the_server() -> None:
+    closing = answering(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+    async with serving(closing, tls=tls()) as server, calling() as client:
+        answered(await client.call(request(server.url(), fresh_connection=True)))
+        await prepared(client, demands(server.url(), fresh=True))
+        assert client.preconnector.opened == 1
+
+
+class KeepingAlive(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def do_GET(self) -> None:
+        self.wfile.write(OK)
+
+
+@pytest.mark.parametrize("behind", ["spare", "call"])
+@on_both_loops
+async def test_unused_connections_that_block_a_server_are_closed_for_good(
+    monkeypatch: pytest.MonkeyPatch, behind: str
+) -> None:
+    monkeypatch.setattr(stalls, "STALL", 0.01)
+    with http.server.HTTPServer(("127.0.0.1", 0), KeepingAlive) as server:
+        server.socket = tls().wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        url = f"https://127.0.0.1:{server.server_port}/"
+        async with calling() as client:
+            await prepared(client, demands(url, 3 if behind == "spare" else 1))
+            assert (client.preconnector.opened, client.idle_connections) == (1, behind == "call")
+            answered(await client.call(request(url, method="GET", body=b"", fresh_connection=True)))
+            await prepared(client, demands(url, ahead=900))
+            assert (client.preconnector.opened, client.idle_connections) == (1, 0)
+        server.shutdown()
 
 
 @on_both_loops

@@ -74,7 +74,8 @@ class ConnectionDemand:
     def preconnect_upcoming(self, fires: Sequence[UpcomingFire]) -> frozenset[int]:
         """Request connections for upcoming runs that no node has claimed yet, earliest first.
 
-        Returns the ids of the per-origin queues (lanes) that have HTTPS calls among them.
+        Returns the ids of the per-origin queues (lanes) to read again: those with HTTPS calls, and
+        those whose calls take the slots of a pool.
         """
         offset = monotonic() - self._clock.now() / 1_000
         calls: Counter[tuple[str, Millis]] = Counter()
@@ -103,7 +104,9 @@ class ConnectionDemand:
                 selected.append((demand, fire))
         few = len(selected) <= SMALL_BURST and self._horizon > 0
         self._preconnector.forecast(demand for demand, fire in selected if fire.exact or not few)
-        return frozenset(fire.lane for _, fire in found)
+        return frozenset(fire.lane for _, fire in found) | {
+            fire.lane for fire in fires if fire.job.spec.pool is not None
+        }
 
     def _https_origin(self, job: Job) -> Url | None:
         """Return the HTTPS origin to connect to in advance for a job, or ``None``."""

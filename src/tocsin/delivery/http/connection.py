@@ -59,12 +59,14 @@ class Connection(asyncio.Protocol):
         "_transport",
         "_waiter",
         "address",
+        "asked_to_close",
         "label",
         "loop",
         "lost",
         "opened_at",
         "origin",
         "reader",
+        "ready_at",
         "spare",
         "used",
     )
@@ -83,7 +85,10 @@ class Connection(asyncio.Protocol):
         self.label = url.label
         self.address = address
         """The peer's IP address, as checked against the egress rules."""
-        self.opened_at = monotonic()
+        self.opened_at = self.ready_at = monotonic()
+        """When connecting began, and when the TLS handshake ended."""
+        self.asked_to_close = False
+        """Whether its request had ``Connection: close``."""
         self.used = 0
         """How many requests were written to it."""
         self.spare = False
@@ -112,6 +117,7 @@ class Connection(asyncio.Protocol):
         except BaseException:
             self.abort_unused()
             raise
+        self.ready_at = monotonic()
         if rest and not self.lost:
             self.data_received(rest)
 

@@ -8,6 +8,10 @@ from math import inf
 from time import monotonic
 
 from tocsin.delivery.http.connection import Connection
+from tocsin.delivery.http.url import server_of, single_use_key
+
+MAX_CLOSING_SERVERS = 16_384
+"""The maximum number of servers that are remembered for not keeping connections alive."""
 
 
 class _OriginState:
@@ -46,6 +50,8 @@ class Pool:
         """Idle connections that upcoming calls need. They expire too, but are not evicted."""
         self._on_lost: dict[Connection, Callable[[], None]] = {}
         self._open: set[Connection] = set()
+        self._closing_servers: dict[str, None] = {}
+        """Servers that closed their last new connection after one response, oldest first."""
         self._sweep_at = inf
         self._sweeper: asyncio.TimerHandle | None = None
         self._all_lost: asyncio.Future[None] | None = None
@@ -118,6 +124,30 @@ class Pool:
             self._on_lost[connection] = on_lost
             self._hand_over_or_store(connection, self._reserved, expiry)
 
+    def unused_spares(self, server: str) -> list[Connection]:
+        """Return the connections to a server that were opened in advance and await a call."""
+        origins = filter(None, map(self._origins.get, (server, single_use_key(server))))
+        return [one for origin in origins for one in origin.idle if not one.used]
+
+    def close_unused_spares(self, server: str) -> None:
+        """Close the ``unused_spares`` of a server."""
+        for connection in self.unused_spares(server):
+            self._close_idle_connection(connection)
+
+    def refuses_keep_alive(self, server: str) -> bool:
+        """Whether a server closed its last new connection after one response, unasked."""
+        return server in self._closing_servers
+
+    def _note_first_response(self, connection: Connection) -> None:
+        if connection.asked_to_close or not connection.reader.complete:
+            return
+        server, closing = server_of(connection.origin), self._closing_servers
+        closing.pop(server, None)
+        if not connection.reader.keep_alive:
+            closing[server] = None
+            if len(closing) > MAX_CLOSING_SERVERS:
+                del closing[next(iter(closing))]
+
     def has_connections(self, key: str) -> bool:
         """Whether a connection to an origin is open or being opened."""
         return key in self._origins
@@ -180,6 +210,8 @@ class Pool:
     def release(self, connection: Connection) -> None:
         """Return a connection to the pool, or close it if it cannot be reused."""
         now = monotonic()
+        if connection.used == 1:
+            self._note_first_response(connection)
         if self.closed or not connection.reusable or now - connection.opened_at > self._max_age:
             self._close_connection(connection)
         else:

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Iterable
+from dataclasses import dataclass
 from functools import partial
 from heapq import heappop, heappush
 from itertools import chain, product
@@ -12,10 +13,12 @@ from typing import TypeAlias
 from msgspec import Struct
 
 from tocsin.delivery.http.connect import Dialer
-from tocsin.delivery.http.failure import CallFailed
+from tocsin.delivery.http.connection import Connection
+from tocsin.delivery.http.failure import CallFailed, DeadlinePassed
 from tocsin.delivery.http.pool import Pool
+from tocsin.delivery.http.stalls import StallWatch
 from tocsin.delivery.http.trace import CallTrace
-from tocsin.delivery.http.url import Url
+from tocsin.delivery.http.url import Url, server_of, single_use_key
 
 MARGIN = 0.6
 """The minimum seconds between opening a connection and its call.
@@ -37,6 +40,9 @@ FRESH_LEAD = 1.25
 
 MIN_LIFETIME = 0.5
 """A connection that the server closes within so many seconds is not replaced."""
+
+AFTER_STALL = 3_600.0
+"""Seconds for which nothing is opened in advance to a server where that has stalled."""
 
 TICK = 0.01
 """Seconds between two batches of new connections."""
@@ -67,6 +73,14 @@ class ConnectionRequest(Struct, frozen=True, gc=False):
     """Whether the call needs a connection that was never used; ``url`` is from `single_use_url`."""
 
 
+@dataclass(frozen=True, slots=True)
+class _Opening:
+    """A connection that is being opened in advance, and that no call waits for yet."""
+
+    trace: CallTrace
+    give_up: asyncio.TimerHandle
+
+
 _Key: TypeAlias = tuple[int, int, str]
 
 
@@ -81,6 +95,9 @@ class Preconnector:
     Servers close idle connections within seconds, so handshakes start as late as their measured
     cost allows, and are spread over the remaining time. Every origin gets one connection before any
     gets a second. No request is sent, and failures are ignored: the call itself reports them.
+
+    An idle connection occupies a worker of a simple server. Such a server gets none in advance once
+    it has shown itself, by refusing keep-alive or by a stall.
     """
 
     def __init__(self, pool: Pool, dialer: Dialer) -> None:
@@ -91,9 +108,11 @@ class Preconnector:
         self._sequence = 0
         self._certain: dict[_Key, bool] = {}
         """Whether each pending request is certain; the next forecast replaces the others."""
-        self._opening: set[asyncio.Task[None]] = set()
+        self._opening: set[asyncio.Task[Connection]] = set()
+        self._untaken: dict[str, dict[asyncio.Task[Connection], _Opening]] = {}
+        """Those of ``_opening`` that no call waits for, by origin, oldest first."""
         self._failed: dict[str, float] = {}
-        """Unreachable origins, each with the time until which it is not tried again."""
+        """Unreachable or stalled servers, each with the time until which it is not tried again."""
         self._timer: asyncio.TimerHandle | None = None
         self._wake_at = inf
         self._duration = 0.0
@@ -133,9 +152,11 @@ class Preconnector:
         return True
 
     def _is_satisfied(self, demand: ConnectionRequest) -> bool:
-        origin = demand.url.origin
-        return demand.at <= self._failed.get(origin, -inf) or self._pool.reserve_connections(
-            origin, demand.rank, until=demand.at
+        origin, server = demand.url.origin, server_of(demand.url.origin)
+        return (
+            demand.at <= self._failed.get(server, -inf)
+            or self._pool.refuses_keep_alive(server)
+            or self._pool.reserve_connections(origin, demand.rank, until=demand.at)
         )
 
     def _schedule_batch(self, delay: float) -> None:
@@ -202,35 +223,97 @@ class Preconnector:
                     and self._pool.reserve_spare_slot(demand.url.origin, len(self._opening))
                 ):
                     count -= 1
-                    task = asyncio.create_task(self._connect(demand))
-                    self._opening.add(task)
-                    task.add_done_callback(self._opening.discard)
+                    self._open(demand, now)
 
-    async def _connect(self, demand: ConnectionRequest) -> None:
-        url, began = demand.url, monotonic()
-        # Soon after the calls have begun, they need the slot for a connection of their own.
-        deadline = asyncio.get_running_loop().time() + demand.at - began + MARGIN
+    def _open(self, demand: ConnectionRequest, now: float) -> None:
+        trace = CallTrace()
+        task = asyncio.create_task(self.dial(demand.url, trace, inf))
+        give_up = asyncio.get_running_loop().call_later(demand.at + MARGIN - now, task.cancel)
+        self._opening.add(task)
+        self._untaken.setdefault(demand.url.origin, {})[task] = _Opening(trace, give_up)
+        task.add_done_callback(partial(self._on_dialed, demand, now, give_up))
+
+    async def dial(self, url: Url, trace: CallTrace, deadline: float) -> Connection:
+        """Open a connection like `Dialer.dial`, and close unused ones that hold it up."""
+        server = server_of(url.origin)
+        watch = StallWatch(server, self._pool, self._dialer.handshakes, self._on_stall)
         try:
-            connection = await self._dialer.dial(
-                url, CallTrace(), deadline=deadline, owner=self._pool
-            )
-        except BaseException as error:
-            self._failed[url.origin] = demand.at + TICK
-            self._pool.release_slot(url.origin)
-            if isinstance(error, CallFailed):
-                return
-            raise
+            return await self._dialer.dial(url, trace, deadline=deadline, owner=self._pool)
+        finally:
+            watch.cancel()
+
+    def _on_dialed(
+        self,
+        demand: ConnectionRequest,
+        began: float,
+        give_up: asyncio.TimerHandle,
+        task: asyncio.Task[Connection],
+    ) -> None:
+        origin, now = demand.url.origin, monotonic()
+        give_up.cancel()
+        self._opening.discard(task)
+        is_awaited = self._take(origin, task) is None
+        if task.cancelled() or task.exception() is not None:
+            self._avoid(server_of(origin), demand.at + TICK)
+            self._pool.release_slot(origin)
+            if not task.cancelled() and not isinstance(task.exception(), CallFailed):
+                task.result()  # Raises it for the event loop to log.
+            return
         self.opened += 1
-        self._duration += (monotonic() - began - self._duration) / 4
-        expiry = began + FRESH_AGE if demand.fresh else demand.at + GRACE
-        self._pool.add_spare(connection, expiry, partial(self._replace_closed, demand, monotonic()))
+        self._duration += (now - began - self._duration) / 4
+        if is_awaited:
+            expiry = now + FRESH_AGE
+        else:
+            expiry = began + FRESH_AGE if demand.fresh else demand.at + GRACE
+        self._pool.add_spare(task.result(), expiry, partial(self._replace_closed, demand, now))
+
+    def _take(self, origin: str, task: asyncio.Task[Connection]) -> _Opening | None:
+        untaken = self._untaken.get(origin, {})
+        opening = untaken.pop(task, None)
+        if not untaken:
+            self._untaken.pop(origin, None)
+        return opening
+
+    async def wait_for_spare(self, origin: str, trace: CallTrace, deadline: float) -> bool:
+        """Wait for a connection that is still being opened in advance; return whether one was.
+
+        If it succeeds, it is then in the pool. A new connection could only queue behind it.
+        Raises `CallFailed` for a timeout; ``deadline`` is event loop time.
+        """
+        task = next(iter(self._untaken.get(origin, ())), None)
+        if task is None or (opening := self._take(origin, task)) is None:
+            return False
+        opening.give_up.cancel()
+        try:
+            await asyncio.wait([task], timeout=deadline - asyncio.get_running_loop().time())
+        finally:
+            unfinished = task.cancel()
+        if unfinished:
+            timings = trace.opening = opening.trace.opening
+            raise DeadlinePassed("connecting" if timings is None else timings.phase)
+        error = None if task.cancelled() else task.exception()
+        if isinstance(error, CallFailed) and error.kind == "timeout":
+            trace.opening = opening.trace.opening
+            raise error
+        return True
 
     def _replace_closed(self, demand: ConnectionRequest, opened_at: float) -> None:
         """Reopen a connection that the server closed, unless it was closed almost immediately."""
         if monotonic() - opened_at > MIN_LIFETIME:
             self.expect(demand)
         else:
-            self._failed[demand.url.origin] = demand.at + TICK
+            self._avoid(server_of(demand.url.origin), demand.at + TICK)
+
+    def _avoid(self, server: str, until: float) -> None:
+        self._failed[server] = max(until, self._failed.get(server, -inf))
+
+    def _on_stall(self, server: str) -> None:
+        """Free the workers of a server; its calls will open their own connections."""
+        self._avoid(server, monotonic() + AFTER_STALL)
+        for origin in (server, single_use_key(server)):
+            for task in self._untaken.pop(origin, ()):
+                task.cancel()
+        self._pool.close_unused_spares(server)
 
     async def close(self) -> None:
         """Discard pending requests, and wait for the connection attempts in progress to end."""

@@ -85,6 +85,10 @@ class MaintenanceStore(Protocol):
         fires; ties are broken at random. If they exceed ``limit``, the largest lanes are cut first.
         Only the earliest 20,000 timers may be examined. A returned job may be an earlier version
         that has the same ``lane`` and ``exact`` values.
+
+        Of these, fires are left out that would be skipped, be queued or wait for their pool if no
+        execution ended before them. So are all ``exact`` fires while several nodes claim, because
+        which of them will call is not known before the fire time.
         """
 
     async def get_metadata(self, name: str) -> str | None:

@@ -67,6 +67,8 @@ class _LeaderClockStatements(SqliteStatements):
 class ReplicatedStore(SqlStore):
     """A ``Store`` on a local replica, which uses the leader's clock as the shared time."""
 
+    _only_leader_claims = True
+
     def __init__(
         self,
         replica: Replica,

@@ -29,13 +29,20 @@ from tocsin.store.sql.stats import (
     other_namespaces_have_deleted_jobs,
 )
 from tocsin.store.sql.tables import CLAIMED, LIVE
-from tocsin.store.sql.upcoming import UPCOMING
+from tocsin.store.sql.upcoming import (
+    UPCOMING,
+    has_several_nodes,
+    within_pool_limits,
+    without_overlapping,
+)
 
 PING = "ping"
 
 
 class SqlMaintenance(StoreBase, MaintenanceStore):
     """The SQL implementation of ``MaintenanceStore``."""
+
+    _only_leader_claims = False
 
     @override
     @engine_transaction
@@ -58,6 +65,12 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
     ) -> Sequence[UpcomingFire]:
         bounds = {"after": after, "until": until, "per_lane": per_lane, "limit": limit}
         rows = conn.execute(UPCOMING, {**bounds, "skip": sorted(skip_lanes)}).all()
+        if (
+            any(row.exact for row in rows)
+            and not self._only_leader_claims
+            and has_several_nodes(conn)
+        ):
+            rows = [row for row in rows if not row.exact]
         # Reading each job's version would fill the readers' page caches. No job has version 0.
         versions = []
         for job_id, _, lane, exact in rows:
@@ -65,11 +78,12 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
             fits = job is not None and (job.spec.lane, job.spec.claim_when_due) == (lane, exact)
             versions.append((job_id, job.version if job is not None and fits else 0))
         found = self._cache.load(conn, self._statements, versions)
-        return [
+        fires = [
             UpcomingFire(job=found[job_id], due_at=due_at, lane=lane, exact=exact)
             for job_id, due_at, lane, exact in rows
             if job_id in found
         ]
+        return within_pool_limits(conn, without_overlapping(conn, self._statements, fires), after)
 
     get_metadata = read_method(get_metadata)
 

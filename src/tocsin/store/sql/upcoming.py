@@ -1,8 +1,18 @@
-"""The query for fires that are due soon."""
+"""Finding the fires that are due soon, and those of them that will start on time."""
 
-from sqlalchemy import bindparam, false, func, select, true, union_all
+from collections.abc import Sequence
+from dataclasses import replace
 
-from tocsin.store.sql.tables import timers
+from sqlalchemy import Connection, bindparam, false, func, select, true, union_all
+
+from tocsin.domain.execution import State, execution_id
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Overlap
+from tocsin.domain.planning import apply_overlap_policy
+from tocsin.store.port.maintenance import UpcomingFire
+from tocsin.store.sql.pool_entries import load_pools_in_use
+from tocsin.store.sql.statements import Statements
+from tocsin.store.sql.tables import nodes, timers
 
 MAX_EXAMINED = 20_000
 """The maximum number of timers that one query sorts, for each value of ``exact``."""
@@ -43,3 +53,42 @@ UPCOMING = select(_CHOSEN.c.job_id, _CHOSEN.c.due_at, _CHOSEN.c.lane, _CHOSEN.c.
     _CHOSEN.c.due_at
 )
 """Parameters: after, until, skip (lanes), per_lane, limit."""
+
+_NODE_COUNT = select(func.count()).select_from(nodes)
+
+
+def has_several_nodes(conn: Connection) -> bool:
+    """Return whether more than one node is registered."""
+    return conn.execute(_NODE_COUNT).scalar_one() > 1
+
+
+def without_overlapping(
+    conn: Connection, statements: Statements, fires: Sequence[UpcomingFire]
+) -> list[UpcomingFire]:
+    """Leave out the fires that their overlap policy would skip or queue now."""
+    exclusive = [one.job.id for one in fires if one.job.spec.overlap is not Overlap.ALLOW]
+    live = statements.count_unfinished(conn, exclusive) if exclusive else {}
+
+    def starts(fire: UpcomingFire) -> bool:
+        decision = apply_overlap_policy(fire.job.spec.overlap, live[fire.job.id])
+        return decision.state is State.PENDING and not decision.queued
+
+    return [one for one in fires if one.job.id not in live or starts(one)]
+
+
+def within_pool_limits(
+    conn: Connection, fires: Sequence[UpcomingFire], now: Millis
+) -> list[UpcomingFire]:
+    """Leave out the fires that would wait for their pool if no attempt ended before them."""
+    pooled = [(one, (one.job.namespace, one.job.spec.pool)) for one in fires if one.job.spec.pool]
+    if not pooled:
+        return list(fires)
+    states = load_pools_in_use(conn, now, sorted({key for _, key in pooled}))
+    loads = {key: state.load for key, state in states.items() if state.first_due is None}
+    admitted = set()
+    # In the order of the queue.
+    for fire, key in sorted(pooled, key=lambda one: execution_id(one[0].job.id, one[0].due_at)):
+        if key in loads and (load := replace(loads[key], now=fire.due_at)).free_slots(1):
+            loads[key] = load.with_started_attempts(1)
+            admitted.add(fire.job.id)
+    return [one for one in fires if one.job.spec.pool is None or one.job.id in admitted]
