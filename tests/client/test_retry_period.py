@@ -30,6 +30,7 @@ def test_retries_and_their_retries_carry_the_original_fire_time(admin):
         )
         [execution] = wait_until(lambda: [*admin.executions.list(state="failed")], "the failure")
         assert admin.request("POST", "/executions:retry", {"since": at.isoformat()})["started"] == 1
+        execution = admin.executions.wait(next(admin.executions.list()).id)
         for _ in range(3):
             execution = admin.executions.wait(admin.executions.retry(execution.id).id)
         wait_until(lambda: len(received) == 5, "all retries")

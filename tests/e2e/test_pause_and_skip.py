@@ -26,7 +26,6 @@ def test_a_run_is_skipped_and_a_pause_gets_an_end(visit, node):
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_test_id("pause")).to_contain_text("Restore")
     assert node.get("/jobs/report")["paused_until"]
-    page.screenshot(path="/tmp/lc_job.png")  # SHOT
     page.get_by_role("button", name="Do not skip").click()
     page.get_by_role("button", name="Stay paused").click()
     expect(page.get_by_test_id("skipped-run")).to_be_hidden()

@@ -28,6 +28,8 @@ def test_runs_that_a_user_holds_back_raise_no_alert():
         await api("POST", f"{JOBS}/paused/pause", {"until": format_instant(start + 5 * MINUTE)})
         await create("skipped", {"at": format_instant(start + MINUTE)}, overlap="skip")
         await api("POST", f"{JOBS}/skipped/skip")
+        await create("unclaimed", {"at": format_instant(start)}, target={"function": "shop/absent"})
+        await api("POST", f"{JOBS}/unclaimed/skip")
         await api("PUT", "/api/v1/pools/db", {"concurrency": 0})
         await create("postponed", {"at": format_instant(start)}, pool="db")
         await asyncio.sleep(5)

@@ -6,7 +6,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, bindparam, func, select, text
 
-from tocsin.domain.alerts.job_deadlines import Allowance
+from tocsin.domain.alerts.job_deadlines import Allowance, next_fire_time
 from tocsin.domain.alerts.job_problems import SKIP_WINDOW, JobActivity
 from tocsin.domain.alerts.policy import DEFAULT_RULE, AlertPolicy, Rule
 from tocsin.domain.alerts.subjects import as_subject
@@ -121,6 +121,9 @@ def _timer_due(timer: Row[Any] | None, job: Job | None) -> Millis | None:
     """Return when a timer was due, also if it has been postponed because it cannot be planned."""
     if timer is None:
         return None
+    if job is not None and timer.fire_at == job.skipped_fire_at:
+        following = next_fire_time(job.spec.schedule, timer.fire_at)
+        return None if following is None else job.spec.schedule.due(following, job.id)
     due: Millis = min(timer.due_at, timer.fire_at + (job.spec.schedule.jitter if job else 0))
     return due
 

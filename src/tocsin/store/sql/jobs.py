@@ -289,8 +289,6 @@ class SqlJobs(StoreBase, JobStore):
             existed = self._statements.insert_executions(conn, closing)
             ended += [execution for execution in closing if execution.id not in existed]
         record_outcomes(conn, self._statements, ended)
-        if job.spec.schedule.is_once and any(one.reason is Reason.CHANGED for one in ended):
-            clear_deadlines(conn, [job.id])  # Its only run was moved, not lost.
         self._signal_job_change(conn, job, status, now, audit)
         # Last: counter rows are contended, so their holder must not wait for other locks.
         self._statements.add_to_counters(conn, changes)
