@@ -94,6 +94,19 @@ async def test_the_backlog_of_a_paused_pool_is_reported_unless_it_is_purged(lab,
     assert await lab.troubles() == troubles
 
 
+async def test_a_run_that_a_user_skips_or_postpones_is_not_missed(lab):
+    await lab.put("pools/db", concurrency=0)
+    await lab.job("skipped", "1h")
+    await lab.post("jobs/skipped/skip")
+    now = lab.api.clock.now
+    await lab.api.create(name="moved", schedule={"at": format_instant(now + HOUR)}, pool="db")
+    await lab.claim_after(HOUR)
+    later = {"schedule": {"at": format_instant(now + DAY)}}
+    await lab.api.ask("PATCH", "/api/v1/jobs/moved", json=later)
+    await lab.wait(30 * MINUTE)
+    assert await lab.down() == {}
+
+
 async def test_after_a_manual_close_only_the_next_overdue_period_alerts(lab):
     await lab.job("sync", "20m")
     await lab.run(1, 503, step=20 * MINUTE, retry_after=HOUR)
