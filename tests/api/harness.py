@@ -10,9 +10,9 @@ from unittest.mock import patch
 import httpx
 from starlette.requests import Request
 
-from tests.api.lazy_route import LazyRoute
 from tests.support import build
 from tests.support.build import HOUR, NOW
+from tests.support.lazy_route import LazyRoute
 from tocsin.api.app import create_api
 from tocsin.api.auth.authenticator import Authenticator, Caller, anonymous_caller
 from tocsin.api.auth.loopback import LoopbackAuthenticator
