@@ -27,6 +27,17 @@ Tocsin.forked = True
 pytest_plugins = ["tests.suite.plugin"]
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """Collecting creates millions of objects and little garbage."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
+
+
 @pytest.fixture
 def cold_start(monkeypatch: pytest.MonkeyPatch) -> None:
     """Nodes start as programs of their own, for tests of the start or of what `ps` shows."""

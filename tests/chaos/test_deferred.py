@@ -16,6 +16,7 @@ from tests.support.process import (
     Tocsin,
     clean_environment,
     free_port,
+    run_tocsin,
     tocsin_command,
     wait_until,
 )
@@ -53,12 +54,15 @@ def installation(request, tmp_path):
         yield node, [node], node.start
 
 
-def cli(node, *words):
+def environment(node):
     server = f"http://{node.host}:{node.port}"
-    env = clean_environment({"TOCSIN_SERVER": server, "TOCSIN_KEY": KEY, "HOME": str(node.home)})
+    return clean_environment({"TOCSIN_SERVER": server, "TOCSIN_KEY": KEY, "HOME": str(node.home)})
+
+
+def cli(node, *words):
     return subprocess.Popen(
         [*tocsin_command(), *words],
-        env=env,
+        env=environment(node),
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
@@ -67,9 +71,8 @@ def cli(node, *words):
 
 
 def run_cli(node, *words):
-    with cli(node, *words) as process:
-        output, errors = process.communicate(timeout=WAIT_TIMEOUT)
-    return process.returncode, output + errors
+    done = run_tocsin(*words, env=environment(node), stderr=subprocess.PIPE)
+    return done.returncode, done.stdout + done.stderr
 
 
 def start(node, target, name="export"):

@@ -10,7 +10,14 @@ from typing import Any
 import pytest
 
 from tests.chaos.conftest import NodeFactory
-from tests.support.process import KEY, Tocsin, clean_environment, tocsin_command, wait_until
+from tests.support.process import (
+    KEY,
+    Tocsin,
+    clean_environment,
+    run_tocsin,
+    tocsin_command,
+    wait_until,
+)
 
 MANY = 20_000
 """Lines whose answers are many times what buffers hold."""
@@ -21,23 +28,30 @@ def line(name: str, **more: Any) -> str:
     return json.dumps(job) + "\n"
 
 
+def environment(server: Tocsin) -> dict[str, str]:
+    return clean_environment(
+        {"TOCSIN_SERVER": f"http://127.0.0.1:{server.port}", "TOCSIN_KEY": KEY}
+    )
+
+
 def importing(server: Tocsin, *args: str) -> "subprocess.Popen[str]":
-    env = {"TOCSIN_SERVER": f"http://127.0.0.1:{server.port}", "TOCSIN_KEY": KEY}
     return subprocess.Popen(
         [*tocsin_command(), "jobs", "import", *args],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
-        env=clean_environment(env),
+        env=environment(server),
         cwd=server.home,
     )
 
 
-def imported(server: Tocsin, *args: str, sent: str | None = None) -> tuple[int, str, str]:
-    process = importing(server, *args)
-    out, err = process.communicate(sent, timeout=300)
-    return process.returncode, out, err
+def imported(server: Tocsin, *args: str, sent: str = "") -> tuple[int, str, str]:
+    env = environment(server)
+    done = run_tocsin(
+        "jobs", "import", *args, env=env, stdin=sent, cwd=server.home, stderr=subprocess.PIPE
+    )
+    return done.returncode, done.stdout, done.stderr
 
 
 def count(server: Tocsin) -> int:

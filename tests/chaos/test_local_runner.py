@@ -6,7 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.process import KEY, Tocsin, clean_environment, tocsin_command, wait_until
+from tests.support.process import (
+    KEY,
+    Tocsin,
+    clean_environment,
+    run_tocsin,
+    wait_until,
+)
 from tests.support.replicas import STEADY, Replicas
 
 pytestmark = [pytest.mark.usefixtures("system_path"), pytest.mark.needs("linux")]
@@ -48,9 +54,7 @@ def test_a_node_runs_named_commands_if_its_operator_turns_that_on(tmp_path):
         def cli(*words):
             server = f"http://127.0.0.1:{node.port}"
             env = clean_environment({"TOCSIN_SERVER": server, "TOCSIN_KEY": KEY})
-            done = subprocess.run(
-                [*tocsin_command(), *words], env=env, capture_output=True, text=True, check=False
-            )
+            done = run_tocsin(*words, env=env, stderr=subprocess.PIPE)
             assert done.returncode == 0, done.stderr
             return done.stdout
 

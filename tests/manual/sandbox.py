@@ -15,7 +15,14 @@ from functools import cached_property
 
 from tests.manual.pages import Unclassified, programs
 from tests.support.listener import listening
-from tests.support.process import KEY, WAIT_TIMEOUT, Tocsin, _fork_server, free_port, tocsin_command
+from tests.support.process import (
+    KEY,
+    WAIT_TIMEOUT,
+    Tocsin,
+    free_port,
+    run_tocsin,
+    tocsin_command,
+)
 from tests.support.refused import REFUSED
 from tests.support.slack import TOKEN, fake_slack
 
@@ -133,14 +140,11 @@ class Sandbox:
                 status = curl.stdout.readline()
                 curl.kill()
             assert " 200 " in status
-        elif words[0] == "tocsin" and not re.search(r"[|<>$&;]| login| secrets set", command):
-            # It needs no shell or input, and a fork saves the imports.
-            log = self.folder / "output"
-            log.write_text("")
-            fork = _fork_server().start(
-                shlex.split(command, comments=True), self.env, self.folder, log
-            )
-            assert fork.wait(WAIT_TIMEOUT) == 0, log.read_text()
+        elif words[0] == "tocsin" and not re.search(r"[|<>$&;]", command):
+            # It needs no shell, and a fork saves the imports.
+            words = shlex.split(command, comments=True)[1:]
+            done = run_tocsin(*words, env=self.env, cwd=self.folder, stdin=KEY)
+            assert done.returncode == 0, done.stdout
         else:
             output = self.run("/bin/bash", "-eo", "pipefail", "-c", command)
             if words[0] == "curl":  # Channel tests and batches report failures with status 200.

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.peers.conftest import Peers
-from tests.support.process import KEY, Tocsin, clean_environment, tocsin_command
+from tests.support.process import KEY, Tocsin, clean_environment, run_tocsin
 
 pytestmark = pytest.mark.needs("peers")
 
@@ -172,12 +172,11 @@ def test_checks_move_here_with_their_addresses(peers: Peers) -> None:
         for number, schedule in enumerate(({"timeout": 600}, {"schedule": "0 2 * * *"})):
             check = {"name": f"Old {number}", "tags": "old", "grace": 120, **schedule}
             peers.server.post("/checks/", check)
-        command = [
-            *tocsin_command(), "monitors", "import-healthchecks", peers.url, "--server", url,
-        ]  # fmt: skip
+        words = ("monitors", "import-healthchecks", peers.url, "--server", url)
         env = clean_environment({"TOCSIN_KEY": KEY, "HEALTHCHECKS_API_KEY": KEY})
         for told in ("created", "unchanged"):
-            done = subprocess.run(command, env=env, capture_output=True, text=True, check=True)
+            done = run_tocsin(*words, env=env, stderr=subprocess.PIPE)
+            assert done.returncode == 0, done.stderr
             assert done.stdout.splitlines()[-1].endswith(f" {told}")
         old, new = (
             {one["name"]: one for one in server.get("/monitors", tag="old")["items"]}

@@ -13,7 +13,13 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.support.process import KEY, Tocsin, clean_environment, tocsin_command, wait_until
+from tests.support.process import (
+    KEY,
+    Tocsin,
+    clean_environment,
+    run_tocsin,
+    wait_until,
+)
 from tocsin.cli.main import run
 
 SECRET = re.compile(r"tcs_[a-z0-9]{8}_[A-Za-z0-9]{43}")
@@ -50,15 +56,8 @@ def ask(node: Tocsin, key: str | None, path: str = "/api/v1/session") -> httpx.R
 
 def tocsin(home: Path, *args: str, **env: str) -> subprocess.CompletedProcess[str]:
     """Run a command as a person of this home."""
-    return subprocess.run(
-        [*tocsin_command(), *args],
-        env=clean_environment({"XDG_CONFIG_HOME": str(home / "config"), **env}),
-        cwd=home,
-        capture_output=True,
-        text=True,
-        timeout=120,
-        check=False,
-    )
+    env = clean_environment({"XDG_CONFIG_HOME": str(home / "config"), **env})
+    return run_tocsin(*args, env=env, cwd=home, stderr=subprocess.PIPE)
 
 
 def test_the_first_start_tells_the_key_once_and_keeps_it_for_its_user_alone(

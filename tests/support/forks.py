@@ -2,7 +2,7 @@
 
 A fork is a process like any other, with its own arguments, environment, signals and exit code.
 It differs in what the interpreter and the kernel fix at ``exec``: the hash seed, ``PYTHON…``
-variables, and the command line that ``ps`` shows.
+variables, and the command line that ``ps`` shows. A node also builds each route at its first use.
 """
 
 import atexit
@@ -17,6 +17,7 @@ import sys
 import threading
 import time
 from collections.abc import Mapping, Sequence
+from functools import cache
 from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
 from typing import Any
@@ -41,7 +42,8 @@ class ForkServer:
         self._pipe, theirs = Pipe()
         with theirs:
             process = subprocess.Popen(
-                [sys.executable, "-P", __file__, str(theirs.fileno())],
+                [sys.executable, "-m", __name__, str(theirs.fileno())],
+                cwd=Path(__file__).parents[2],
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
                 env=env,
@@ -58,12 +60,15 @@ class ForkServer:
         log: Path,
         network: Path | None = None,
         stdin: Path = Path(os.devnull),
+        errors: Path | None = None,
     ) -> "Fork":
-        """Run a command line of ``tocsin``; both of its streams are appended to ``log``.
+        """Run a command line of ``tocsin``, and append its output to ``log``.
 
-        ``network`` is the file of a network namespace to enter.
+        ``network`` is the file of a network namespace to enter. ``errors`` takes standard error
+        instead of ``log``.
         """
-        return Fork(self, self.ask("start", list(argv), dict(env), cwd, log, network, stdin))
+        streams = (stdin, log, errors or log)
+        return Fork(self, self.ask("start", list(argv), dict(env), cwd, network, streams))
 
     def ask(self, *request: Any) -> Any:
         with self._lock:
@@ -123,23 +128,27 @@ def _main() -> None:
     gc.disable()
     for name in PRELOADED:
         importlib.import_module(name)
+    lazy_route = importlib.import_module("tests.support.lazy_route")
+    sys.modules["tocsin.api.app"].Route = lazy_route.LazyRoute
+    del sys.path[0]  # The checkout, which `tocsin` would not search.
     # Results that every start would compute again, and that no setting changes.
     sys.modules["tocsin.cli.main"]._build_root_command()
+    serve = sys.modules["tocsin.cli.host.serve"]
+    serve.build_serve_command = cache(serve.build_serve_command)
+    serve.build_serve_command().make_context("serve", [])
     _ = sys.modules["tocsin.domain.schedule.zone_rules"].local_rules().packed
     generators = [one for one in gc.get_objects() if type(one) is random.Random]
     gc.freeze()
     gc.enable()
     with Connection(int(sys.argv[1])) as pipe:
-        sys.argv, env, cwd, log, network, stdin = _serve(pipe)
+        sys.argv, env, cwd, network, streams = _serve(pipe)
     if network:
         with network.open() as file:
             if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0):
                 raise OSError(ctypes.get_errno(), "cannot enter the network namespace")
-    with stdin.open("rb") as file:
-        os.dup2(file.fileno(), 0)
-    with log.open("ab") as file:
-        os.dup2(file.fileno(), 1)
-        os.dup2(file.fileno(), 2)
+    for number, path in enumerate(streams):
+        with path.open("ab" if number else "rb") as file:
+            os.dup2(file.fileno(), number)
     os.chdir(cwd)
     os.environ.clear()
     os.environ.update(env)

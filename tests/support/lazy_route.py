@@ -1,5 +1,6 @@
 """Routes that are built at their first use: a test calls a few, and all of them take 90 ms."""
 
+import inspect
 from collections.abc import Callable
 from functools import cache, partial
 from typing import Any
@@ -12,7 +13,6 @@ from starlette.types import Scope
 from tocsin.api.http.routing import Route
 
 _compiled = cache(compile_path)
-_built: dict[tuple[object, ...], tuple[Any, bool]] = {}
 
 
 class LazyRoute(Route):
@@ -20,11 +20,10 @@ class LazyRoute(Route):
 
     def __init__(self, path: str, endpoint: Callable[..., Any], **options: Any) -> None:
         self.path, self.endpoint = path, endpoint
+        self.path_regex, self.path_format, _ = _compiled(path)
         self._build = partial(super().__init__, path, endpoint, **options)
-        key = (path, endpoint.__code__, *(options["methods"] or ()))
-        if key not in _built:
-            _built[key] = self.methods, self.plain
-        self.methods, self.plain = _built[key]
+        self.methods = {method.upper() for method in options["methods"] or ["GET"]}
+        self.plain = list(inspect.signature(endpoint).parameters) == ["request"]
 
     async def handler(self, request: Request) -> Response:
         return await self.__getattr__("handler")(request)
@@ -35,6 +34,6 @@ class LazyRoute(Route):
         return object.__getattribute__(self, name)
 
     def matches(self, scope: Scope) -> tuple[Match, Scope]:
-        if scope.get("root_path") or _compiled(self.path)[0].match(scope["path"]):
+        if scope.get("root_path") or self.path_regex.match(scope["path"]):
             return super().matches(scope)
         return Match.NONE, {}

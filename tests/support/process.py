@@ -116,19 +116,33 @@ def _fork_server() -> ForkServer:
 
 
 def run_tocsin(
-    *words: str, env: Mapping[str, str], stdin: str = ""
+    *words: str,
+    env: Mapping[str, str],
+    stdin: str = "",
+    cwd: Path | None = None,
+    stderr: int = subprocess.STDOUT,
 ) -> subprocess.CompletedProcess[str]:
-    """Run a command in a fork, which saves the imports. ``stdout`` has both streams."""
+    """Run a command in a fork, which saves the imports. ``stderr`` is ``STDOUT`` or ``PIPE``."""
     command = [*tocsin_command(), *words]
     with tempfile.TemporaryDirectory() as folder:
-        given, output = Path(folder, "input"), Path(folder, "output")
+        given, output, errors = (Path(folder, name) for name in ("input", "output", "errors"))
         given.write_text(stdin, "utf-8")
-        fork = _fork_server().start(command, env, Path.cwd(), output, stdin=given)
+        errors.touch()
+        fork = _fork_server().start(
+            command,
+            env,
+            cwd or Path.cwd(),
+            output,
+            stdin=given,
+            errors=errors if stderr == subprocess.PIPE else None,
+        )
         try:
             code = fork.wait(WAIT_TIMEOUT)
         finally:
             fork.kill()
-        return subprocess.CompletedProcess(command, code, output.read_text("utf-8"))
+        return subprocess.CompletedProcess(
+            command, code, output.read_text("utf-8"), errors.read_text("utf-8")
+        )
 
 
 # --- a node -------------------------------------------------------------------------------------

@@ -10,10 +10,9 @@ from typing import Any
 
 from tests.support.process import (
     KEY,
-    WAIT_TIMEOUT,
     Tocsin,
     clean_environment,
-    tocsin_command,
+    run_tocsin,
     wait_until,
 )
 
@@ -143,12 +142,4 @@ STEADY = {"TOCSIN_LEADER_TIMEOUT": "5s", "TOCSIN_LEASE_TTL": "15s"}
 def command(node: Tocsin, *words: str) -> "subprocess.CompletedProcess[str]":
     """Run the command line against a node; ``stdout`` has both streams."""
     env = {"TOCSIN_SERVER": f"http://127.0.0.1:{node.port}", "TOCSIN_KEY": KEY}
-    return subprocess.run(
-        [*tocsin_command(), *words],
-        env=clean_environment(env),
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=WAIT_TIMEOUT,
-        check=False,
-    )
+    return run_tocsin(*words, env=clean_environment(env))

@@ -9,7 +9,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any, TypeAlias
 
-from sqlalchemy import Connection, Row, delete, func, insert, select
+from sqlalchemy import Connection, Row, func, insert, select
 
 from tests.support.memory_store import MemoryStore
 from tests.support.one_connection import at_once
@@ -138,8 +138,7 @@ _databases: list[PostgresDatabase] = []
 
 
 def _empty(conn: Connection) -> None:
-    for table in metadata.tables.values():
-        conn.execute(delete(table))
+    conn.exec_driver_sql(";".join(f"DELETE FROM {name}" for name, _ in TABLES))
 
 
 @cache
