@@ -49,10 +49,11 @@ def assert_all_usable(
 ) -> None:
     """Check pages one after the other in one tab, where the scripts and axe stay loaded.
 
-    "light" runs axe in the light theme on a desktop; "all" adds the dark theme and other widths.
+    "light" runs axe on every third page, in the light theme on a desktop. "all" checks every page,
+    and adds the dark theme and other widths. Both end on the last page.
     """
     page = look.page
-    for path in paths:
+    for path in list(paths)[::-3][::-1] if variants == "light" else paths:
         with subtests.test(path):
             look.navigate(path)
             look.settle()

@@ -47,6 +47,7 @@ def roles(replicas):
     return sorted(one["role"] for one in replicas.nodes[1].replication()["copies"])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.alone
 @pytest.mark.needs("linux", "etcd", "serf")
 def test_nodes_are_found_by_gossip(tmp_path, spawn, monkeypatch):
@@ -126,6 +127,7 @@ def kubernetes(tmp_path, spawn):
         yield client
 
 
+@pytest.mark.exhaustive
 @pytest.mark.alone
 @pytest.mark.needs("user-namespaces", "etcd", "kubernetes")
 def test_nodes_are_found_through_the_kubernetes_api(tmp_path, kubernetes, monkeypatch):

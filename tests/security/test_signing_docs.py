@@ -159,8 +159,8 @@ def in_plain_python(secret: str, folder: Path) -> Iterator[Receive]:
 
 
 COMPILED = [
-    pytest.param(in_typescript, marks=pytest.mark.needs("ui")),
-    pytest.param(in_go, marks=pytest.mark.needs("go")),
+    pytest.param(in_typescript, marks=[pytest.mark.needs("ui"), pytest.mark.exhaustive]),
+    pytest.param(in_go, marks=[pytest.mark.needs("go"), pytest.mark.exhaustive]),
 ]
 ALL = [*COMPILED, in_python, in_plain_python]
 
