@@ -1,6 +1,5 @@
 """Processes for one test, ended with it; and the counts that the scenarios saw."""
 
-import os
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -20,12 +19,6 @@ FULL = SCALE >= 3
 
 ON_REPLICAS = (pytest.mark.alone, pytest.mark.needs("etcd", "linux"))
 """The marks of a test, or of a parameter, that starts a replicated cluster."""
-
-
-@pytest.fixture
-def system_path(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Commands find the shell and its tools, whatever ``PATH`` the tests were started with."""
-    monkeypatch.setenv("PATH", os.pathsep.join([*os.get_exec_path(), os.defpath]))
 
 
 @pytest.fixture

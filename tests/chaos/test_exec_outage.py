@@ -8,10 +8,7 @@ from tests.cli.lab import background_senders, ending_senders
 from tests.support.process import KEY, WAIT_TIMEOUT, clean_environment, free_port, wait_until
 from tests.support.single_file import single_file
 
-pytestmark = [
-    pytest.mark.usefixtures("system_path"),
-    pytest.mark.needs("linux", "python39"),
-]
+pytestmark = pytest.mark.needs("linux", "python39")
 
 
 def test_results_arrive_after_an_outage_that_outlasts_the_wrapper(node, tmp_path):

@@ -15,7 +15,7 @@ from tests.support.process import (
 )
 from tests.support.replicas import STEADY, Replicas
 
-pytestmark = [pytest.mark.usefixtures("system_path"), pytest.mark.needs("linux")]
+pytestmark = pytest.mark.needs("linux")
 
 FILE = """
 [commands.hello]

@@ -26,10 +26,7 @@ from tests.support.proxy import Proxy
 from tests.support.replicas import STEADY, Replicas
 from tests.support.runner_host import AWAIT_GATE, STUBBORN, Host, fill, no_space, small_disk
 
-pytestmark = [
-    pytest.mark.usefixtures("system_path"),
-    pytest.mark.needs("linux", "python39"),
-]
+pytestmark = pytest.mark.needs("linux", "python39")
 
 SECRET = "correct-horse-battery"
 FLOOD_BYTES = {"sqlite": 10**8, "postgres": 10**9, "replicated": 10**8}
