@@ -2,8 +2,11 @@
 
 import gc
 import os
+from pathlib import Path
 
+import certifi
 import pytest
+import structlog
 from hypothesis import HealthCheck, settings
 
 from tests.support.process import Tocsin
@@ -21,6 +24,9 @@ settings.load_profile("untimed")
 
 # With Python's thresholds the collector walks all collected tests again and again, for seconds.
 gc.set_threshold(50_000, 5, 20)
+
+# Rich takes a second to render the traceback of a logged exception.
+structlog.dev.ConsoleRenderer.get_active().exception_formatter = structlog.dev.plain_traceback
 
 Tocsin.forked = True
 
@@ -49,6 +55,16 @@ def _short_collections() -> None:
     """Keep what outlives a module out of later collections, which would stall its tests."""
     gc.collect()
     gc.freeze()
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _one_authority(tmp_path_factory: pytest.TempPathFactory) -> None:
+    """No test calls a public server, and each client would spend 20 ms on their authorities."""
+    end = "-----END CERTIFICATE-----\n"
+    bundle = tmp_path_factory.mktemp("trust") / "authority.pem"
+    bundle.write_text(Path(certifi.where()).read_text("utf-8").partition(end)[0] + end, "utf-8")
+    os.environ["SSL_CERT_FILE"] = str(bundle)
+    certifi.where = lambda: str(bundle)
 
 
 @pytest.fixture(autouse=True, scope="session")

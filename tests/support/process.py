@@ -43,6 +43,9 @@ KEY = "tcs_testtest_" + "0" * 43
 
 AUTHORIZED = {"Authorization": f"Bearer {KEY}"}
 
+INSTALLER_ENVIRONMENT = dict(os.environ)
+"""Taken before the fixtures change it: a package index needs the machine's authorities."""
+
 _PORT = re.compile(r"https?://[^\s\"/]*:(\d+)")
 _TICKS = os.sysconf("SC_CLK_TCK")
 

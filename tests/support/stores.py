@@ -9,7 +9,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any, TypeAlias
 
-from sqlalchemy import Connection, Row, func, insert, select
+from sqlalchemy import Connection, Row, insert, select
 
 from tests.support.memory_store import MemoryStore
 from tests.support.one_connection import at_once
@@ -48,8 +48,8 @@ class InMemory(SqliteStore):
         """How many rows each table has."""
 
         def count(conn: Connection) -> dict[str, int]:
-            counted = {name: select(func.count()).select_from(one) for name, one in TABLES}
-            return {name: conn.execute(query).scalar_one() for name, query in counted.items()}
+            counts = ", ".join(f'(SELECT count(*) FROM {name}) "{name}"' for name, _ in TABLES)
+            return dict(conn.exec_driver_sql(f"SELECT {counts}").mappings().one())
 
         return at_once(self._db.read(count))
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from tests.support.process import INSTALLER_ENVIRONMENT
 
 ROOT = Path(__file__).parents[2]
 UV = shutil.which("uv") or str(ROOT / ".tools/bin/uv")
@@ -18,7 +19,9 @@ LINKS = re.compile(r"\]\(([^)\s]+)\)")
 def described(folder: Path) -> dict[str, Any]:
     """The metadata that is built; the backend refuses classifiers that no index knows."""
     command = [UV, "tool", "run", "--quiet", "--from", "hatchling>=1.27", "hatchling", "metadata"]
-    ended = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    ended = subprocess.run(
+        command, env=INSTALLER_ENVIRONMENT, cwd=folder, capture_output=True, text=True, check=False
+    )
     assert ended.returncode == 0, ended.stderr
     found: dict[str, Any] = json.loads(ended.stdout)
     return found

@@ -11,7 +11,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from tests.support.process import Tocsin
+from tests.support.process import INSTALLER_ENVIRONMENT, Tocsin
 
 ROOT = Path(__file__).parents[2]
 UV = shutil.which("uv") or str(ROOT / ".tools/bin/uv")
@@ -26,10 +26,10 @@ def old_node(tmp_path: Path) -> dict[str, str]:
     programs.mkdir()
     (programs / "node").write_text("#!/bin/sh\necho v12.22.9\n")
     (programs / "node").chmod(0o755)
-    return os.environ | {"PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}
+    return INSTALLER_ENVIRONMENT | {"PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}
 
 
-def run(*command: str, cwd: Path, env: dict[str, str] | None = None) -> str:
+def run(*command: str, cwd: Path, env: dict[str, str] = INSTALLER_ENVIRONMENT) -> str:
     ended = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True, check=False)
     assert ended.returncode == 0, ended.stderr[-4_000:]
     return ended.stdout
@@ -44,6 +44,7 @@ class Installed(Tocsin):
         return [str(program), *super().command()[1:]]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("ui")
 def test_the_archives_hold_the_program_with_its_pages(
     tmp_path: Path, old_node: dict[str, str]
