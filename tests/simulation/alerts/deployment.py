@@ -21,16 +21,24 @@ from tests.support.replicated_store import ComparedStore
 from tests.support.stores import _ByCallersClock, _migrated
 from tests.support.virtual_loop import PROCESS, Process
 from tocsin.api.app import create_api
+from tocsin.delivery.executors.base import Outcome
 from tocsin.delivery.http import HttpOutcome
 from tocsin.domain.errors import StoreFull
-from tocsin.domain.execution import Timings
+from tocsin.domain.execution import ErrorKind, Timings
+from tocsin.domain.instant import format_instant
 from tocsin.node.node import Node
 from tocsin.node.settings import Settings
 from tocsin.services.common.ids import Uuid7
+from tocsin.services.jobs.targets.registry import SCHEMAS
 from tocsin.store.postgres import PostgresStore
 from tocsin.store.sqlite import InlineRunner, SqliteStore
 
 STORES = ("sqlite", "postgres", "replicated")
+
+TARGET_FIELDS = {schema.kind: list(schema.request.__annotations__) for schema in SCHEMAS}
+"""The fields of each kind of target, which the OpenAPI document lists together."""
+
+FUNCTION = "shop/work"
 
 SLOW_POLLING = {
     "poll_interval": "15s",
@@ -74,9 +82,10 @@ class _HttpClient:
         headers = dict(line.lower().split(": ", 1) for line in request.raw_headers.splitlines())
         headers |= request.headers
         status = retry_after = error = None
+        text = ()
         try:
             async with asyncio.timeout(request.timeout):
-                status, retry_after = await self._respond(request.url, headers, request.body)
+                status, retry_after, *text = await self._respond(request.url, headers, request.body)
         except TimeoutError:
             error = "timeout"
         return HttpOutcome(
@@ -84,7 +93,7 @@ class _HttpClient:
             content_type=None,
             location=None,
             retry_after=retry_after,
-            excerpt="",
+            excerpt="".join(text),
             truncated=False,
             error_kind=error,
             error=error,
@@ -95,6 +104,31 @@ class _HttpClient:
 
     async def close(self):
         """There are no connections."""
+
+
+class _Executor:
+    """Stands in for the transport of a target that is neither a URL nor a command."""
+
+    def __init__(self, kind, respond):
+        self.kind = kind
+        self.capabilities = frozenset([f"function:{FUNCTION}" if kind == "function" else kind])
+        self._respond = respond
+
+    async def execute(self, claim, _secrets):
+        execution, target = claim.execution, claim.job.spec.target
+        headers = {
+            "webhook-id": execution.id,
+            "tocsin-job-id": execution.job_id,
+            "tocsin-fire-time": format_instant(execution.logical_time),
+        }
+        try:
+            async with asyncio.timeout(target.time_limit and target.time_limit / 1_000):
+                status, *_ = await self._respond(json.dumps(target.to_json()), headers, b"")
+        except TimeoutError:
+            return Outcome(error_kind=ErrorKind.TIMEOUT, error="timeout")
+        if status == 200:
+            return Outcome()
+        return Outcome(error_kind=ErrorKind.HTTP_STATUS, error="refused", http_status=status)
 
 
 class _Server:
@@ -192,6 +226,8 @@ class Deployment:
         self.errors = []
         """Exceptions that the nodes logged."""
         self.polling = SLOW_POLLING
+        self.replaced_targets = ()
+        """The kinds of target, besides URLs, whose calls go to ``respond``."""
         self.disk = _Disk()
         self._kind = store
         self._rng = rng
@@ -260,8 +296,10 @@ class Deployment:
 
         async def boot():
             url = "https://tocsin.example.com"
+            settings = _settings(name, **self.polling)
+            others = [_Executor(kind, self._respond) for kind in self.replaced_targets]
             process.node = Node(
-                _settings(name, **self.polling), store, url, _Clock(), None, cluster=None
+                settings, store, url, _Clock(), None, cluster=None, executors=lambda _: others
             )
             process.main = asyncio.create_task(process.node.run(None))
             await process.node.started.wait()

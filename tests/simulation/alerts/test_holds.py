@@ -2,8 +2,8 @@
 
 import asyncio
 
+from tests.simulation.alerts.clock import MINUTE, from_rfc3339, to_rfc3339
 from tests.simulation.alerts.world import World
-from tocsin.domain.instant import MINUTE, format_instant, parse_instant
 
 JOBS = "/api/v1/jobs"
 
@@ -17,7 +17,7 @@ def test_runs_that_a_user_holds_back_raise_no_alert():
 
     async def create(name, schedule, **fields):
         job = {"name": name, "schedule": schedule, "target": {"log": name}, **fields}
-        return parse_instant((await api("POST", JOBS, job))["created_at"])
+        return from_rfc3339((await api("POST", JOBS, job))["created_at"])
 
     async def outcomes(name):
         found = await api("GET", f"{JOBS}/{name}/executions?sort=fire_time")
@@ -25,15 +25,15 @@ def test_runs_that_a_user_holds_back_raise_no_alert():
 
     async def run():
         start = await create("paused", {"every": "2m"})
-        await api("POST", f"{JOBS}/paused/pause", {"until": format_instant(start + 5 * MINUTE)})
-        await create("skipped", {"at": format_instant(start + MINUTE)}, overlap="skip")
+        await api("POST", f"{JOBS}/paused/pause", {"until": to_rfc3339(start + 5 * MINUTE)})
+        await create("skipped", {"at": to_rfc3339(start + MINUTE)}, overlap="skip")
         await api("POST", f"{JOBS}/skipped/skip")
-        await create("unclaimed", {"at": format_instant(start)}, target={"function": "shop/absent"})
+        await create("unclaimed", {"at": to_rfc3339(start)}, target={"function": "shop/absent"})
         await api("POST", f"{JOBS}/unclaimed/skip")
         await api("PUT", "/api/v1/pools/db", {"concurrency": 0})
-        await create("postponed", {"at": format_instant(start)}, pool="db")
+        await create("postponed", {"at": to_rfc3339(start)}, pool="db")
         await asyncio.sleep(5)
-        later = {"schedule": {"at": format_instant(start + 600 * MINUTE)}, "pool": None}
+        later = {"schedule": {"at": to_rfc3339(start + 600 * MINUTE)}, "pool": None}
         await api("PATCH", f"{JOBS}/postponed", later)
         world.restarting = True
         await deployment.stop(deployment.running[0], graceful=False)

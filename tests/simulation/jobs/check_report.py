@@ -1,0 +1,43 @@
+"""Reports count every due period. The specification is docs/monitoring/reliability.md."""
+
+from tests.simulation.alerts.clock import MINUTE
+
+BY_TOCSIN = {"misfire", "overlap", "queue_full", "replaced", "expired"}
+
+
+def check_report(history, require):
+    runs = [run for job in history.jobs.values() for run in job.runs if run.ended <= history.end]
+    figures, at = history.report["current"] or {}, history.end
+    results = [run for run in runs if run.state in {"succeeded", "failed"}]
+    succeeded = sum(run.state == "succeeded" for run in results)
+    missed = sum(run.count for run in runs if _is_missed(run))
+    scheduled = [run for run in results if run.scheduled]
+    on_time = sum(run.started - run.due < MINUTE + 0.001 for run in scheduled)
+    expected = {"succeeded": succeeded, "failed": len(results) - succeeded}
+    if not history.outages:  # Tocsin cannot know whether a lost attempt had started.
+        expected |= {
+            "skipped": missed,
+            "on_time": on_time,
+            "success_rate": _rate(succeeded, len(results) + missed),
+            "on_time_rate": _rate(on_time, len(scheduled) + missed),
+        }
+    expected["incidents"] = len(history.listings[-1][1])
+    for name, value in expected.items():
+        met = abs((figures.get(name) or 0) - value) < 1e-4
+        require(f"wrong {name} in the report", met, at, figures.get(name), "instead of", value)
+    if history.done("POST /incidents/{ref}/acknowledge"):
+        met = figures["time_to_acknowledge_ms"] is not None
+        require("report forgets an acknowledgement", met, at)
+
+
+def _rate(part, whole):
+    return part / whole if whole else 0
+
+
+def _is_missed(run):
+    if not run.scheduled or run.state not in {"skipped", "cancelled"}:
+        return False
+    if run.reason in BY_TOCSIN or run.state == "skipped":
+        return run.reason in BY_TOCSIN
+    failed = any(one["error_kind"] != "cancelled" for one in run.listed["attempts"])
+    return failed or (not run.calls and run.ended - run.due > MINUTE + 0.0005)

@@ -1,0 +1,34 @@
+"""What the API declares but the simulation does not generate, and why. ``*`` matches any text."""
+
+from fnmatch import fnmatchcase
+
+EXEMPTIONS = {
+    "It stores nothing.": [
+        "POST /jobs:try",
+        "POST /jobs:compare",
+        "POST /jobs:rehearse",
+        "POST /schedules:preview",
+    ],
+    "Workers send it, not users: see targets.py.": ["POST /runs/*"],
+    "It concerns monitors or the delivery of messages: see the alert simulation.": [
+        "* /monitors*",
+        "* /schedulers/*",
+        "* /channels*",
+    ],
+    "It only presents or labels what other resources hold.": [
+        "* /boards*",
+        "* /digests*",
+        "* /owners/*",
+    ],
+    "It concerns access or the cluster, and no job.": ["* /session*", "* /keys*", "* /cluster/*"],
+    "It changes what a call contains. At worst the call fails, which targets do here anyway.": [
+        "* /secrets*",
+        "* /signing:*",
+        "* /credentials*",
+    ],
+    "It is a precondition: the request has its usual effect, or none.": ["JobIn.if_version"],
+}
+
+
+def is_exempt(item):
+    return any(fnmatchcase(item, one) for patterns in EXEMPTIONS.values() for one in patterns)

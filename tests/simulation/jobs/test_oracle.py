@@ -1,0 +1,75 @@
+"""The oracle notices when a true history is falsified."""
+
+import asyncio
+from copy import deepcopy
+from dataclasses import replace
+
+from tests.simulation.alerts.clock import to_rfc3339
+from tests.simulation.jobs.oracle import judge
+from tests.simulation.jobs.world import World
+
+
+def simulate():
+    """The run at 60 s fails, a bulk retry at 90 s succeeds, and the job is paused at 130 s."""
+    world = World()
+
+    async def run():
+        job = await world.add_job("reject", schedule={"cron": "* * * * *"})
+        await asyncio.sleep(90)
+        world.targets.behaviours[job.id] = "succeed"
+        await world.send("POST /executions:retry", body={"since": to_rfc3339(0)})
+        await asyncio.sleep(40)
+        await world.send("POST /jobs/{ref}/pause", job.id)
+        await asyncio.sleep(10)
+
+    return world.run(run)
+
+
+def show_incident_at(history, time):
+    open_incidents = next(listed for _, listed in history.listings if listed)
+    history.listings.insert(0, (time, open_incidents))
+
+
+def hide_incidents(history, _job):
+    history.listings[:-1] = [(at, []) for at, _ in history.listings[:-1]]
+
+
+def retry_an_older_period(_history, job):
+    job.runs[1].period = job.runs[1].calls[0].period = 0
+
+
+def lower_severity(history, _job):
+    next(listed for _, listed in history.listings if listed)[0]["severity"] = "warning"
+
+
+def call_again(_history, job):
+    job.runs[2].calls.append(replace(job.runs[2].calls[0], started=135))
+
+
+FALSIFICATIONS = {
+    "unreported: failure": hide_incidents,
+    "hidden by a warning": lower_severity,
+    "false recovery": retry_an_older_period,
+    "retry of another period": retry_an_older_period,
+    "alert for a healthy job": lambda history, _: show_incident_at(history, 30),
+    "alert for a stopped job": lambda history, _: show_incident_at(history, 139),
+    "recovered while paused by rule": lambda _, job: job.state.set(61, "paused by rule"),
+    "paused by rule without an incident": lambda _, job: job.state.set(61, "paused by rule"),
+    "call of a stopped job": call_again,
+    "call after a success": call_again,
+    "period lost": lambda _, job: job.runs.pop(),
+    "period ran twice": lambda _, job: setattr(job.runs[0], "ended", 95),
+    "bulk retry miscounts": lambda history, _: history.actions[1].response.update(found=2),
+    "wrong success_rate in the report": lambda history, _: history.report["current"].update(
+        success_rate=1
+    ),
+}
+
+
+def test_each_falsification_is_noticed():
+    true_history = simulate()
+    assert judge(true_history).violations == {}
+    for violation, falsify in FALSIFICATIONS.items():
+        history = deepcopy(true_history)
+        falsify(history, *history.jobs.values())
+        assert violation in judge(history).violations
