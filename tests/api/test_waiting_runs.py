@@ -71,6 +71,18 @@ async def test_a_one_off_job_is_active_and_can_be_paused_until_its_run_has_ended
     assert (await api.ask("POST", f"{JOB}/resume")).json()["status"] == "completed"
 
 
+async def test_a_new_schedule_cancels_the_waiting_runs_that_it_lacks(api):
+    await api.ask("PUT", POOL, status=201, json={"concurrency": 0})
+    await api.create(name="job", pool="db", overlap="queue", schedule={"cron": "* * * * *"})
+    for _ in range(3):
+        api.clock.now += MINUTE
+        await api.claim()
+    await api.ask("PATCH", JOB, json={"schedule": {"cron": "*/2 * * * *"}, "pool": None})
+    assert [one.fire_time for one in await api.run()] == [NOW + 2 * MINUTE]
+    changed = ("cancelled", "changed")
+    assert await outcomes(api) == [changed, ("succeeded", None), changed]
+
+
 async def test_a_new_schedule_keeps_the_retries_of_a_recurring_job(api):
     await api.create(name="job")
     api.clock.now += 15 * MINUTE

@@ -2,6 +2,8 @@
 
 from datetime import UTC, datetime, timedelta
 
+import pytest
+
 from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
 from tests.support.process import KEY, wait_until
 from tocsin.client import Client
@@ -30,6 +32,7 @@ def test_a_trigger_that_is_skipped_fails(shell):
     shell.run("jobs", "trigger", "backup", status=1)
 
 
+@pytest.mark.exhaustive
 def test_the_client_skips_and_a_node_ends_the_pause(server):
     with Client(f"127.0.0.1:{server.port}", key=KEY, namespace="holds") as client:
         first = client.jobs.create(name="backup", every="30d", log="hi").next_fire_at

@@ -18,6 +18,7 @@ def test_a_run_is_skipped_and_a_pause_gets_an_end(visit, node):
 
     choose("Skip next run")
     expect(page.get_by_test_id("skipped-run")).to_contain_text("Skips the run due")
+    expect(page.get_by_role("row").filter(has_text="skipped")).to_have_count(1)
     choose("Pause until…")
     page.get_by_role("dialog").get_by_role("button", name="Pause", exact=True).click()
     expect(page.get_by_test_id("paused-until")).to_contain_text("Resumes")

@@ -205,6 +205,9 @@ function NextTen({ job }: { job: JobOut }) {
                   <tr key={fire.fire_time}>
                     <td className="nowrap">
                       {dayOf(at, own)} {clockTime(at, own)}{" "}
+                      {fire.fire_time === job.skipped_fire_at && (
+                        <span className="tag tone-warn">skipped</span>
+                      )}
                       {fire.offset_changed && (
                         <span
                           className="tag tone-warn"
