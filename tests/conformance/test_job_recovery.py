@@ -78,7 +78,7 @@ async def test_a_job_that_a_rule_has_paused_is_announced_and_down_until_it_is_re
     assert (await lab.troubles(), lab.messages()) == ({"settle": "failed"}, [])
     await lab.post("jobs/settle/resume")
     await lab.wait(SECOND)
-    assert lab.messages()[0].startswith("Recovered: settle")
+    assert lab.messages()[0].startswith("Recovered: settle, after 1 h 5 min")
 
 
 async def test_a_resumed_job_recovers_only_with_a_success(lab):

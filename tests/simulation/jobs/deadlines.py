@@ -33,7 +33,7 @@ def alerting(history, job, time, *, threshold=True):
     forgiven = max(at for at in (-inf, *job.closed_at, *job.times("active")) if at <= time)
     runs = [run for run in job.runs if forgiven < run.due <= min(time, run.ended)]
     rules = history.rules_during(job, time - SWEEP, time)
-    found = list(_too_many_skips(runs, rules, time))
+    found = list(_too_many_skips(history, job, runs, time))
     for run in runs:
         if run.ended > time + RECORDING:
             found += _unfinished(history, job, run, time)
@@ -54,13 +54,14 @@ def _in_a_row(job, failures, time):
     return max(1, sum(one.run.ended > last and one.what == "failure" for one in failures))
 
 
-def _too_many_skips(runs, rules, time):
+def _too_many_skips(history, job, runs, time):
     recent = [run for run in runs if run.scheduled][-SKIP_WINDOW:]
     skipped = [
         run
         for run in recent
         if run.reason in {"overlap", "queue_full", "replaced"} and run.ended + SWEEP < time
     ]
+    rules = history.rules_during(job, skipped[-1].ended if skipped else time, time)
     limit = max(rule.get("skipped_percent") or 100 for rule in rules)
     if 100 * len(skipped) > limit * SKIP_WINDOW and all(run.count == 1 for run in recent):
         yield Problem("share of skipped runs", skipped[-1], {"missed"})

@@ -94,7 +94,7 @@ def check_job(activity: JobActivity, now: Millis) -> Verdict:
         signal = replace(worst, after_success=success is not None)
     elif success is not None and not _is_reported_run_unfinished(activity):
         limits = RunLimits.from_rules([activity.rule])
-        signal = late_or_slow_signal(success, limits) or recovery_signal(success)
+        signal = late_or_slow_signal(success, limits) or replace(recovery_signal(success), at=now)
     times = [one.at for one in problems if one.at > now]
     unclaimed = activity.unclaimed_due
     if activity.unfinished or (unclaimed is not None and unclaimed <= now):
