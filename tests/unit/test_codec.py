@@ -12,6 +12,7 @@ from tests.support.build import NOW, attempt, cron, every, spec
 from tests.support.scale import examples
 from tests.support.strategies import attempts, specs
 
+from tocsin.domain.alerts.incident import Link
 from tocsin.domain.codec import (
     attempts_from_json,
     attempts_to_json,
@@ -114,7 +115,8 @@ def test_a_definition_has_the_shape_of_the_api() -> None:
 
 
 def test_every_field_of_a_definition_is_written() -> None:
-    assert set(spec_to_json(spec(pool="db"))) == {field.name for field in fields(JobSpec)}
+    full = spec(pool="db", owner="Ana", links=(Link(title="Runbook", url="https://example.com"),))
+    assert set(spec_to_json(full)) == {field.name for field in fields(JobSpec)}
 
 
 @pytest.mark.parametrize(
