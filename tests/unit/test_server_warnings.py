@@ -22,3 +22,8 @@ def test_the_client_logs_a_warning_once(api, caplog):
         for _ in range(2):
             client.jobs.delete("old")
     assert caplog.messages == [f"DELETE /jobs/old: {WARNING}"]
+
+
+def test_the_command_line_refuses_a_past_end_of_a_pause_which_the_server_would_drop(api, capsys):
+    assert api.tocsin("jobs", "pause", "backup", "--until", "2001-01-01T00:00:00Z") == 2
+    assert "--until: must be in the future" in capsys.readouterr().err

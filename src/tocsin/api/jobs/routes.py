@@ -24,6 +24,7 @@ from tocsin.api.http.openapi import (
 from tocsin.api.http.paging import encode_cursor, read_job_cursor
 from tocsin.api.http.parameters import JobFilterQuery, JobRef
 from tocsin.api.http.responses import items_json, json_response, replay_headers
+from tocsin.api.http.warnings import ignore_fields, warn
 from tocsin.api.jobs.batching import tune_for_batch
 from tocsin.api.jobs.examples import BATCH, JOB, PATCH, PAUSE
 from tocsin.api.jobs.lines import JOB_LINES, JobLineOut
@@ -33,7 +34,8 @@ from tocsin.api.jobs.schemas import JobBatchOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
 from tocsin.domain.access import Action
 from tocsin.domain.execution import State
-from tocsin.services.common.instants import require_instant
+from tocsin.domain.instant import Millis
+from tocsin.services.common.instants import read_instant
 from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.jobs.schemas import BatchIn, JobIn, JobPatch, JobPauseIn
 from tocsin.services.jobs.service import JobService
@@ -220,7 +222,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.PAUSE)
     async def pause_job(ref: JobRef, request: Request) -> Response:
         fields = await read_lenient(request, JobPauseIn)
-        until = None if (text := fields.get("until")) is None else require_instant(text, "until")
+        until = _read_pause_end(request, fields.get("until"), context.now())
         jobs = scoped(request).with_note(select_note(request, fields))
         return job_response(await jobs.pause(ref, until=until, match=parse_if_match(request)))
 
@@ -267,3 +269,15 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def cancel_job(ref: JobRef, request: Request) -> Response:
         jobs = scoped(request).with_note(await read_note(request))
         return job_response(await jobs.cancel(ref, match=parse_if_match(request)))
+
+
+def _read_pause_end(request: Request, text: str | None, now: Millis) -> Millis | None:
+    """Return when a pause ends. A bad time only warns: released clients rely on the job pausing."""
+    if text is None:
+        return None
+    until = read_instant(text, "until", [])
+    if until is not None and until > now:
+        return until
+    ignore_fields(request, ["until"])
+    warn(request, "until must be a future RFC 3339 instant; the job is paused until it is resumed")
+    return None

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from tocsin.cli.apply.file import apply
-from tocsin.cli.common.failure import ExitCode
+from tocsin.cli.common.failure import ExitCode, usage_error
 from tocsin.cli.common.groups import CONTROL_PANEL, READ_PANEL, WRITE_PANEL, create_command_group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
@@ -22,7 +22,7 @@ from tocsin.cli.common.parameters import (
     complete_choices,
     note_body,
 )
-from tocsin.cli.common.times import format_relative_time
+from tocsin.cli.common.times import format_relative_time, now_ms
 from tocsin.cli.display.output import (
     Cells,
     Item,
@@ -51,6 +51,7 @@ from tocsin.cli.remote.operations import (
     run_for_each_resource,
     show_with_pause,
 )
+from tocsin.domain.instant import parse_instant
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -163,8 +164,10 @@ def pause(
 ) -> None:
     """Pause jobs and cancel their pending executions."""
     body: dict[str, Any] | None = note_body(note)
-    if until is not None:
-        body = {**(body or {}), "until": parse_time_option("--until", until, None)}
+    if end := parse_time_option("--until", until, None):
+        if parse_instant(end) <= now_ms():  # The server would pause the jobs without an end.
+            raise usage_error(f"--until: must be in the future, such as 'in 2h', not {end}")
+        body = {**(body or {}), "until": end}
     _post_job_action(server, jobs, "pause", "paused", as_json, body=body)
 
 
