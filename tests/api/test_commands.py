@@ -438,3 +438,20 @@ async def test_retry_on_exit_is_rejected_while_an_old_node_could_not_read_it(api
     retry, refused = {"retry": {"on": ["exit", "5xx"]}}, [("retry.on", "upgrade_in_progress")]
     assert await api.problems("POST", JOBS, json=JOB | retry) == refused
     assert await api.problems("PATCH", f"{JOBS}/call", json=retry) == refused
+
+
+@pytest.mark.parametrize("everywhere", [False, True])
+@pytest.mark.parametrize(
+    ("report", "started"),
+    [({"error": "no such program"}, False), ({"signal": "SIGKILL"}, True)],
+)
+async def test_a_command_has_started_if_any_runner_started_it(quick, everywhere, report, started):
+    runners = [await quick.runner(f"db-{number}") for number in range(1 + everywhere)]
+    await quick.job({"all_runners": everywhere})
+    execution = await quick.trigger()
+    for runner in runners:
+        await runner.send(f"{execution}.1", "take")
+        last = runner is runners[-1]
+        await runner.send(f"{execution}.1", "result", **(report if last else {"error": "refused"}))
+    found = await quick.get(execution)
+    assert (found["state"], found["started_at"] is not None) == ("failed", started)

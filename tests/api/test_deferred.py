@@ -438,3 +438,12 @@ async def test_timeouts_apply_after_the_clock_is_set_back(lab):
     assert await lab.outcome(execution) == RUNNING
     await lab.advance(1)
     assert (await lab.get(execution))["error"] == "no heartbeat for 1m"
+
+
+async def test_a_workers_error_text_does_not_decide_whether_it_started(quick):
+    await quick.create({})
+    execution = await quick.trigger()
+    await quick.api.ask("POST", f"/api/v1/executions/{execution}/cancel")
+    await quick.finish("cancelled", error="cancelled before it started the upload")
+    found = await quick.get(execution)
+    assert (found["state"], found["started_at"] is not None) == ("cancelled", True)

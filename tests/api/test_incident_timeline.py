@@ -270,3 +270,12 @@ async def test_the_client_sends_notes_and_reads_the_timeline(api):
     entries = (await api.get("/api/v1/audit"))["items"]
     notes = [(one["after"] or {}).get("note") for one in reversed(entries)]
     assert "".join(filter(None, notes)) == "acdefghi"
+
+
+async def test_the_timeline_says_when_a_pause_ends(server):
+    api = server.api
+    await fail(api, export="shop")
+    until = format_instant(api.clock.now + HOUR)
+    await api.ask("POST", f"{JOBS}/export/pause", json={"until": until})
+    events = (await api.get(f"{INCIDENT}/timeline"))["items"]
+    assert [one["until"] for one in events if one["kind"] == "paused"] == [until]

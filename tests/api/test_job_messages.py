@@ -83,7 +83,7 @@ async def test_a_failed_command_shows_its_output_and_runner(quick, everywhere):
     run = f"{await quick.trigger()}.1"
     for code, runner in zip((12, 0), runners, strict=False):
         await runner.send(run, "take")
-        await runner.output(run, 0, b"disk full\n" if code else b"")
+        await runner.output(run, 0, b"disk full\n" if code else b"copied a file\n" * 2_000)
         await runner.send(run, "result", exit_code=code)
     subject = await subject_of(quick)
     assert (subject["host"], subject["target"]) == ("db-0", "backup")

@@ -3,6 +3,7 @@
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from tests.api.commands import CommandLab
 from tests.api.harness import JOBS, Api, serving
@@ -11,8 +12,15 @@ from tests.support import build
 from tests.support.build import MINUTE, NOW, SECOND
 from tests.support.scale import sampled
 from tests.support.stores import InMemory
+from tocsin.cluster.messages import (
+    ExecutionItem,
+    build_message,
+    decode_message,
+    encode_item,
+    encode_message_prefix,
+)
 from tocsin.domain.alerts.lifecycle import acknowledge_incident
-from tocsin.domain.counters import ExecutionCounters
+from tocsin.domain.counters import ExecutionCounters, lateness
 from tocsin.domain.execution import Reason, State, close_execution
 from tocsin.domain.job import Overlap
 from tocsin.domain.missed_runs import count_missed
@@ -89,6 +97,19 @@ async def test_a_command_that_no_runner_took_has_not_started() -> None:
             assert (await api.get(path))["lateness_ms"]["p50"] is None
 
 
+@pytest.mark.parametrize("started", [(False,), (False, False), (False, True)])
+def test_other_nodes_learn_when_a_run_first_started(started: tuple[bool, ...]) -> None:
+    attempts = tuple(
+        replace(build.failed_attempt(), started_at=NOW + index * MINUTE, started=one)
+        for index, one in enumerate(started)
+    )
+    sent = build.execution(build.job("sync"), attempts=attempts)
+    items = [encode_item(ExecutionItem(sent, False))]
+    (item,) = decode_message(build_message(encode_message_prefix("a", 1), items)).items
+    assert isinstance(item, ExecutionItem)
+    assert lateness(item.execution) == lateness(sent)
+
+
 async def test_a_relapse_keeps_the_acknowledgement_and_adds_only_its_own_downtime() -> None:
     world = World(InMemory())
     desk = await world.desk.open()
@@ -105,3 +126,5 @@ async def test_a_relapse_keeps_the_acknowledgement_and_adds_only_its_own_downtim
     async with serving(world.store) as api:
         found = await figures(api, "incidents", "time_to_acknowledge_ms", "time_to_recover_ms")
         assert found == (1, 10 * SECOND, 42 * SECOND)
+        (incident,) = (await api.get("/api/v1/incidents"))["items"]
+        assert incident["downtime_ms"] == 42 * SECOND

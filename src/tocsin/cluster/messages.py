@@ -111,7 +111,7 @@ def _encode_execution(execution: Execution, started: bool) -> bytes:
     attempts = execution.attempts
     if not attempts:
         return orjson.dumps(("run", started, *values))
-    first, last = attempts[0], attempts[-1]
+    first, last = execution.first_started_attempt or attempts[0], attempts[-1]
     summary = (len(attempts), first.started_at, last.started_at, last.duration_ms, last.http_status)
     error = last.error
     if error is not None:
@@ -119,6 +119,8 @@ def _encode_execution(execution: Execution, started: bool) -> bytes:
         error = error[:MAX_ERROR].encode("utf-8", "replace").decode()
     item = orjson.dumps(("run", started, *values, *summary, last.error_kind, error, last.node))
     # A separate item: nodes of version 0.1 skip unknown items, but reject longer ones.
+    if not first.started:
+        return b'%b,["unstarted"]' % item
     return b'%b,["delay",%d]' % (item, first.send_delay_ms) if first.send_delay_ms else item
 
 
@@ -165,7 +167,7 @@ def decode_message(message: bytes, *, only_of: str | None = None) -> Message:
 def _decode_item(raw: Any, following: Any) -> Item | None:
     match raw:
         case ["run", bool(started), *shown]:
-            return ExecutionItem(_decode_execution(shown, _decode_send_delay(following)), started)
+            return ExecutionItem(_decode_execution(shown, following), started)
         case ["job", str(change), str(job_id), int(version)]:
             return JobChangedItem(change, job_id, version)
         case ["due", int(at)]:
@@ -190,7 +192,7 @@ def _decode_send_delay(raw: Any) -> int:
             return 0
 
 
-def _decode_execution(values: list[Any], send_delay: int) -> Execution:
+def _decode_execution(values: list[Any], following: Any) -> Execution:
     (
         execution_id, job_id, job_name, namespace, trigger, fire_time, due, state, reason,
         available_at, finished_at, skipped_until, skipped_count, retry_of, owner, *summary,
@@ -213,14 +215,15 @@ def _decode_execution(values: list[Any], send_delay: int) -> Execution:
         retry_of=retry_of,
         skipped_until=skipped_until,
         skipped_count=skipped_count,
-        attempts=_decode_attempts(summary, send_delay) if summary else (),
+        attempts=_decode_attempts(summary, following) if summary else (),
         finished_at=finished_at,
     )
 
 
-def _decode_attempts(summary: list[Any], send_delay: int) -> tuple[Attempt, ...]:
+def _decode_attempts(summary: list[Any], following: Any) -> tuple[Attempt, ...]:
     """Build an approximate attempt list from the attempt count, first start and last result."""
     count, first_at, last_at, duration, http_status, error_kind, error, node = summary
+    send_delay, started = _decode_send_delay(following), following != ["unstarted"]
     last = Attempt(
         number=count,
         started_at=last_at,
@@ -230,10 +233,16 @@ def _decode_attempts(summary: list[Any], send_delay: int) -> tuple[Attempt, ...]
         error_kind=None if error_kind is None else ErrorKind.decode(error_kind),
         error=error,
         node=node,
+        started=started,
     )
     if count == 1:
         return (last,)
     first = Attempt(
-        number=1, started_at=first_at, duration_ms=0.0, send_delay_ms=send_delay, node=node
+        number=1,
+        started_at=first_at,
+        duration_ms=0.0,
+        send_delay_ms=send_delay,
+        node=node,
+        started=started,
     )
     return (*repeat(first, min(count - 1, 10_000)), last)

@@ -165,6 +165,8 @@ def _attempt_to_json(attempt: Attempt) -> Json:
         ]
     if attempt.details:
         encoded["details"] = attempt.details
+    if not attempt.started:
+        encoded["started"] = False
     if attempt.holds_pool_until:
         encoded["holds_pool_until"] = attempt.holds_pool_until
     return encoded
@@ -185,6 +187,7 @@ def attempts_from_json(data: Sequence[Mapping[str, Any]]) -> tuple[Attempt, ...]
             timings=None if item["timings"] is None else Timings(**item["timings"]),
             response=None if item["response"] is None else ResponseExcerpt(**item["response"]),
             details=item.get("details"),
+            started=item.get("started", True),
             holds_pool_until=item.get("holds_pool_until"),
             steps=tuple(
                 RedirectStep(method=step["method"], url=step["url"], status=step["status"])

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from tocsin.domain import deferred
 from tocsin.domain.deferred import DeferredAttempt, DeferredRun, Phase, WorkerResult, update_attempt
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import CANCELLED_UNSTARTED, ErrorKind
+from tocsin.domain.execution import ErrorKind
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.output_keywords import apply_keywords
 from tocsin.domain.runners import Runner
@@ -30,6 +30,7 @@ MAX_RUNNERS = 100
 _MIN_PICKUP_TIME: Millis = 2 * SECOND
 """The minimum time that other runners have to take a command after the first one did."""
 
+_LINE_SEPARATOR = " | "
 _NAMED_FAILURES = 3
 
 
@@ -201,9 +202,15 @@ def prefix_output_lines(
     if offset > expected:
         lines.insert(0, f"[{offset - expected:,} bytes omitted]".encode())
     runners[name] = replace(runners[name], output_offset=max(expected, offset + len(data)))
-    prefix = f"{name} | ".encode()
+    prefix = (name + _LINE_SEPARATOR).encode()
     labelled = b"".join(prefix + line + b"\n" for line in lines)
     return update_attempt(run, state=to_builtins(runners)), labelled
+
+
+def select_output_lines(output: str, names: Sequence[str]) -> str:
+    """Return the lines that ``prefix_output_lines`` has marked as those of some runners."""
+    prefixes = tuple(name + _LINE_SEPARATOR for name in names)
+    return "".join(f"{line}\n" for line in output.split("\n") if line.startswith(prefixes))
 
 
 def result_from_report(
@@ -258,7 +265,9 @@ def expire_unclaimed(run: DeferredRun, now: Millis) -> DeferredRun:
         f"did not take it within {waited}; it is offline or lacks the command"
     )
     if run.execution.cancelling:
-        result = WorkerResult(error_kind=ErrorKind.CANCELLED, error=CANCELLED_UNSTARTED)
+        result = replace(
+            result, error_kind=ErrorKind.CANCELLED, error="cancelled before it started"
+        )
     late = {name: replace(one, result=result) for name, one in runners.items() if one.waiting}
     return _with_progress(run, runners | late, now) if late else run
 
@@ -303,7 +312,10 @@ def _combine_results(results: Mapping[str, WorkerResult]) -> WorkerResult:
     worst = max(failed.values(), key=lambda one: one.error_kind is ErrorKind.RUNNER_LOST)
     named = "; ".join(f"{k}: {v.error}" for k, v in list(failed.items())[:_NAMED_FAILURES])
     error = f"failed on {len(failed)} of {len(results)} runners ({named})"
-    return WorkerResult(error_kind=worst.error_kind, error=error, retry=worst.retry)
+    started = any(one.started for one in results.values())
+    return WorkerResult(
+        error_kind=worst.error_kind, error=error, retry=worst.retry, started=started
+    )
 
 
 def _runner_already_succeeded(run: DeferredRun, name: str) -> bool:

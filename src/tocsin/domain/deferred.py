@@ -14,7 +14,6 @@ from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferral import Deferral, OnSilence
 from tocsin.domain.execution import (
-    CANCELLED_UNSTARTED,
     Attempt,
     ErrorKind,
     Execution,
@@ -232,7 +231,7 @@ def cancel(run: DeferredRun, reason: Reason, now: Millis, *, force: bool = False
     """Ask the worker to stop. The execution ends at once with ``force``, or if it has no worker."""
     run = replace(run, execution=replace(run.execution, reason=run.execution.reason or reason))
     if run.attempt.phase is Phase.WAITING:
-        error = CANCELLED_UNSTARTED
+        error = "cancelled before it started"
     elif force:
         error = "cancelled without confirmation; the work may still be running"
     else:
@@ -313,6 +312,8 @@ def _ended_attempt(attempt: DeferredAttempt, result: WorkerResult, now: Millis) 
         timings=attempt.timings,
         response=attempt.response,
         details=details or None,
+        # An HTTP request has no worker, and counts as started even if it could not be sent.
+        started=attempt.phase is not Phase.WAITING and (attempt.worker is None or result.started),
     )
 
 

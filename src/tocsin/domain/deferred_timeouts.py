@@ -17,7 +17,7 @@ from tocsin.domain.deferred import (
     waits_for_lost_worker,
 )
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import NEVER_TAKEN, ErrorKind
+from tocsin.domain.execution import ErrorKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.settle import rescue_execution
 
@@ -105,7 +105,7 @@ def _on_start_timeout(run: DeferredRun, now: Millis) -> DeferredRun:
     attempt, deferral = run.attempt, run.attempt.deferral
     if attempt.phase is Phase.WAITING:
         waited = format_duration(deferral.pickup_timeout or 0)
-        error = f"{NEVER_TAKEN} {waited} for {deferral.waits_for}"
+        error = f"not started: waited {waited} for {deferral.waits_for}"
         return _time_out(run, error, now, retry=False)
     # The node stopped during the call, which may have arrived.
     if waits_for_lost_worker(attempt):

@@ -14,10 +14,6 @@ from tocsin.domain.value import Value
 MAX_LOST_IN_A_ROW = 5
 """After this many consecutive lost attempts an execution ends as failed/lost."""
 
-NEVER_TAKEN = "not started: waited"
-CANCELLED_UNSTARTED = "cancelled before it started"
-"""How the errors begin of attempts that ended while they waited for a runner."""
-
 
 class State(StrEnum):
     """The state of an execution. All states except pending and claimed are final."""
@@ -144,21 +140,8 @@ class Attempt(Value, frozen=True, kw_only=True):
     """Results specific to the target kind, such as an exception."""
     holds_pool_until: Millis | None = None
     """Until when the response holds back the job's pool; see ``requested_hold``."""
-
-    @property
-    def started(self) -> bool:
-        """Whether the work began. If not, ``started_at`` is only when the wait for it began."""
-        kind = self.error_kind
-        if kind is None:
-            return True
-        if kind is ErrorKind.NOT_STARTED:
-            runners = (self.details or {}).get("runners")
-            return isinstance(runners, dict) and any(
-                isinstance(one, dict) and "exit_code" in one for one in runners.values()
-            )
-        if kind is ErrorKind.TIMEOUT or kind is ErrorKind.CANCELLED:
-            return not (self.error or "").startswith((NEVER_TAKEN, CANCELLED_UNSTARTED))
-        return True
+    started: bool = True
+    """False if no runner started the command; ``started_at`` is then when the wait began."""
 
 
 class Execution(Value, frozen=True, kw_only=True):
@@ -207,7 +190,7 @@ class Execution(Value, frozen=True, kw_only=True):
     def first_started_attempt(self) -> Attempt | None:
         """The first attempt whose work began; lateness and duration are measured from it."""
         for attempt in self.attempts:
-            if attempt.error_kind is None or attempt.started:
+            if attempt.started:
                 return attempt
         return None
 

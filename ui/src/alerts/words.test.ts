@@ -39,6 +39,7 @@ const incident = (more: Partial<IncidentOut>): IncidentOut => ({
   updated_at: "2026-12-24T00:30:00Z",
   closed_at: null,
   closing: null,
+  downtime_ms: null,
   acknowledged_at: null,
   acknowledged_by: null,
   channels: [],
@@ -99,13 +100,9 @@ it("only what failed or did not run is run again", () => {
   expect(canRetry({ kind: "monitor", trouble: "failed" })).toBe(false);
 });
 
-it("measures an incident by the times of late reports, not by their arrival", () => {
-  const [since, recovered_at] = ["2026-12-07T09:00:00Z", "2026-12-08T09:00:00Z"];
-  const incident = {
-    opened_at: "2026-12-24T08:59:00Z",
-    closed_at: "2026-12-24T08:59:01Z",
-    subjects: [subject({ since, recovered_at })],
-    subject_count: 1,
-  } as IncidentOut;
-  expect(lastedOf(incident, NOW)).toBe("1d");
+it("measures an open incident from its first failure, and a closed one as the server does", () => {
+  const subjects = [subject({ since: "2026-12-23T09:00:00Z" })];
+  expect(lastedOf(incident({ subjects }), NOW)).toBe("1d");
+  const closed = { closed_at: "2026-12-24T08:59:01Z", downtime_ms: 42_000 };
+  expect(lastedOf(incident({ subjects, ...closed }), NOW)).toBe("42s");
 });

@@ -124,17 +124,12 @@ export function byWeight(one: IncidentOut, other: IncidentOut): number {
 
 /** How long something was, or is, down: the trouble began before the incident. */
 export function lastedOf(incident: IncidentOut, now: number): string {
+  if (incident.downtime_ms !== null) return span(incident.downtime_ms);
   const began = Math.min(
     Date.parse(incident.opened_at),
     ...incident.subjects.map((one) => Date.parse(one.since)),
   );
-  if (!incident.closed_at) return span(now - began);
-  // A recovery that was reported late happened before the incident closed.
-  const ends = incident.subjects.map((one) =>
-    Date.parse(one.recovered_at ?? incident.closed_at ?? ""),
-  );
-  const complete = ends.length > 0 && ends.length === incident.subject_count;
-  return span((complete ? Math.max(...ends) : Date.parse(incident.closed_at)) - began);
+  return span(now - began);
 }
 
 /** Whether there is something to run again: what is slow or late has run, or still does. */

@@ -2311,6 +2311,7 @@ export interface components {
          *     connecting. It counts towards lateness, and is present only if it is at least 1.
          *     `steps` lists the HTTP requests in order, and is present only if a redirect was followed.
          *     `details` holds results specific to the target kind, if there are any.
+         *     `started` is present, and false, only if no runner started the command.
          */
         AttemptOut: {
             /** Details */
@@ -2331,6 +2332,8 @@ export interface components {
             response: components["schemas"]["AttemptResponse"] | null;
             /** Send Delay Ms */
             send_delay_ms?: number;
+            /** Started */
+            started?: boolean;
             /**
              * Started At
              * Format: date-time
@@ -3920,7 +3923,7 @@ export interface components {
             summary: string;
             /**
              * Until
-             * @description The end of a silence.
+             * @description The end of a silence or a job's pause.
              */
             until: string | null;
         };
@@ -3944,6 +3947,11 @@ export interface components {
             closing: components["schemas"]["Closing"] | null;
             /** Down Count */
             down_count: number;
+            /**
+             * Downtime Ms
+             * @description Once closed: how long it was down, without the time before a relapse.
+             */
+            downtime_ms: number | null;
             /** Id */
             id: string;
             /**

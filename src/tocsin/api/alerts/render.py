@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from tocsin.domain.alerts.codec import silence_definition, silence_from_json
-from tocsin.domain.alerts.incident import Subject
+from tocsin.domain.alerts.incident import Subject, measure_downtime
 from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.masking import mask_credentials
@@ -32,6 +32,7 @@ def incident_json(
         "updated_at": format_instant(state.updated_at),
         "closed_at": format_optional(state.closed_at),
         "closing": state.closing,
+        "downtime_ms": _downtime(view),
         "acknowledged_at": format_optional(state.acknowledged_at),
         "acknowledged_by": state.acknowledged_by,
         "channels": list(state.channels),
@@ -44,6 +45,14 @@ def incident_json(
         "down_count": state.down,
         "subjects": [_subject_json(subject, histories) for subject in view.subjects],
     }
+
+
+def _downtime(view: IncidentView) -> Millis | None:
+    state = view.state
+    if state.closed_at is None:
+        return None
+    period = state.opened_at, state.closed_at, state.relapse_offset
+    return measure_downtime(view.subjects, *period, all_listed=len(view.subjects) >= state.subjects)
 
 
 def _subject_json(

@@ -80,6 +80,10 @@ class IncidentOut(TypedDict):
     updated_at: Instant
     closed_at: Instant | None
     closing: Annotated[Closing | None, Field(description="Why it closed.")]
+    downtime_ms: Annotated[
+        int | None,
+        Field(description="Once closed: how long it was down, without the time before a relapse."),
+    ]
     acknowledged_at: Instant | None
     acknowledged_by: str | None
     channels: Annotated[list[str], Field(description="Channels that are notified.")]
@@ -132,7 +136,7 @@ class IncidentEventOut(TypedDict):
         str | None,
         Field(description="The problem, the type of message or its error, or why it closed."),
     ]
-    until: Annotated[Instant | None, Field(description="The end of a silence.")]
+    until: Annotated[Instant | None, Field(description="The end of a silence or a job's pause.")]
 
 
 class IncidentTimelineOut(TypedDict):

@@ -47,6 +47,7 @@ class AttemptOut(TypedDict):
     connecting. It counts towards lateness, and is present only if it is at least 1.
     `steps` lists the HTTP requests in order, and is present only if a redirect was followed.
     `details` holds results specific to the target kind, if there are any.
+    `started` is present, and false, only if no runner started the command.
     """
 
     number: int
@@ -61,6 +62,7 @@ class AttemptOut(TypedDict):
     response: AttemptResponse | None
     steps: NotRequired[list[AttemptStep]]
     details: NotRequired[dict[str, Any]]
+    started: NotRequired[bool]
 
 
 class ExecutionSummary(TypedDict):

@@ -14,7 +14,7 @@ from tocsin.domain.alerts.policy import FOREVER, Silence
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.execution import fire_time_from_id
-from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.domain.instant import MINUTE, SECOND, Millis, parse_instant
 from tocsin.domain.job import Json
 
 MERGE_WITHIN: Millis = MINUTE
@@ -94,7 +94,7 @@ class IncidentEvent:
     note: str | None = None
     detail: str | None = None
     until: Millis | None = None
-    """The end of a silence."""
+    """The end of a silence or a job's pause."""
 
     @property
     def summary(self) -> str:
@@ -178,6 +178,8 @@ def _action_event(entry: AuditEntry, subjects: Sequence[Subject]) -> IncidentEve
     if entry.action in SILENCE_ACTIONS:
         return _silence_event(entry, subjects)
     kind, template = ACTIONS[entry.action]
+    after = entry.after if kind is _Kind.PAUSED and isinstance(entry.after, dict) else {}
+    until = after.get("paused_until")
     return IncidentEvent(
         at=entry.at,
         kind=kind,
@@ -185,6 +187,7 @@ def _action_event(entry: AuditEntry, subjects: Sequence[Subject]) -> IncidentEve
         names=() if entry.subject.type == "incident" else (entry.subject.name,),
         by=entry.actor.name,
         note=entry.note,
+        until=parse_instant(until) if isinstance(until, str) else None,
     )
 
 

@@ -49,9 +49,9 @@ def append_output(conn: Connection, execution_id: str, attempt: int, new: NewOut
         conn.execute(_TRIM, {"of": execution_id, "tail": offset - KEPT_TAIL})
 
 
-def read_output_end(conn: Connection, execution_id: str, attempt: int) -> str:
-    """Return the text of the last two chunks of an execution's output, if an attempt wrote them."""
-    rows = conn.execute(_LAST.limit(2), {"of": execution_id}).all()
+def read_output_end(conn: Connection, execution_id: str, attempt: int, chunks: int | None) -> str:
+    """Return what an attempt wrote of its execution's last chunks of output; ``None`` reads all."""
+    rows = conn.execute(_LAST.limit(chunks), {"of": execution_id}).all()
     data = b"".join(bytes(row.data) for row in reversed(rows) if row.attempt == attempt)
     return data.decode(errors="replace")
 

@@ -7,7 +7,7 @@ from sqlalchemy import Connection
 
 from tocsin.domain.alerts.job_signals import MAX_OUTPUT
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.command_runs import runners_in_trouble
+from tocsin.domain.command_runs import ALL_RUNNERS, runners_in_trouble, select_output_lines
 from tocsin.domain.deferred import ACCEPTED, DeferredAttempt
 from tocsin.domain.masking import mask_credentials
 from tocsin.store.sql.deferred_rows import load_last_attempts
@@ -24,8 +24,12 @@ def with_worker_details(conn: Connection, signals: Sequence[Signal]) -> list[Sig
 
 
 def _describe(conn: Connection, signal: Signal, attempt: DeferredAttempt) -> Signal:
-    signal = replace(signal, host=", ".join(runners_in_trouble(attempt)) or signal.host)
+    runners = runners_in_trouble(attempt)
+    signal = replace(signal, host=", ".join(runners) or signal.host)
     if attempt.http_status not in {None, ACCEPTED} and signal.output:
         return signal  # The response ended the attempt.
-    output = read_output_end(conn, attempt.execution_id, attempt.number)
+    shared = attempt.worker == ALL_RUNNERS and bool(runners)
+    output = read_output_end(conn, attempt.execution_id, attempt.number, None if shared else 2)
+    if shared:
+        output = select_output_lines(output, runners)
     return replace(signal, output=mask_credentials(output)[-MAX_OUTPUT:] or None, from_worker=True)
