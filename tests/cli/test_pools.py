@@ -73,7 +73,8 @@ def test_apply_and_export_leave_a_pause_alone(shell):
     shell.write(exported.replace("concurrency: 1", "concurrency: 2"))
     shell.apply()
     shown = " ".join(shell.run("pools", "show", "db").split())
-    assert "State paused Limits 2 at a time" in shown
+    assert "State paused Paused by first-admin" in shown
+    assert "Limits 2 at a time" in shown
     assert shell.run("pools", "purge", "db") == "purged db: 1 cancelled\n"
     assert shell.run("pools", "resume", "db") == "resumed db: 2 at a time\n"
 
