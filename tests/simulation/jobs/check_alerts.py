@@ -18,6 +18,10 @@ def check_alerts(history, require):
         for time, incidents in history.listings:
             if job.state.at(time - AT_ONCE):
                 _check_listing(history, job, time, _find_down(job, incidents), require)
+        for time, kind, incident in history.messages:
+            if kind != "incident.changed" and _is_set_aside(job, time):
+                met = not _find_down(job, [incident])
+                require("message about a stopped job", met, time, job, kind)
         for time in _recoveries(history, job):
             _check_recovery(history, job, time, require)
         for time in job.times("paused by rule"):
@@ -33,12 +37,17 @@ def _find_down(job, incidents):
     return None
 
 
+def _is_set_aside(job, time):
+    """Whether a user has stopped a job, and has started no run of it since."""
+    stopped, state = [change for change in job.state.changes if change[0] <= time][-1]
+    asked = any(not run.scheduled and stopped < run.created <= time for run in job.runs)
+    return state in {"paused", "cancelled", "deleted"} and stopped + AT_ONCE < time and not asked
+
+
 def _check_listing(history, job, time, incident, require):
     states = set(job.state.during(time - AT_ONCE, time))
-    if states <= {"paused", "cancelled", "deleted"}:
-        stopped = max(at for at, _ in job.state.changes if at <= time)
-        if not any(not run.scheduled and stopped < run.created < time for run in job.runs):
-            require("alert for a stopped job", not incident, time, job, "is", *states)
+    if _is_set_aside(job, time):
+        require("alert for a stopped job", not incident, time, job, "is", *states)
     elif states == {"paused by rule"}:
         paused = max(at for at in job.times("paused by rule") if at <= time)
         closed = any(paused < at <= time for at in job.closed_at)

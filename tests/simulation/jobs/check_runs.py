@@ -89,7 +89,7 @@ def _check_definition(history, job, run, call, require):
     current = call.revision == revision(definition["target"])
     require("call of an old target", current, at, job, run)
     schedule = definition["schedule"]
-    if run.scheduled and "at" in job.definition.at(run.created)["schedule"]:
+    if run.scheduled and "at" in schedule and "at" in job.definition.at(run.created)["schedule"]:
         require("moved run is called", is_fire_time(schedule, run.period), at, job, run)
     elif run.scheduled and number == 1:
         require("unscheduled run is called", is_fire_time(schedule, run.period), at, job, run)

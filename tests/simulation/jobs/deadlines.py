@@ -59,7 +59,7 @@ def _too_many_skips(history, job, runs, time):
     skipped = [
         run
         for run in recent
-        if run.reason in {"overlap", "queue_full", "replaced"} and run.ended + SWEEP < time
+        if run.reason in {"overlap", "queue_full", "replaced"} and run.ended + MINUTE + SWEEP < time
     ]
     rules = history.rules_during(job, skipped[-1].ended if skipped else time, time)
     limit = max(rule.get("skipped_percent") or 100 for rule in rules)
@@ -112,7 +112,7 @@ def _is_made_up_for(job, run, time):
         return any(
             one.state in {"succeeded", "failed"} and one.ended <= time + INSTANT for one in met
         )
-    later = (one for one in job.runs if one.period > run.period and one.state != "skipped")
+    later = (one for one in job.runs if one.period > run.period and one.reason != "misfire")
     return run.reason == "misfire" and any(one.created <= time for one in later)
 
 
