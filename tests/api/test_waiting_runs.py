@@ -1,5 +1,7 @@
 """A pause or an edit applies to every run that has not started."""
 
+import asyncio
+
 import pytest
 
 from tests.api.commands import quick
@@ -65,10 +67,28 @@ async def test_a_postponed_one_off_job_runs_at_the_new_time_only(api, waits_for)
 async def test_a_one_off_job_is_active_and_can_be_paused_until_its_run_has_ended(api):
     await waiting_one_off(api, "pool")
     assert (await api.get(JOB))["status"] == (await api.get(f"{JOB}/status"))["status"] == "active"
-    assert (await api.get(JOBS, status="completed"))["items"] == []
     assert (await api.ask("POST", f"{JOB}/pause")).json()["status"] == "paused"
     assert await outcomes(api) == [("cancelled", "paused")]
     assert (await api.ask("POST", f"{JOB}/resume")).json()["status"] == "completed"
+
+
+async def test_a_job_its_list_and_the_counts_agree_on_the_status_during_the_last_run(api):
+    async def expect(status):
+        assert (await api.get(JOB))["status"] == status
+        counts = (await api.get("/api/v1/stats"))["jobs"]
+        for one in ("active", "completed"):
+            assert counts[one] == (one == status)
+            for sort in ("name", "next_fire_at", "last_result"):
+                assert len((await api.get(JOBS, status=one, sort=sort))["items"]) == counts[one]
+
+    (claim,) = await waiting_one_off(api, "response")
+    await expect("active")
+    await api.ask("POST", f"{JOB}/pause")
+    assert (await api.ask("POST", f"{JOB}/resume")).json()["status"] == "active"
+    await api.record(build.succeed(claim, NOW))
+    api.clock.now += MINUTE
+    await trigger(api)
+    await expect("completed")
 
 
 async def test_a_new_schedule_cancels_the_waiting_runs_that_it_lacks(api):
@@ -136,6 +156,21 @@ async def test_a_new_overlap_policy_applies_to_the_backlog_of_a_pool(api, overla
     await api.ask("PUT", POOL, json={"concurrency": 8})
     assert max([len(await api.run()) for _ in range(3)]) == 1
     assert await outcomes(api) == expected
+
+
+async def test_concurrent_retries_of_a_period_run_it_once(api):
+    await api.create(name="job", retry={"max_attempts": 1})
+    await trigger(api)
+    await api.run(ok=False)
+    (failed,) = (await api.get(EXECUTIONS))["items"]
+    api.clock.now += SECOND
+    one, bulk = f"{EXECUTIONS}/{failed['id']}/retry", {"since": format_instant(NOW)}
+    responses = await asyncio.gather(
+        *(api.client.post(one) for _ in range(3)),
+        *(api.client.post(f"{EXECUTIONS}:retry", json=bulk) for _ in range(2)),
+    )
+    assert all(response.is_success for response in responses)
+    assert await outcomes(api) == [("failed", None), ("pending", None)]
 
 
 async def test_retries_take_turns_after_overlap_is_forbidden(api):

@@ -472,7 +472,10 @@ async def test_a_job_that_is_over_counts_as_completed_in_its_namespace(store: St
             *(job(schedule=every(SECOND, ends_at=NOW), namespace=namespace) for _ in range(count)),
         )
     await add(store, job(namespace="there"))
-    assert len((await claim(store)).completed) == 3
+    claimed = await claim(store)
+    assert len(claimed.completed) == 3
+    assert (await store.stats(since=NOW, now=NOW, namespace="here")).jobs == {JobStatus.ACTIVE: 1}
+    await record(store, *(succeed(one, NOW) for one in claimed.claims))
     stats = {one: await store.stats(since=NOW, now=NOW, namespace=one) for one in (None, *once)}
     assert {name: one.jobs for name, one in stats.items()} == {
         None: {JobStatus.ACTIVE: 1, JobStatus.COMPLETED: 3},

@@ -287,7 +287,7 @@ async def test_completed_jobs_are_found_by_their_status(store: Store) -> None:
     once, again = job("once", schedule=at(NOW)), job("again", schedule=every(HOUR))
     await add(store, once, again)
     await join(store)
-    await claim(store, NOW)
+    await record(store, *(succeed(one, NOW) for one in (await claim(store, NOW)).claims))
     for status, name in ((JobStatus.COMPLETED, "once"), (JobStatus.ACTIVE, "again")):
         page = await store.list_jobs(JobQuery(statuses=(status,), limit=10, now=NOW))
         assert [(one.job.name, one.job.status) for one in page.items] == [(name, status)]

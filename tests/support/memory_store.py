@@ -938,7 +938,7 @@ class MemoryStore(pools.MemoryPools, Unwatched):
                 and namespace in {None, state.jobs[timer.job_id].namespace}
             )
             return Stats(
-                jobs=_usage(state, namespace).by_status,
+                jobs=_count_shown_statuses(state, namespace),
                 pending=pending,
                 claimed=len(live) - pending,
                 totals=whole,
@@ -1288,6 +1288,19 @@ def _size(job: Job) -> int:
         return len(json.dumps(definition, separators=(",", ":")))
 
 
+def _shown_status(state: MemoryState, job: Job) -> JobStatus:
+    finishing = job.status is JobStatus.COMPLETED and any(
+        one.trigger is TriggerKind.SCHEDULE for one in state.live_of(job.id)
+    )
+    return JobStatus.ACTIVE if finishing else job.status
+
+
+def _count_shown_statuses(state: MemoryState, namespace: str | None) -> dict[JobStatus, int]:
+    inside = (job for job in state.jobs.values() if namespace in {None, job.namespace})
+    shown = [_shown_status(state, job) for job in inside if job.status is not JobStatus.DELETED]
+    return {status: shown.count(status) for status in set(shown)}
+
+
 def _usage(state: MemoryState, namespace: str | None = None) -> StorageUsage:
     by_status: dict[JobStatus, int] = {}
     size = 0
@@ -1323,7 +1336,9 @@ def _views(state: MemoryState, jobs: Sequence[Job], now: Millis) -> list[JobView
             failing_since=state.failing.get(job.id, (None, 0))[0],
             failures=state.failing.get(job.id, (None, 0))[1],
             unfinished=frozenset(
-                one.trigger for one in state.live_of(job.id) if job.status is JobStatus.COMPLETED
+                one.trigger
+                for one in state.live_of(job.id)
+                if job.status in {JobStatus.COMPLETED, JobStatus.PAUSED}
             ),
         )
         for job in jobs
@@ -1334,7 +1349,7 @@ def _wanted(state: MemoryState, job: Job, query: JobQuery) -> bool:
     statuses = query.statuses or tuple(set(JobStatus) - {JobStatus.DELETED})
     return (
         job.namespace == query.namespace
-        and job.status in statuses
+        and _shown_status(state, job) in statuses
         and set(query.tags) <= set(job.spec.tags)
         and (query.any_tags is None or set(query.any_tags) & set(job.spec.tags))
         and (query.text is None or query.text.casefold() in _text_of(job).casefold())

@@ -65,7 +65,7 @@ class JobView(Value, frozen=True, kw_only=True):
     failures: int = 0
     """The number of consecutive failures, up to the latest execution that ran."""
     unfinished: frozenset[TriggerKind] = frozenset()
-    """For a job that has no fire time left: the origins of its unfinished executions."""
+    """For a completed or paused job: the origins of its unfinished executions."""
 
     @property
     def status(self) -> JobStatus:

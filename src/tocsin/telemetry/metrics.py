@@ -215,7 +215,7 @@ class Metrics(Collector):
         jobs = GaugeMetricFamily("tocsin_jobs", "Jobs by status", labels=["status"])
         for status in JobStatus:
             if status is not JobStatus.DELETED:
-                jobs.add_metric([status.value], usage.by_status.get(status, 0))
+                jobs.add_metric([status.value], stats.jobs.get(status, 0))
         used = GaugeMetricFamily("tocsin_capacity_used", "Usage of a limit", labels=["limit"])
         used.add_metric(["jobs"], usage.jobs)
         used.add_metric(["bytes"], usage.bytes)

@@ -37,8 +37,7 @@ from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.slots import SlotLimiter
-from tocsin.services.jobs.schemas import BatchIn, JobIn, JobPatch, JobPauseIn
-from tocsin.services.jobs.service import JobService
+from tocsin.services.jobs.schemas import ECHOED, BatchIn, JobIn, JobPatch, JobPauseIn
 from tocsin.store.port import JobQuery, JobSort
 
 PREFIX = "/api/v1/jobs"
@@ -72,6 +71,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE)
     async def create_job(request: Request) -> Response:
         data = await read_json(request, limits.body)
+        _warn_of_echoed_fields(request, [data])
         saved = await scoped(request).create(data, key=request.headers.get("idempotency-key"))
         headers = {"Location": f"{PREFIX}/{saved.view.job.id}", **replay_headers(saved.replayed)}
         return job_response(saved.view, 201, headers)
@@ -106,7 +106,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         raw = await read_json_bytes(request, limits.batch)
         with tune_for_batch():
             # A separate function, so its objects are freed before garbage collection resumes.
-            return await create_batch(scoped(request), raw, request.headers.get("idempotency-key"))
+            return await create_batch(request, raw)
 
     def stream_response(request: Request) -> Response:
         mark_body_read(request)
@@ -119,8 +119,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             refused_only=prefers_minimal(request),
         )
 
-    async def create_batch(jobs: JobService, raw: bytes, key: str | None) -> Response:
-        return await batch_response(await jobs.create_batch(parse_json(raw), key=key), 201)
+    async def create_batch(request: Request, raw: bytes) -> Response:
+        data, key = parse_json(raw), request.headers.get("idempotency-key")
+        _warn_of_echoed_fields(request, data.get("jobs") if isinstance(data, dict) else None)
+        saved = await scoped(request).create_batch(data, key=key)
+        del data  # A large batch need not be in memory while its response is built.
+        return await batch_response(saved, 201)
 
     @app.get(
         PREFIX,
@@ -147,9 +151,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             )
         )
         next_cursor = encode_cursor(page.next, parameters.sort)
-        # The store counts a job as completed as soon as its last run is planned.
-        views = [one for one in page.items if one.status in (parameters.status or [one.status])]
-        return json_response(items_json(map(job_json, views), next_cursor))
+        return json_response(items_json(map(job_json, page.items), next_cursor))
 
     @app.get(
         f"{PREFIX}/{{ref}}",
@@ -180,6 +182,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def put_job(ref: JobRef, request: Request) -> Response:
         match, only_new = parse_if_match(request), is_create_only(request)
         data = await read_json(request, limits.body)
+        _warn_of_echoed_fields(request, [data])
         saved = await scoped(request).put(ref, data, match=match, only_new=only_new)
         if saved.created:
             return job_response(saved.view, 201, {"Location": f"{PREFIX}/{saved.view.job.id}"})
@@ -198,6 +201,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def patch_job(ref: JobRef, request: Request) -> Response:
         match = parse_if_match(request)
         data = await read_json(request, limits.body)
+        _warn_of_echoed_fields(request, [data])
         return job_response(await scoped(request).patch(ref, data, match=match))
 
     @app.delete(
@@ -281,3 +285,10 @@ def _read_pause_end(request: Request, text: str | None, now: Millis) -> Millis |
     ignore_fields(request, ["until"])
     warn(request, "until must be a future RFC 3339 instant; the job is paused until it is resumed")
     return None
+
+
+def _warn_of_echoed_fields(request: Request, definitions: object) -> None:
+    """Warn that a definition does not change a job's pause or skip."""
+    for one in definitions if isinstance(definitions, list) else ():
+        if isinstance(one, dict) and not ECHOED.isdisjoint(one):
+            ignore_fields(request, ECHOED.intersection(one))

@@ -30,6 +30,7 @@ from tocsin.services.common.links import read_links
 from tocsin.services.common.validation import add_problem, drop_redundant_problems, validate_partial
 from tocsin.services.jobs.frequency import LOWEST_MIN_INTERVAL, require_min_interval
 from tocsin.services.jobs.schemas import (
+    ECHOED,
     FALLBACK_VALUES,
     MAX_METADATA,
     MAX_METADATA_DEPTH,
@@ -76,6 +77,8 @@ def read_definition(
     that this version does not know.
     """
     unknown = None
+    if isinstance(data, dict) and not ECHOED.isdisjoint(data):
+        data = {name: value for name, value in data.items() if name not in ECHOED}
     if isinstance(data, dict) and previous_target == UnknownTarget(data.get("target", {})):
         unknown, data = previous_target, {**data, "target": {}}
     job, schema_problems = validate_partial(JobIn, data, READ_ONLY, fallbacks=FALLBACK_VALUES)

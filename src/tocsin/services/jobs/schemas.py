@@ -271,12 +271,13 @@ READ_ONLY: Final = frozenset(
         "next_fire_at",
         "last_execution",
         "failing_since",
-        "paused_until",
-        "skipped_fire_at",
         "failures_in_a_row",
     }
 )
 """Job fields that only responses may contain."""
+
+ECHOED: Final = frozenset({"paused_until", "skipped_fire_at"})
+"""Response fields that a definition ignores: clients of 0.3.0 send them back as they got them."""
 
 
 FALLBACK_VALUES: Final[dict[tuple[str, ...], object]] = {

@@ -37,6 +37,7 @@ class JobQuery:
 
     namespace: str = "default"
     statuses: tuple[JobStatus, ...] = ()
+    """Matched against ``JobView.status``."""
     tags: tuple[str, ...] = ()
     """A job must have all of these tags."""
     any_tags: tuple[str, ...] | None = None

@@ -22,6 +22,7 @@ from tocsin.domain.execution import State
 from tocsin.domain.job import JobStatus
 from tocsin.store.port import Cursor, JobQuery, JobSort, JobView, Page, ScheduledJobList
 from tocsin.store.sql import counters
+from tocsin.store.sql.finishing_jobs import SHOWN_STATUS, count_as_active, count_finishing_jobs
 from tocsin.store.sql.ids import is_id
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.job_views import load_job_views
@@ -260,17 +261,14 @@ def _build_filter(conn: Connection, query: JobQuery) -> _JobFilter:
     statuses = query.statuses
     conditions: list[Any] = [jobs.c.namespace == query.namespace]
     hints: list[str] = []
-    if set(statuses) == set(JobStatus):
-        pass
-    elif JobStatus.DELETED in statuses:
-        conditions.append(STATUS.in_([status.value for status in statuses]))
-    else:
+    if JobStatus.DELETED not in statuses:
         conditions.append(text(NOT_DELETED))
-        if statuses:
-            counts = counters.load_storage_usage(conn).by_status
+    if statuses and set(statuses) != set(JobStatus):
+        counts, shown = _count_by_status(conn, query)
+        conditions.append(shown.in_([status.value for status in statuses]))
+        if JobStatus.DELETED not in statuses:
             if not any(counts.get(status) for status in statuses):
                 return _JobFilter(conditions=[], none=True)
-            conditions.append(STATUS.in_([status.value for status in statuses]))
             if (
                 _SET_ASIDE.issuperset(statuses)
                 and sum(counts.get(status, 0) for status in statuses) <= MAX_SORTED_JOBS
@@ -305,6 +303,16 @@ def _build_filter(conn: Connection, query: JobQuery) -> _JobFilter:
     if query.text:
         conditions.append(contains_text(conn, jobs.c.search, query.text))
     return _JobFilter(conditions=conditions, hint=hints[-1] if hints else None)
+
+
+def _count_by_status(
+    conn: Connection, query: JobQuery
+) -> tuple[dict[JobStatus, int], ColumnElement[Any]]:
+    """Return the job counts of all namespaces, and the cheapest status that filters correctly."""
+    counts = counters.load_storage_usage(conn).by_status
+    separates = (JobStatus.ACTIVE in query.statuses) != (JobStatus.COMPLETED in query.statuses)
+    finishing = count_finishing_jobs(conn, counts, query.namespace) if separates else 0
+    return count_as_active(counts, finishing), SHOWN_STATUS if finishing else STATUS
 
 
 def _select_jobs_with_all_tags(conn: Connection, tags: Sequence[str]) -> Select[Any]:

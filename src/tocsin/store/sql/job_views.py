@@ -12,6 +12,8 @@ from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.rows import execution_from_row
 from tocsin.store.sql.tables import FAILING, LIVE, executions, health, jobs, timers
 
+_IDLE = (JobStatus.COMPLETED, JobStatus.PAUSED)
+
 _FIRES = select(timers.c.job_id, timers.c.fire_at).where(
     timers.c.job_id.in_(bindparam("ids", expanding=True))
 )
@@ -46,8 +48,8 @@ def load_job_views(conn: Connection, found: Sequence[Job], now: Millis) -> list[
     last = {row.job_id: execution_from_row(row) for row in rows}
     failing = {row.job_id: row for row in conn.execute(_FAILING, {"ids": ids})}
     unfinished: dict[str, set[TriggerKind]] = {}
-    if completed := [job.id for job in found if job.status is JobStatus.COMPLETED]:
-        for job_id, trigger in conn.execute(_UNFINISHED, {"ids": completed}):
+    if idle := [job.id for job in found if job.status in _IDLE]:
+        for job_id, trigger in conn.execute(_UNFINISHED, {"ids": idle}):
             unfinished.setdefault(job_id, set()).add(TriggerKind(trigger))
     return [
         JobView(

@@ -18,6 +18,7 @@ from tocsin.store.sql.base import (
     read_transaction,
     write_transaction,
 )
+from tocsin.store.sql.finishing_jobs import count_as_active, count_finishing_jobs
 from tocsin.store.sql.history import delete_history
 from tocsin.store.sql.metadata_keys import get_metadata, set_metadata
 from tocsin.store.sql.pending_work import load_pending_work
@@ -144,7 +145,7 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
         for _, counts in minutes:
             totals.merge(counts)
         return Stats(
-            jobs=by_status,
+            jobs=count_as_active(by_status, count_finishing_jobs(conn, by_status, namespace)),
             pending=live - claimed,
             claimed=claimed,
             waiting_for_runner=claimed and count_waiting_for_runner(conn, namespace),
