@@ -81,6 +81,37 @@ async def test_a_job_that_a_rule_has_paused_is_announced_and_down_until_it_is_re
     assert lab.messages()[0].startswith("Recovered: settle, after 1 h 5 min")
 
 
+async def test_the_incident_of_a_one_off_job_that_a_rule_has_paused_does_not_expire(
+    lab, monkeypatch
+):
+    monkeypatch.setattr("tocsin.domain.alerts.grouping.ONE_OFF_EXPIRY", MINUTE)
+    await lab.put("rules/breaker", pause_after=1)
+    await lab.api.create(name="payout", schedule={"at": "2099-01-01T00:00:00Z"}, retry=ONE_ATTEMPT)
+    await lab.post("jobs/payout/trigger")
+    await lab.run(1, 500, step=0)
+    await lab.wait(2 * MINUTE)
+    assert (await lab.api.get("/api/v1/jobs/payout"))["status"] == "paused"
+    assert await lab.troubles() == {"payout": "failed"}
+
+
+async def test_closing_the_incident_takes_over_the_pause_of_a_rule(lab):
+    await lab.put("rules/breaker", pause_after=1)
+    await lab.job("settle", retry=ONE_ATTEMPT)
+    await lab.run(1, 500)
+    await lab.wait(SECOND)
+    assert (await lab.api.get("/api/v1/jobs/settle/pause"))["pause"]["by"] == "rule breaker"
+    lab.messages()
+    (subject,) = (await lab.post("incidents/1/close"))["subjects"]
+    assert (subject["recovered_at"], subject["changed"][:18]) == (None, "paused by the rule")
+    pause = (await lab.api.get("/api/v1/jobs/settle/pause"))["pause"]
+    assert pause["note"] == "Kept paused when incident 1 was closed"
+    events = (await lab.api.get("/api/v1/incidents/1/timeline"))["items"]
+    by = [(one["kind"], one["by"]) for one in events if one["kind"] in {"paused", "closed"}]
+    assert by == [("paused", "rule breaker"), ("paused", pause["by"]), ("closed", pause["by"])]
+    (message,) = lab.messages()
+    assert "it does not run until it is resumed" in message
+
+
 async def test_a_resumed_job_recovers_only_with_a_success(lab):
     await lab.put("rules/breaker", pause_after=1)
     await lab.job("settle", retry=ONE_ATTEMPT)

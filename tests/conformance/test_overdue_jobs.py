@@ -193,3 +193,23 @@ async def test_the_share_of_skipped_runs_is_optional_and_validated(lab):
     for value in (100, -1, 0.5, "half"):
         ((field, _),) = await api.problems("PUT", url, json={"skipped_percent": value})
         assert field == "skipped_percent"
+
+
+@pytest.mark.parametrize(
+    ("overlap", "cron", "troubles"),
+    [
+        ("allow", "0 3 1 1 *", {}),
+        ("skip", "0 3 1 1 *", {}),
+        ("replace", "0 3 1 1 *", {}),
+        ("skip", "2 * * * *", {"sync": "missed"}),
+    ],
+)
+async def test_only_periods_that_a_new_schedule_keeps_can_be_missed(lab, overlap, cron, troubles):
+    await lab.put("pools/db", concurrency=0, max_wait="10m")
+    await lab.api.create(name="sync", schedule={"cron": "* * * * *"}, pool="db", overlap=overlap)
+    await lab.run(2, step=MINUTE)
+    await lab.wait(MINUTE)  # No node has planned the third fire time yet.
+    await lab.api.ask("PATCH", "/api/v1/jobs/sync", json={"schedule": {"cron": cron}})
+    await lab.wait(20 * MINUTE)
+    assert await lab.troubles() == troubles
+    assert len(lab.messages()) == len(troubles)

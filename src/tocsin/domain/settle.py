@@ -111,7 +111,7 @@ def cancellation_reason(execution: Execution, job: Job | None) -> Reason | None:
         return Reason.REQUESTED
     if job.status is JobStatus.PAUSED and not _was_requested_during_pause(execution, job):
         return Reason.PAUSED
-    return Reason.CHANGED if _was_rescheduled(execution, job) else None
+    return Reason.CHANGED if was_rescheduled(execution, job) else None
 
 
 def _was_requested_during_pause(execution: Execution, job: Job) -> bool:
@@ -119,8 +119,8 @@ def _was_requested_during_pause(execution: Execution, job: Job) -> bool:
     return manual and execution.job_version >= (job.paused_version or 0)
 
 
-def _was_rescheduled(execution: Execution, job: Job) -> bool:
-    """Whether an edit has removed a scheduled run's fire time from the schedule.
+def was_rescheduled(execution: Execution, job: Job) -> bool:
+    """Whether an edit has removed a scheduled run's fire times from the schedule.
 
     A run that has made an attempt keeps its retries, unless the job's only run was moved.
     """
@@ -130,9 +130,10 @@ def _was_rescheduled(execution: Execution, job: Job) -> bool:
     if execution.attempts and not schedule.is_once:
         return False
     try:
-        return schedule.next_after(fire_time - 1) != fire_time
+        kept = schedule.next_after(fire_time - 1)
     except ValueError:  # An unknown time zone must not fail the claims of other jobs.
         return False
+    return kept is None or kept > (execution.skipped_until or fire_time)
 
 
 def _is_first_token_rejection(attempts: tuple[Attempt, ...]) -> bool:

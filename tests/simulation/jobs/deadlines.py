@@ -129,8 +129,11 @@ def _unsuccessful(history, job, run, time):
         or run.reason in {"paused", "deleted", "changed", "purged"}
     ):
         return
-    if instant(job.definition.at(time)["schedule"].get("at"), -inf) > run.due:
+    schedule = job.definition.at(time)["schedule"]
+    if instant(schedule.get("at"), -inf) > run.due:
         return  # The user has moved a one-off job to a later time.
+    if any(one["schedule"] != schedule for one in job.definition.during(run.created, time)):
+        return  # The new schedule may lack the period.
     limits = _Limits(history, job, run, time)
     allowed = limits.max_wait + limits.run_time + MINUTE + SWEEP
     if run.ended + (AT_ONCE if run.reason in {"expired", "misfire"} else allowed) < time:

@@ -44,7 +44,7 @@ export function useIncident(incident: IncidentOut) {
     askToClose: () =>
       askForNote({
         title: `Close incident ${incident.number}?`,
-        text: "Reminders stop, and all channels show it as closed. Another failure opens a new incident.",
+        text: "Reminders stop, and all channels show it as closed. Another failure opens a new incident. A job that a rule has paused stays paused, in your name.",
         labels: { confirm: "Close incident" },
         onConfirm: (note) => close.mutate(note),
       }),

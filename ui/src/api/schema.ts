@@ -539,7 +539,7 @@ export interface paths {
         put?: never;
         /**
          * Close an incident
-         * @description Another failure opens a new incident.
+         * @description Another failure opens a new incident. A job that a rule has paused stays paused, and the pause becomes the caller's.
          */
         post: operations["closeIncident"];
         delete?: never;

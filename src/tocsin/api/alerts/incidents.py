@@ -144,7 +144,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}/{{ref}}/close",
         summary="Close an incident",
-        description="Another failure opens a new incident.",
+        description="Another failure opens a new incident. A job that a rule has paused stays "
+        "paused, and the pause becomes the caller's.",
         responses=response_docs(200, IncidentOut, "The updated incident", 404, 409),
         openapi_extra=note_docs(),
     )

@@ -19,6 +19,7 @@ from tocsin.cli.display.output import (
     single_line,
 )
 from tocsin.cli.remote.api import call_api, connect, resource_path
+from tocsin.domain.alerts.incident import PAUSED_BY_RULE
 
 app = create_command_group("Inspect, acknowledge, silence, retry and close incidents.")
 
@@ -82,6 +83,9 @@ def close(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) 
     """Close an incident. Another failure opens a new one."""
     incident = _post_action(server, ref, "close", note_body(note))
     print_line(f"closed incident {incident['number']}: {incident_title(incident)}")
+    for one in incident.get("subjects", ()):
+        if not one.get("recovered_at") and (one.get("changed") or "").startswith(PAUSED_BY_RULE):
+            print_line(f"{one['name']} stays paused until you resume it")
 
 
 @app.command("silence")

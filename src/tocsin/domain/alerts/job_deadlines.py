@@ -95,6 +95,8 @@ def needs_deadline(execution: Execution) -> bool:
     """Whether a skipped or cancelled run must raise an alert unless the job succeeds soon."""
     if execution.state is State.SKIPPED and execution.reason is Reason.REQUESTED:
         return False
+    if execution.state is State.CANCELLED and execution.reason is Reason.CHANGED:
+        return False
     was_due = execution.due <= (execution.finished_at or 0)
     return was_due and execution.trigger is TriggerKind.SCHEDULE and execution.reason not in _EXEMPT
 

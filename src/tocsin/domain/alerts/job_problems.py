@@ -30,6 +30,8 @@ from tocsin.domain.deferred import DeferredAttempt, Phase, missing_worker_signal
 from tocsin.domain.duration import format_duration
 from tocsin.domain.execution import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job
+from tocsin.domain.settle import was_rescheduled
 
 SKIP_WINDOW = 20
 """The number of a job's latest fire times to which a rule's ``skipped_percent`` refers."""
@@ -44,6 +46,8 @@ class JobActivity:
     """The stored facts from which a job's problems follow."""
 
     job_id: str
+    job: Job | None
+    """``None`` if its definition is unreadable."""
     rule: Rule
     allowance: Allowance
     subject: Subject | None
@@ -132,8 +136,8 @@ def _unreported_success(activity: JobActivity) -> Execution | None:
 
 
 def _remaining_losses(activity: JobActivity) -> LostPeriods | None:
-    """Return a job's lost periods, unless they were made up for, moved or dismissed."""
-    lost, spec = activity.lost, activity.allowance.spec
+    """Return a job's lost periods, unless they were made up for, removed or dismissed."""
+    lost, job = activity.lost, activity.job
     if lost is None:
         return None
     success, losses = _latest_success(activity), list_losses(activity.recent, lost)
@@ -142,9 +146,9 @@ def _remaining_losses(activity: JobActivity) -> LostPeriods | None:
         and (success.finished_at or 0) >= lost.due
         and all(stands_for(success, one) for one in losses)
     )
-    postponed = spec is not None and (spec.schedule.at or 0) > lost.due
+    removed = job is not None and losses and all(was_rescheduled(one, job) for one in losses)
     dismissed = all(one.at <= activity.dismissed_at for one in _loss_problems(activity, lost))
-    return None if made_up_for or postponed or dismissed else lost
+    return None if made_up_for or removed or dismissed else lost
 
 
 def _list_problems(activity: JobActivity, now: Millis) -> list[Signal]:

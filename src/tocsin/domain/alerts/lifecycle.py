@@ -92,7 +92,8 @@ def review_incident(state: IncidentState, alerts: Sequence[Alert], now: Millis) 
     if state.silenced:
         return state
     if state.expires_at is not None and state.expires_at <= now:
-        if not (state.undeliverable and state.channels):
+        paused = any(alert.subject.paused_by_rule for alert in alerts)
+        if not (paused or (state.undeliverable and state.channels)):
             return close_incident(state, Closing.EXPIRED, now)
         state = replace(state, expires_at=now + ONE_OFF_EXPIRY)
     remind_at, escalate_at = _remind_at(state), _escalate_at(state)

@@ -8,7 +8,7 @@ from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind
 from tocsin.domain.alerts.lifecycle import acknowledge_incident, close_manually
 from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.state import IncidentState
-from tocsin.domain.audit import AuditSubject
+from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
@@ -153,17 +153,31 @@ class IncidentService(AuditedService):
         """Acknowledge an incident, which suspends reminders and escalations for a day."""
         by = self._scope.actor.name
         return await self._apply_change(
-            ref, partial(acknowledge_incident, by=by), "incident.acknowledge"
+            await self.get(ref), partial(acknowledge_incident, by=by), "incident.acknowledge"
         )
 
     async def close(self, ref: str) -> IncidentView:
-        """Close an incident manually. The next failure opens a new one."""
-        return await self._apply_change(ref, close_manually, "incident.close")
+        """Close an incident manually. The next failure opens a new one.
+
+        Its jobs that a rule has paused stay paused, and the pause becomes the caller's.
+        """
+        found = await self.get(ref)
+        note = f"Kept paused when incident {found.state.number} was closed"
+        noted = self.with_note(self._scope.note or note)
+        takeovers = [
+            noted._new_audit_entry("job.pause", AuditSubject(type="job", id=one.id, name=one.name))
+            for one in await load_all_subjects(self._store, self._scope, found)
+            if one.paused_by_rule
+        ]
+        return await self._apply_change(found, close_manually, "incident.close", takeovers)
 
     async def _apply_change(
-        self, ref: str, change: Callable[[IncidentState, Millis], IncidentState], action: str
+        self,
+        found: IncidentView,
+        change: Callable[[IncidentState, Millis], IncidentState],
+        action: str,
+        audit: Sequence[AuditEntry] = (),
     ) -> IncidentView:
-        found = await self.get(ref)
         now = self._now()
 
         def decide(state: IncidentState) -> IncidentState:
@@ -178,10 +192,10 @@ class IncidentService(AuditedService):
 
         subject = AuditSubject(type="incident", id=found.state.id, name=str(found.state.number))
         after = await self._store.change_incident(
-            found.state.id, decide, audit=[self._new_audit_entry(action, subject)]
+            found.state.id, decide, audit=[*audit, self._new_audit_entry(action, subject)]
         )
         if after is None or (visible := await self._filter_to_scope(after)) is None:
-            raise NotFound(f"there is no incident {ref[:100]!r} any more")
+            raise NotFound(f"there is no incident {found.state.number} any more")
         return visible
 
     async def _filter_to_scope(self, incident: IncidentView) -> IncidentView | None:

@@ -85,6 +85,7 @@ def load_activities(
         key = (job.namespace, job.spec.pool) if job and job.spec.pool else None
         activity = JobActivity(
             job_id=job_id,
+            job=job,
             rule=rule,
             allowance=Allowance(
                 spec=None if job is None else job.spec,
