@@ -148,6 +148,8 @@ async def test_a_pause_by_a_user_ends_the_paging_also_after_that_of_a_rule(lab, 
     await lab.wait(HOUR)
     assert (await lab.down(), lab.messages()) == ({}, [])
     await lab.post("jobs/sync/trigger")
+    await lab.wait(SECOND)
+    await lab.api.ask("PATCH", "/api/v1/jobs/sync", json={"description": "edited meanwhile"})
     await lab.run(1, 500, step=0)
     assert await lab.troubles() == {"sync": "failed"}, "the user asked for this run"
 

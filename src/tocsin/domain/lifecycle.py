@@ -227,6 +227,7 @@ def plan_pause(view: JobView, *, now: Millis, until: Millis | None = None) -> Jo
     job = replace(
         change.job,
         paused_version=change.job.version,
+        paused_at=change.job.updated_at,
         paused_until=until,
         skipped_fire_at=view.skipped_fire_at,
     )
@@ -349,7 +350,7 @@ def _plan_stop(view: JobView, status: JobStatus, reason: Reason, now: Millis) ->
 
 def _next_version(job: Job, now: Millis) -> Job:
     if job.status is not JobStatus.PAUSED:
-        job = replace(job, paused_version=None, paused_until=None)
+        job = replace(job, paused_version=None, paused_at=None, paused_until=None)
     return replace(job, version=job.version + 1, updated_at=max(now, job.updated_at))
 
 

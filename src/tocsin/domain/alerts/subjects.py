@@ -44,7 +44,7 @@ class SubjectInfo:
     changed: str | None = None
     """A description of the last edit, for notifications."""
     stopped_at: Millis | None = None
-    """When a paused or cancelled job was last changed."""
+    """When a job was paused or cancelled."""
 
     def is_expected(self, signal: Signal) -> bool:
         """Whether a problem counts. A stopped job has only the runs that were requested later."""
@@ -120,7 +120,7 @@ def job_info(job: Job) -> SubjectInfo | None:
         target=mask_credentials(spec.target.label)[:MAX_DETAIL] or None,
         one_off=spec.schedule.is_once,
         edited_at=job.updated_at if job.updated_at > job.created_at else None,
-        stopped_at=job.updated_at if job.status in _STOPPED else None,
+        stopped_at=(job.paused_at or job.updated_at) if job.status in _STOPPED else None,
     )
 
 

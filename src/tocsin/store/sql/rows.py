@@ -37,7 +37,7 @@ Row: TypeAlias = Sequence[Any]
 UNREADABLE = (ValueError, KeyError, TypeError, AttributeError)
 """The errors raised by decoding corrupt JSON."""
 
-PAUSE_COLUMNS = ("paused_version", "paused_until", "skipped_fire_at")
+PAUSE_COLUMNS = ("paused_version", "paused_at", "paused_until", "skipped_fire_at")
 """Columns that are null in a new job, and so are left out of inserts."""
 JOB_COLUMNS = tuple(column.name for column in jobs.columns if column.name not in PAUSE_COLUMNS)
 READ_JOB_COLUMNS = (
@@ -111,7 +111,7 @@ def job_row(job: Job, written: str | None = None) -> tuple[Any, ...]:
 def job_from_row(row: Row) -> Job:
     """Decode a job from a ``READ_JOB_COLUMNS`` row."""
     job_id, namespace, name, status, version, created_at, updated_at, spec = row[:8]
-    paused_version, paused_until, skipped_fire_at = row[8:]
+    paused_version, paused_at, paused_until, skipped_fire_at = row[8:]
     try:
         return Job(
             id=job_id,
@@ -123,6 +123,7 @@ def job_from_row(row: Row) -> Job:
             created_at=created_at,
             updated_at=updated_at,
             paused_version=paused_version,
+            paused_at=paused_at,
             paused_until=paused_until,
             skipped_fire_at=skipped_fire_at,
         )

@@ -56,6 +56,7 @@ jobs = Table(
     Column("search", Text, nullable=False),
     Column("spec", Text, nullable=False),
     Column("paused_version", Integer),
+    Column("paused_at", BigInteger),
     Column("paused_until", BigInteger),
     Column("skipped_fire_at", BigInteger),
 )

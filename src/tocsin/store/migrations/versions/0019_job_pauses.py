@@ -13,6 +13,7 @@ TIMED_PAUSE = sa.text("status = 'paused' AND paused_until IS NOT NULL")
 
 def upgrade() -> None:
     op.add_column("jobs", sa.Column("paused_version", sa.Integer))
+    op.add_column("jobs", sa.Column("paused_at", sa.BigInteger))
     op.add_column("jobs", sa.Column("paused_until", sa.BigInteger))
     op.add_column("jobs", sa.Column("skipped_fire_at", sa.BigInteger))
     op.create_index(
