@@ -165,7 +165,7 @@ class TestPaths:
             ("PUT", JOBS, "GET, HEAD, POST"),
             ("DELETE", JOBS, "GET, HEAD, POST"),
             ("POST", f"{JOBS}/x", "DELETE, GET, HEAD, PATCH, PUT"),
-            ("GET", f"{JOBS}/x/pause", "POST"),
+            ("GET", f"{JOBS}/x/resume", "POST"),
             ("GET", f"{JOBS}:batch", "POST, PUT"),
             ("POST", "/healthz", "GET, HEAD"),
             ("OPTIONS", JOBS, "GET, HEAD, POST"),

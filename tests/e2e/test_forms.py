@@ -156,7 +156,8 @@ CASES = {
     ),
     "pools": Case(
         "/pools/{}/edit",
-        [{"description": "x", "concurrency": 0, "rate": "90/minute", "burst": 7, "max_wait": "2h"}],
+        [{"description": "x", "concurrency": 0, "rate": "90/minute", "burst": 7, "max_wait": "2h",
+          "expire_after": "3h"}],
         "Description", "description", TEXTS, ({"burst": 8}, {"burst": 9}),
     ),
     "credentials": Case(
