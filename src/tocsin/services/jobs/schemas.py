@@ -277,7 +277,7 @@ READ_ONLY: Final = frozenset(
 """Job fields that only responses may contain."""
 
 ECHOED: Final = frozenset({"paused_until", "skipped_fire_at"})
-"""Response fields that a definition ignores: clients of 0.3.0 send them back as they got them."""
+"""Response fields that a definition ignores: clients of 0.2.0 send them back as they got them."""
 
 
 FALLBACK_VALUES: Final[dict[tuple[str, ...], object]] = {

@@ -77,7 +77,7 @@ class PoolService(DocumentService):
     async def _without_state(self, name: str, data: object) -> object:
         """Remove the pool's state from a definition; raises ``InvalidInput`` if it differs.
 
-        The command line of 0.3.0 does not know these fields, and sends them back as it got them.
+        The command line of 0.2.0 does not know these fields, and sends them back as it got them.
         """
         if not isinstance(data, dict) or not data.keys() & state_json(PoolUsage()).keys():
             return data
