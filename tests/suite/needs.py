@@ -24,7 +24,7 @@ GET_CONDA = "bash <(curl -L micro.mamba.pm/install.sh)"
 
 def extend_path() -> None:
     """Put what is installed in ``.tools`` on the ``PATH``, behind the system's programs."""
-    added = ["/usr/bin", "/bin", "/usr/sbin", "/sbin", TOOLS / "bin", ui.NODE / "bin"]
+    added = ["/usr/sbin", "/sbin", TOOLS / "bin", ui.NODE / "bin"]
     added += [TOOLS / name / "bin" for name, one in NEEDS.items() if isinstance(one, Program)]
     folders = [*os.get_exec_path(), *(str(one) for one in added if Path(one).is_dir())]
     os.environ["PATH"] = os.pathsep.join(dict.fromkeys(folders))
