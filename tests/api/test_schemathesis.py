@@ -61,6 +61,7 @@ CHECKS = [
     use_after_free,
     ensure_resource_availability,
 ]
+ACCEPTING = [check for check in CHECKS if check is not negative_data_rejection]
 # Left out: positive_data_acceptance. That `a` is no cron expression, no schema can say.
 
 
@@ -142,6 +143,11 @@ FEW = settings(
 )
 
 
+def checks_for(response: Any) -> list[Any]:
+    """A route may accept an invalid request if it warns of what it has ignored."""
+    return ACCEPTING if "tocsin-warning" in response.headers else CHECKS
+
+
 def each_operation(schema: Any) -> Callable[[Callable[..., None]], Callable[..., None]]:
     """A test for each operation, which makes its cases when it runs.
 
@@ -170,11 +176,12 @@ def each_operation(schema: Any) -> Callable[[Callable[..., None]], Callable[...,
 @each_operation(SCHEMA)
 @FEW
 def test_with_made_up_references(case: schemathesis.Case) -> None:
-    response, checks = case.call(headers=KEY), CHECKS
+    response = case.call(headers=KEY)
+    checks = checks_for(response)
     # This operation rejects jobs one by one, within a response of status 200.
     is_batch = case.operation.label == f"PUT {JOBS}:batch" and response.status_code == 200
     if is_batch and any(item["status"] in REFUSED for item in response.json()["items"]):
-        checks = [check for check in CHECKS if check is not negative_data_rejection]
+        checks = ACCEPTING
     case.validate_response(response, checks=checks, headers=KEY)
 
 
@@ -209,10 +216,11 @@ def test_with_references_to_what_is_there(case: schemathesis.Case) -> None:
         for place, component in (case.meta.components if case.meta else {}).items()
         if component.mode is GenerationMode.NEGATIVE
     }
-    checks = CHECKS
-    if not wrong & {ParameterLocation.QUERY, ParameterLocation.BODY}:
-        checks = [check for check in CHECKS if check is not negative_data_rejection]
-    case.call_and_validate(checks=checks, headers=KEY)
+    response = case.call(headers=KEY)
+    is_wrong = wrong & {ParameterLocation.QUERY, ParameterLocation.BODY}
+    case.validate_response(
+        response, checks=checks_for(response) if is_wrong else ACCEPTING, headers=KEY
+    )
 
 
 def test_every_operation_succeeds_with_its_example() -> None:

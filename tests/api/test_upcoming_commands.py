@@ -164,7 +164,7 @@ async def test_a_run_whose_commit_was_not_confirmed_stays_with_its_claim(quick):
 
 async def test_a_grant_that_a_silent_network_cut_swallows_is_reported_and_runs_once(lab):
     runner, other = await lab.runner("db-1"), await lab.runner("db-2")
-    await lab.job(schedule=EVERY_MINUTE)
+    await lab.job(schedule={"cron": "1 0 * * *"})  # Later fire times would be overdue.
     await second_before_the_minute(lab)
     (run,) = await runner.upcoming()
     take = await waiting_take(lab, runner, run)

@@ -574,7 +574,10 @@ class World:
             self.violate(f"an ended execution changes: {name}")
         if row.attempts[: len(old.attempts)] != old.attempts:
             self.violate(f"an attempt is gone: {name}")
-        if old.state is State.PENDING and row.state in {State.SUCCEEDED, State.FAILED}:
+        # An edit that forbids a waiting retry makes the last failed attempt the result.
+        by_edit = commit.method == "change_job" and old.attempts and row.state is State.FAILED
+        is_result = row.state in {State.SUCCEEDED, State.FAILED}
+        if old.state is State.PENDING and is_result and not by_edit:
             self.violate(f"a result without a claim: {name}")
 
     def left_in(self, node: SimNode) -> dict[str, int]:
