@@ -9,7 +9,7 @@ from tests.support.build import job
 from tocsin.domain.codec import spec_text
 from tocsin.domain.job import Job, JobStatus
 from tocsin.store.sql.job_cache import JobCache
-from tocsin.store.sql.rows import Row
+from tocsin.store.sql.rows import PAUSE_COLUMNS, Row
 
 NO_CONNECTION: Any = None
 
@@ -29,7 +29,7 @@ class Jobs:
 def row_of(one: Job) -> Row:
     return (
         one.id, one.namespace, one.name, one.status.value, one.version, one.created_at,
-        one.updated_at, spec_text(one.spec), None, None, None,
+        one.updated_at, spec_text(one.spec), *(None for _ in PAUSE_COLUMNS),
     )  # fmt: skip
 
 
