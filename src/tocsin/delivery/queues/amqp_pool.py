@@ -4,6 +4,7 @@ import asyncio
 import ssl
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
+from itertools import count
 from typing import Any
 
 import aio_pika
@@ -77,6 +78,8 @@ class _Connection:
         self._opening = asyncio.create_task(self._client.connect())
         self._slots = asyncio.Semaphore(MAX_CHANNELS)
         self._idle: list[AbstractChannel] = []
+        self._numbered: dict[int, AbstractChannel | None] = {}
+        """The channels that may be open, by number; ``None`` while one is being opened."""
         self.users = 0
         self.expiry: asyncio.TimerHandle | None = None
 
@@ -89,16 +92,27 @@ class _Connection:
         await asyncio.shield(self._opening)
         async with self._slots:
             self._idle = [one for one in self._idle if not one.is_closed]
-            if self._idle:
-                channel = self._idle.pop()
-            else:
-                channel = await self._client.channel(publisher_confirms=True, on_return_raises=True)
+            channel = self._idle.pop() if self._idle else await self._open_channel()
             try:
                 yield channel
             except DeliveryError:
                 self._idle.append(channel)
                 raise
             self._idle.append(channel)
+
+    async def _open_channel(self) -> AbstractChannel:
+        # The library would reuse the number of a channel that the broker has closed before it
+        # confirms that. The broker then ignores the new channel, or closes the connection.
+        self._numbered = {
+            number: one
+            for number, one in self._numbered.items()
+            if one is None or not one.is_closed
+        }
+        number = next(one for one in count(1) if one not in self._numbered)
+        self._numbered[number] = None
+        channel = await self._client.channel(number, publisher_confirms=True, on_return_raises=True)
+        self._numbered[number] = channel
+        return channel
 
     async def close(self) -> None:
         self._opening.cancel()
