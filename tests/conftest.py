@@ -10,6 +10,7 @@ import structlog
 from hypothesis import HealthCheck, settings
 
 from tests.support.process import Tocsin
+from tests.support.scale import is_in_sample
 
 # Out of the box an example that takes 0.2 s fails, and that is any one of thousands while the
 # machine does something else.
@@ -30,6 +31,9 @@ structlog.dev.ConsoleRenderer.get_active().exception_formatter = structlog.dev.p
 
 Tocsin.forked = True
 
+SLOWER_STORES = ("postgres", "replicated")
+ON_EACH_STORE = ("tests/conformance/", "tests/api/", "tests/reliability/")
+
 pytest_plugins = ["tests.suite.plugin"]
 
 
@@ -42,6 +46,16 @@ def pytest_collection():
     finally:
         gc.freeze()
         gc.enable()
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Where each test runs on each store, `make test` takes a quarter of the slower stores."""
+    for item in items:
+        params = item.callspec.params.values() if hasattr(item, "callspec") else ()
+        is_slower = any(one in SLOWER_STORES for one in params if isinstance(one, str))
+        is_matrix = item.nodeid.startswith(ON_EACH_STORE) and "state_machine" not in item.nodeid
+        if is_slower and is_matrix and not is_in_sample(item.nodeid, 4):
+            item.add_marker(pytest.mark.exhaustive)
 
 
 @pytest.fixture

@@ -196,6 +196,7 @@ async def settled(caller: Caller) -> int:
     return before
 
 
+@pytest.mark.exhaustive
 async def test_no_more_is_read_than_can_wait() -> None:
     """100,000 lines take the memory of some thousand, however slow the store is."""
     store = Slow()

@@ -12,6 +12,7 @@ from fastapi.routing import APIRoute
 
 from tests.api.access import Guarded, guarded
 from tests.api.harness import JOB, JOBS, make_api
+from tests.support.scale import sampled
 from tests.support.stores import InMemory
 from tocsin.api.auth.permissions import RoutePermission, get_route_permission, public_route
 from tocsin.api.http.routing import Route
@@ -225,7 +226,7 @@ async def test_nothing_is_told_to_who_has_no_key_or_a_wrong_one(
         assert answer.headers["www-authenticate"].startswith("Bearer")
 
 
-@pytest.mark.parametrize("role", list(Role))
+@pytest.mark.parametrize("role", sampled(Role, Role.VIEWER, Role.EDITOR))
 async def test_each_role_may_do_what_it_is_for_and_no_more(api: Guarded, role: Role) -> None:
     for method, path, need in GUARDED:
         client = await api.of(role=role.value, namespace="*")

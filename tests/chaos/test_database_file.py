@@ -204,6 +204,7 @@ def _assert_copes_with_damage(tocsin: Tocsin) -> None:
 # --- locked -------------------------------------------------------------------------------------
 
 
+@pytest.mark.exhaustive
 def test_locked_at_the_start(node: NodeFactory, filled: Path) -> None:
     """It waits or ends with a sentence; when the other program is done all is there."""
     tocsin = node()
@@ -319,6 +320,7 @@ def test_read_only_file(
     tocsin.start()
 
 
+@pytest.mark.exhaustive
 def test_a_folder_that_may_not_be_written(node: NodeFactory, tmp_path: Path) -> None:
     """What root made and mounted into a container, say: the user that needs it is named."""
     folder = tmp_path / "data"

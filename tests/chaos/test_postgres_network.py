@@ -57,6 +57,7 @@ def test_node_is_frozen_past_its_lease(
     record_property("counts", str(counts))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("linux")
 @pytest.mark.alone
 @pytest.mark.parametrize("seed", seeds(1))

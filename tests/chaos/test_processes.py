@@ -310,6 +310,7 @@ def test_port_in_use(host: Host, node: NodeFactory) -> None:
     assert "another program" in second.log()
 
 
+@pytest.mark.exhaustive
 def test_metrics_of_all(host: Host, receiver: Receiver) -> None:
     """Whoever is asked answers for all; each sample says whose it is, and none is there twice."""
     host.start()

@@ -65,6 +65,7 @@ def test_sigterm_under_load(
     record_property("counts", f"{counts}, before the stop {len(before)}")
 
 
+@pytest.mark.exhaustive
 def test_second_sigterm(node: NodeFactory, receiver: Receiver) -> None:
     """Impatience does not corrupt: whatever the second signal does, a restart completes it."""
     tocsin = node().start()

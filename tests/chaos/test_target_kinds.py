@@ -90,6 +90,7 @@ def test_only_the_node_with_the_kind_executes_it_and_the_other_preserves_it(node
     assert [line for line in plain.events() if line["level"] == "error"] == []
 
 
+@pytest.mark.exhaustive
 def test_a_new_kind_is_rejected_while_a_node_of_0_1_0_is_alive(tmp_path):
     env = {"PYTHONPATH": str(Path(__file__).parents[2])}
     with closing(PrinterNode(tmp_path, env=env)) as node:

@@ -121,6 +121,7 @@ def referenced(state):
     return {key for key in found if key[1] is not None}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", seeds(3))
 def test_the_same_file_gives_the_same_state_after_any_history(server, seed):
     rng, used = random.Random(seed), Namespace(server)

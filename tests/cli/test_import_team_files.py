@@ -96,6 +96,7 @@ def test_a_start_date_of_aws_anchors_a_rate_and_widens_no_years(imported: Import
     assert found["window"]["schedule"]["jitter"] == "15m"
 
 
+@pytest.mark.exhaustive
 def test_terraform_is_followed_as_far_as_the_file_says_and_no_further(imported: Imported) -> None:
     def job(name: str, more: str) -> str:
         body = f'schedule = "0 3 * * *"\n{more}\nhttp_target {{ uri = "${{local.base}}/a" }}'

@@ -95,6 +95,7 @@ def test_jobs_stored_by_the_released_version_keep_working(database):
     assert bodies == [None, {"job": "copy"}]
 
 
+@pytest.mark.exhaustive
 async def test_long_functions_stay_live_and_leave_the_default_pool_free(database):
     count, running, release = 40, [], threading.Event()  # asyncio's pool has at most 32 threads.
     for number in range(count):
@@ -255,6 +256,7 @@ def test_test_call_of_a_function_has_a_time_limit(database, monkeypatch):
         node.sync_client.request("POST", "/jobs:try", definition)
 
 
+@pytest.mark.exhaustive
 def test_start_in_the_gunicorn_master_is_rejected(database, tmp_path):
     (tmp_path / "wsgi.py").write_text(f"import tocsin; tocsin.Node(database={database!r}).start()")
     result = subprocess.run(

@@ -34,6 +34,7 @@ def names(node: Tocsin, receiver: Receiver) -> list[str]:
     return made
 
 
+@pytest.mark.exhaustive
 def test_a_job_is_deleted_by_keys_and_the_focus_comes_back(
     visit: VisitFactory, node: Tocsin, names: list[str]
 ) -> None:

@@ -57,6 +57,7 @@ def failed_in_a_row(node: Tocsin) -> int:
     return int(subjects[0][0]["count"]) if subjects else 0
 
 
+@pytest.mark.exhaustive
 @light_or_all
 @pytest.mark.usefixtures("alarmed", "two_rules")
 def test_pages_are_usable(

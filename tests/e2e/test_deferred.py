@@ -8,6 +8,7 @@ from tests.support.listener import listening
 from tests.support.process import wait_until
 
 
+@pytest.mark.exhaustive
 def test_live_output_and_cancellation(visit, node):
     with listening() as target:
         job = {"url": target.url("/accept"), "deferred": {"heartbeat_timeout": "10m"}}

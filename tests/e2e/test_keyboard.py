@@ -250,6 +250,7 @@ def test_a_page_works_with_a_screen_reader_and_at_a_high_zoom(
 WINDOWS = ("1280x800", "1280x600", "800x600", "390x700", "320x256")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("window", sampled(WINDOWS, "800x600"))
 def test_a_toast_does_not_cover_the_focus(visit: VisitFactory, failed: str, window: str) -> None:
     look = visit()

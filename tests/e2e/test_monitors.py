@@ -43,6 +43,7 @@ def watched(node: Tocsin, receiver: Receiver) -> None:
     wait_until(lambda: len(node.get("/incidents", open=True)["items"]) == 2, "both are incidents")
 
 
+@pytest.mark.exhaustive
 @light_or_all
 def test_pages_are_usable(
     visit: VisitFactory, watched: None, subtests: pytest.Subtests, variants: str

@@ -47,6 +47,7 @@ def switch(page: Page, namespace: str) -> None:
     page.wait_for_url(f"**/ns/{namespace}/**")
 
 
+@pytest.mark.exhaustive
 def test_a_tab_acts_on_the_namespace_that_it_shows(visit: VisitFactory, node: Tocsin) -> None:
     look = visit()
     first = look.open("/")

@@ -120,6 +120,7 @@ def test_the_menu_of_a_phone(visit: VisitFactory, alive: dict[str, Any]) -> None
     expect(page.get_by_role("dialog")).to_have_count(0)
 
 
+@pytest.mark.exhaustive
 def test_the_overview_shows_problems_in_both_themes_and_at_any_width(
     visit: VisitFactory, alive: dict[str, Any], subtests: pytest.Subtests
 ) -> None:

@@ -59,6 +59,7 @@ def test_the_coming_year_is_on_the_timeline_and_before_save(
     assert node.get("/jobs/report-00")["version"] == 1
 
 
+@pytest.mark.exhaustive
 def test_one_thing_is_changed_in_forty_jobs(visit: VisitFactory, node: Tocsin) -> None:
     look = visit()
     page = look.open("/jobs?tag=reports")

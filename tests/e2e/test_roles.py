@@ -53,6 +53,7 @@ def test_a_link_signs_in_and_leaves_no_key_behind(visit: VisitFactory, job: Any)
     assert "tocsin_session" not in page.evaluate("document.cookie")
 
 
+@pytest.mark.exhaustive
 def test_a_viewer_is_told_why_not(visit: VisitFactory, job: Any, node: Tocsin) -> None:
     look = visit(key=new_key(node, "viewer")["key"])
     page = look.open("/jobs/guarded")

@@ -70,6 +70,7 @@ def sign_in(look, provider, login):
     look.problems[:] = [one for one in look.problems if f"host: {provider.issuer}/" not in one]
 
 
+@pytest.mark.exhaustive
 def test_a_person_signs_in_and_adds_an_external_secret(
     visit, proxy, node, provider, tmp_path, receiver
 ):

@@ -1,10 +1,12 @@
 """The UI warns of an incident that no channel can deliver."""
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.support.process import wait_until
 
 
+@pytest.mark.exhaustive
 def test_the_overview_and_the_incident_warn_until_the_channel_works(visit, node, receiver):
     def save_channel(path):
         channel = {"kind": "webhook", "settings": {"url": receiver.url(path)}}

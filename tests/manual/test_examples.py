@@ -15,6 +15,7 @@ from tests.manual import exemptions
 from tests.manual.definitions import run_json, run_yaml
 from tests.manual.pages import PAGES, ROOT, Unclassified, blocks, commands, inline_code
 from tests.manual.sandbox import Sandbox
+from tests.support.scale import is_in_sample, sampled
 from tocsin.cli.main import app
 from tocsin.node.settings import Settings
 from tocsin.standalone.runner.config import parse_config
@@ -57,8 +58,13 @@ def run_block(sandbox, language, text):
         raise Unclassified("no rule runs or exempts this block")
 
 
+PAGES = [page for page, text in TEXTS.items() if "```" in text]
+
+
 @pytest.mark.needs("curl", "jq", "openssl")
-@pytest.mark.parametrize("page", [page for page, text in TEXTS.items() if "```" in text])
+@pytest.mark.parametrize(
+    "page", sampled(PAGES, "README.md", *(one for one in PAGES if is_in_sample(one, 3)))
+)
 def test_the_examples_of_a_page_run(sandbox, page):
     found = blocks(TEXTS[page])
     assert 2 * len(found) == TEXTS[page].count("```"), "a fence was not recognized"

@@ -38,6 +38,7 @@ def sentinel(home, primary, options, *, ready):
             process.kill()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.alone
 async def test_nodes_follow_a_failover_although_one_sentinel_hangs(tmp_path, monkeypatch):
     monkeypatch.setattr("tocsin.api.auth.rates.REDIS_PAUSE", 0)

@@ -12,7 +12,6 @@ from tests.reliability.recount import Recount, date_of
 from tests.reliability.world import World
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
-from tests.support.scale import sampled
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.lifecycle import acknowledge_incident
 from tocsin.domain.reliability.counts import Counts
@@ -131,9 +130,8 @@ class Story:
             assert (await report(**{kind: name}))["current"] == own
 
 
-@pytest.mark.parametrize(
-    "store", sampled(["sqlite", "postgres", "replicated"], "sqlite"), indirect=True
-)
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("store", ["sqlite", "postgres", "replicated"], indirect=True)
 async def test_reports_equal_a_recount_of_the_raw_history(store: Store) -> None:
     story = Story(store, seed=26)
     world, desk = story.world, story.world.desk

@@ -56,6 +56,7 @@ def settings(tmp_path: Path) -> Iterator[dict[str, str]]:
             etcd.kill()
 
 
+@pytest.mark.exhaustive
 def test_nodes_share_it(tmp_path: Path, settings: dict[str, str]) -> None:
     with Replicas(tmp_path, 3, env=settings) as them:
         for node in them.nodes:

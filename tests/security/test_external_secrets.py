@@ -250,6 +250,7 @@ def test_each_namespace_has_its_own_paths(node, home):
         assert put(node, "own", source.format("default"), namespace="default-2").status_code == 422
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("vault")
 def test_apply_export_and_prune(node, target, tmp_path):
     source = "vault:secret/data/default/app#token"

@@ -189,6 +189,7 @@ def test_secrets_are_in_the_calls_and_in_no_output(
         hunt(name, data, *hidden, MASTER)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("redis")
 def test_on_postgresql_with_redis_they_are_nowhere_either(
     cluster: ClusterFactory, target: Listener

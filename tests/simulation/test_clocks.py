@@ -87,6 +87,7 @@ def test_a_wall_clock_that_jumps_changes_nothing() -> None:
     assert logged(world, "clock.agrees") == 1
 
 
+@pytest.mark.exhaustive
 def test_clocks_that_drift_apart_are_followed() -> None:
     world = World(store_clock=True, trace=True)
     world.rates |= {"a": 150e-6, "b": -150e-6}

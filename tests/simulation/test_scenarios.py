@@ -789,6 +789,7 @@ def test_a_full_lane_does_not_make_the_node_spin() -> None:
     world.run(story)
 
 
+@pytest.mark.exhaustive
 def test_five_thousand_at_one_instant_through_a_small_node() -> None:
     world = World()
 

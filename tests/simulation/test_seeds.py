@@ -36,6 +36,7 @@ def test_every_promise_is_kept_on_the_real_sql_store(seed):
     assert world.commits
 
 
+@pytest.mark.exhaustive
 def test_a_seed_replays_exactly_in_another_process() -> None:
     """No order may depend on the hashes of strings or on addresses."""
     world = build(7)

@@ -109,8 +109,8 @@ def _installable(names: list[str]) -> list[str]:
 
 
 def _workers(tests: int) -> int:
-    """More than two for each core, because many tests wait. A few tests are faster without any."""
-    workers = min(2 * (os.cpu_count() or 1) + 1, MAX_WORKERS, tests // TESTS_PER_WORKER)
+    """Two for each core, because many tests wait. A few tests are faster without any."""
+    workers = min(2 * (os.cpu_count() or 1), MAX_WORKERS, tests // TESTS_PER_WORKER)
     return workers if workers > 1 else 0
 
 

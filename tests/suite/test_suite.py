@@ -66,6 +66,7 @@ def test_a_test_that_timed_out_is_rerun_once_and_named_as_flaky(suite, tmp_path)
     ]
 
 
+@pytest.mark.exhaustive
 def test_a_second_timeout_is_a_failure(suite, tmp_path):
     code, summary = suite("def test_a():\n first_run()\n raise WaitTimeout('x')")
     assert (code, runs(tmp_path)) == (1, 2)

@@ -4,6 +4,7 @@
 """
 
 import os
+import zlib
 from collections.abc import Iterable
 from typing import Any
 
@@ -40,6 +41,11 @@ def seeds(count: int, *, first: int = 0, step: int = 1) -> list[Any]:
         return [int(chosen)]
     every = range(first, first + max(1, round(count * SCALE)), step)
     return sampled(every, *every[: max(1, len(every) // 4)])
+
+
+def is_in_sample(name: str, one_in: int) -> bool:
+    """Whether a case is among those that `make test` runs. Other cases do not affect that."""
+    return zlib.crc32(name.encode()) % one_in == 0
 
 
 def sampled(values: Iterable[Any], *default: Any) -> list[Any]:
