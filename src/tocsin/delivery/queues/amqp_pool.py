@@ -8,6 +8,7 @@ from itertools import count
 from typing import Any
 
 import aio_pika
+import aiormq
 from aio_pika.abc import AbstractChannel
 from aio_pika.exceptions import ChannelClosed, DeliveryError
 from aiormq.connection import TransportFactory
@@ -21,6 +22,10 @@ from tocsin.domain.targets.amqp import as_http_origin
 
 MAX_CHANNELS = 32
 """Concurrent publishes per connection. Each has its own channel, because an error closes it."""
+
+# The library drops its confirmation of a channel's close if its queue of frames is full. The broker
+# then closes the whole connection when that channel's number is used again.
+aiormq.Connection.FRAME_BUFFER_SIZE = max(aiormq.Connection.FRAME_BUFFER_SIZE, 4 * MAX_CHANNELS)
 
 IDLE_TIMEOUT = 120.0
 CLOSE_TIMEOUT = 1.0
