@@ -197,7 +197,7 @@ def jobs(node: Tocsin) -> Mapping[str, Fields]:
 
 def definition(job: Mapping[str, Any]) -> Fields:
     """A job without what the server sets."""
-    ours = ("version", "updated_at", "created_at", "id", "next_fire_at")
+    ours = ("version", "updated_at", "created_at", "id", "next_fire_at", "warning")
     return {name: value for name, value in job.items() if name not in ours}
 
 
