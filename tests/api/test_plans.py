@@ -257,6 +257,17 @@ async def test_only_the_confirmed_plan_is_applied(api):
     assert [step["result"] for step in done["steps"]] == ["updated", "failed", "failed", "failed"]
 
 
+async def test_a_step_that_the_plan_refused_fails_for_the_same_reason(api):
+    await send(api.client, "apply", channels=[{"name": "ops", **SLACK}])
+    await send(api.client, "apply", boards=[{"name": "wall", "channel": "ops"}])
+    file = {"channels": [{"name": "ops", **WEBHOOK}], "jobs": [job("a")]}
+    plan = await send(api.client, "plan", **file)
+    done = await send(api.client, "apply", **file, options={"if_versions": {"job/a": 0}})
+    assert "would break board wall" in errors(plan)["channel/ops"]
+    assert errors(done) == errors(plan)
+    assert [step["result"] for step in done["steps"]] == ["failed", "created"]
+
+
 async def test_an_edit_during_an_apply_is_not_overwritten(api, monkeypatch):
     def file(text):
         return {

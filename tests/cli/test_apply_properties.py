@@ -161,7 +161,11 @@ def test_owners_change_only_their_own_resources_and_break_no_reference(server, s
             assert after.keys() - foreign == keys(file)
         else:
             obsolete = before.keys() - foreign - keys(file)
-            assert keys(file) & foreign or obsolete & referenced(after)
+            boards = {before[key]["channel"] for key in foreign if key[0] == "boards"}
+            breaks_board = any(
+                one["name"] in boards and one["kind"] != "slack" for one in file["channels"]
+            )
+            assert keys(file) & foreign or obsolete & referenced(after) or breaks_board
         owners |= dict.fromkeys(after.keys() - foreign, owner)
         before = after
 

@@ -83,7 +83,7 @@ def test_one_thing_is_changed_in_forty_jobs(visit: VisitFactory, node: Tocsin) -
 
     node.client.patch("/api/v1/jobs/report-03", json={"description": "meanwhile"})
     apply(dialog, "2 refused, 38 updated")
-    expect(dialog).to_contain_text("somebody changed it after the plan")
+    expect(dialog).to_contain_text("somebody changed it, or a related resource, after")
     jobs = node.get("/jobs", tag="reports", sort="name")["items"]
     assert [(job["status"], job["schedule"]["cron"]) for job in jobs[:4]] == [
         ("active", "0 11 * * MON"),

@@ -70,7 +70,7 @@ TITLES = {
     "too_many_trials": "Too many test calls at once",
     "unauthorized": "Authentication required",
     "unsupported_media_type": "Unsupported media type",
-    "version_mismatch": "The job has changed",
+    "version_mismatch": "The resource has changed",
     "wrong_status": "Not allowed in this status",
 }
 """The title of each error code."""

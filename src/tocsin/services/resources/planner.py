@@ -92,17 +92,15 @@ class Planner:
             for kind, handler in drafted.items():
                 await handler.save([step for step in steps if step.kind == kind])
             refusals = await self._review(steps, ownership, drafted)
-            for step, original in zip(steps, wanted, strict=True):
-                if step in refusals:
-                    step.error = original.error = refusals[step]
-            if not _needs_new_draft(refusals):
+            _refuse(steps, wanted, refusals)
+            if _needs_new_draft(refusals):
+                continue
+            await _draft_deletions(steps, drafted)
+            # Last, so that a step which the plan refused is refused for the same reason.
+            unconfirmed = await self._find_unconfirmed(steps)
+            if not unconfirmed:
                 break
-        async for step in cooperatively(steps):
-            if step.action is StepAction.DELETE and not step.error:
-                with step.catching():
-                    await drafted[step.kind].delete(step.name)
-            if step.error:
-                step.action, step.differences, step.warning = StepAction.REFUSE, (), None
+            _refuse(steps, wanted, unconfirmed)
         return Plan(
             steps=steps,
             obsolete=len(obsolete),
@@ -145,7 +143,7 @@ class Planner:
         take_over = self._request.get("take_over", False)
         async for step in cooperatively(steps):
             self._describe(step)
-            if error := ownership.check(step, take_over=take_over) or self._check_version(step):
+            if error := ownership.check(step, take_over=take_over):
                 refusals[step] = error
         if not take_over:
             refusals = await find_replacing_steps(steps, self._handlers) | refusals
@@ -173,13 +171,19 @@ class Planner:
                 step.action = StepAction.UPDATE
         step.warning = step.warning or handler.warning(step)
 
-    def _check_version(self, step: Step[Any]) -> Conflict | None:
+    async def _find_unconfirmed(self, steps: Sequence[Step[Any]]) -> dict[Step[Any], Conflict]:
+        """Return an error for each change that the plan in ``if_versions`` did not have."""
         versions = self._request.get("if_versions")
-        if versions is None or not step.is_change:
-            return None
-        if versions.get(f"{step.kind}/{step.name}") == (step.before.version if step.before else 0):
-            return None
-        return Conflict("somebody changed it after the plan; plan again", code="version_mismatch")
+        if versions is None:
+            return {}
+        message = "somebody changed it, or a related resource, after the plan; plan again"
+        return {
+            step: Conflict(message, code="version_mismatch")
+            async for step in cooperatively(steps)
+            if step.is_change
+            and versions.get(f"{step.kind}/{step.name}")
+            != (step.before.version if step.before else 0)
+        }
 
     async def _find_warnings(self, steps: Sequence[Step[Any]], draft: Services) -> list[str]:
         if not self._scope.sees_all_jobs:
@@ -214,6 +218,27 @@ def _read_names(path: str, items: Sequence[Mapping[str, Any]]) -> list[str]:
             raise InvalidInput.of(field, f"{name[:100]!r} is given twice", "duplicate")
         names[name] = None
     return list(names)
+
+
+def _refuse(
+    steps: Sequence[Step[Any]],
+    originals: Sequence[Step[Any]],
+    refusals: Mapping[Step[Any], TocsinError],
+) -> None:
+    """Record the refusals in this draft's steps, and in the originals for the next draft."""
+    for step, original in zip(steps, originals, strict=True):
+        if step in refusals:
+            step.error = original.error = refusals[step]
+
+
+async def _draft_deletions(steps: Sequence[Step[Any]], drafted: Handlers) -> None:
+    """Make the deletions in the draft, and mark every step with an error as refused."""
+    async for step in cooperatively(steps):
+        if step.action is StepAction.DELETE and not step.error:
+            with step.catching():
+                await drafted[step.kind].delete(step.name)
+        if step.error:
+            step.action, step.differences, step.warning = StepAction.REFUSE, (), None
 
 
 def _needs_new_draft(refused: Iterable[Step[Any]]) -> bool:
