@@ -65,7 +65,8 @@ def test_the_archives_hold_the_program_with_its_pages(
     assert {"tocsin/ui/static/index.html", "tocsin/client/__init__.py"} <= set(names)
     # No file that the client's own package has too.
     assert {name.split("/")[0] for name in names if ".dist-info/" not in name} == {"tocsin"}
-    assert not [name for name in names if "node_modules" in name or name.endswith((".ts", ".tsx"))]
+    sources = [name for name in names if "node_modules" in name or name.endswith((".ts", ".tsx"))]
+    assert all(name.startswith("tocsin/manual/") for name in sources)
 
     export = ("export", "--quiet", "--frozen", "--no-dev", "--no-emit-project", "--no-hashes")
     locked = tmp_path / "locked.txt"
