@@ -155,17 +155,18 @@ def test_owners_change_only_their_own_resources_and_break_no_reference(server, s
         after = namespace.state(ignore=())
         if take_over:
             foreign -= keys(file)
+        # Another owner's board needs its channel to stay a Slack channel.
+        boards = {before[key]["channel"] for key in foreign if key[0] == "boards"}
+        webhooks = {one["name"] for one in file["channels"] if one["kind"] != "slack"}
+        needed = {("channels", name) for name in boards & webhooks}
+        foreign |= {key for key in needed if owners[key] != owner}
         assert {key: after.get(key) for key in foreign} == {key: before[key] for key in foreign}
         assert referenced(after) <= after.keys()
         if status == 0:
             assert after.keys() - foreign == keys(file)
         else:
             obsolete = before.keys() - foreign - keys(file)
-            boards = {before[key]["channel"] for key in foreign if key[0] == "boards"}
-            breaks_board = any(
-                one["name"] in boards and one["kind"] != "slack" for one in file["channels"]
-            )
-            assert keys(file) & foreign or obsolete & referenced(after) or breaks_board
+            assert keys(file) & foreign or obsolete & referenced(after) or needed
         owners |= dict.fromkeys(after.keys() - foreign, owner)
         before = after
 
