@@ -68,7 +68,7 @@ class Planner:
         for step in (step for step in changes if step.action is StepAction.DELETE):
             with step.catching():
                 if failed:
-                    raise InvalidInput.of("", "nothing is deleted while a step is refused")
+                    raise InvalidInput.of("prune", "nothing is deleted while a step is refused")
                 await self._handlers[step.kind].delete(step.name)
             failed = step.error is not None  # It may refer to later deletions.
         await ownership.save(self._services, self._scope, plan.steps)
