@@ -2,7 +2,7 @@ import { MultiSelect, NativeSelect, TagsInput, TextInput } from "@mantine/core";
 import type { KeyIn, KeyOut } from "../api/schema";
 import { type Role, useSession } from "../api/session";
 import { Advanced, EditResource, InlineForm, type Resource } from "../forms";
-import { text } from "../lib/fields";
+import { optionalText } from "../lib/fields";
 
 export type CreatedKey = KeyOut & { key: string };
 
@@ -45,11 +45,11 @@ const KEY: Resource<typeof NEW_KEY, CreatedKey> = {
   toBody: (form) => ({
     name: form.name.trim(),
     role: form.role,
-    namespace: text(form.namespace),
-    expires_in: text(form.expires_in),
+    namespace: optionalText(form.namespace),
+    expires_in: optionalText(form.expires_in),
     actions: form.actions.length ? form.actions : undefined,
     tags: form.tags.length ? form.tags : undefined,
-    rate_limit: text(form.rate_limit),
+    rate_limit: optionalText(form.rate_limit),
   }),
 };
 

@@ -1,7 +1,7 @@
 import { TextInput } from "@mantine/core";
 import type { LimitOut } from "../api/schema";
 import { DeleteButton, EditResource, InlineForm, type Resource } from "../forms";
-import { number, text } from "../lib/fields";
+import { optionalNumber, optionalText } from "../lib/fields";
 
 const NEW_LIMIT = { name: "", max_jobs: "", min_interval: "" };
 
@@ -19,8 +19,8 @@ const LIMIT: Resource<typeof NEW_LIMIT, LimitOut> = {
   }),
   toBody: (form) => ({
     name: form.name.trim(),
-    max_jobs: number(form.max_jobs),
-    min_interval: text(form.min_interval),
+    max_jobs: optionalNumber(form.max_jobs),
+    min_interval: optionalText(form.min_interval),
   }),
 };
 

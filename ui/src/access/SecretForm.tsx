@@ -3,7 +3,7 @@ import { send } from "../api/exact";
 import { ApiError } from "../api/problem";
 import type { SecretOut, SecretPage } from "../api/schema";
 import { EditResource, InlineForm, type Resource } from "../forms";
-import { text } from "../lib/fields";
+import { optionalText } from "../lib/fields";
 
 const NEW_SECRET = { name: "", external: false, value: "", source: "", overlap: "" };
 
@@ -33,7 +33,7 @@ const SECRET: Resource<typeof NEW_SECRET, SecretOut> = {
   toBody: ({ name, external, value, source, overlap }) =>
     external
       ? { name: name.trim(), source: source.trim() }
-      : { name: name.trim(), value, overlap: text(overlap) },
+      : { name: name.trim(), value, overlap: optionalText(overlap) },
   replaces: () => ["value", "source"],
   secrets: ["value"],
   fetch: fetchSecret,

@@ -1,12 +1,12 @@
 import { Button, Modal, Text, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { ApiError } from "../api/problem";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
 import { errorsAt } from "../lib/fields";
 import { OneTimeSecretDialog } from "./OneTimeSecretDialog";
@@ -18,18 +18,18 @@ export function SigningKey() {
   const [rotating, setRotating] = useState(false);
   const { data, error, refetch } = useQuery({
     queryKey: ["signing"],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/signing", { signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/signing", { signal })),
   });
   const reveal = useMutation({
-    mutationFn: async () => setSecret((await take(api.POST("/api/v1/signing:reveal"))).secret),
+    mutationFn: async () => setSecret((await unwrap(api.POST("/api/v1/signing:reveal"))).secret),
     onSettled: () => refetch(),
   });
   return (
     <Panel title="Signing key">
       {error ? (
-        <Problem error={error} retry={() => void refetch()} />
+        <ErrorNote error={error} retry={() => void refetch()} />
       ) : !data ? (
-        <Lines count={2} />
+        <SkeletonLines count={2} />
       ) : (
         <div className="grid">
           <div>
@@ -48,7 +48,7 @@ export function SigningKey() {
               )}
             </div>
           </div>
-          {reveal.error && <Problem error={reveal.error} />}
+          {reveal.error && <ErrorNote error={reveal.error} />}
           <div className="pair">
             {!data.shown && (
               <Guarded reason={refused}>
@@ -97,7 +97,7 @@ function RotationForm({ onRotated }: { onRotated: (secret: string) => void }) {
   const rotate = useMutation({
     mutationFn: async () => {
       const body = { overlap: overlap.trim() };
-      onRotated((await take(api.POST("/api/v1/signing:rotate", { body }))).secret);
+      onRotated((await unwrap(api.POST("/api/v1/signing:rotate", { body }))).secret);
     },
   });
   const invalid = errorsAt(rotate.error instanceof ApiError ? rotate.error.fields : [], "overlap");
@@ -120,7 +120,7 @@ function RotationForm({ onRotated }: { onRotated: (secret: string) => void }) {
         error={invalid}
         onChange={(event) => setOverlap(event.currentTarget.value)}
       />
-      {rotate.error && !invalid && <Problem error={rotate.error} />}
+      {rotate.error && !invalid && <ErrorNote error={rotate.error} />}
       <Button type="submit" color="red.8" loading={rotate.isPending}>
         Rotate
       </Button>

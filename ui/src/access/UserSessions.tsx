@@ -2,7 +2,7 @@ import { Button, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
@@ -11,10 +11,10 @@ import { RelTime } from "../components/Time";
 export function UserSessions() {
   const { data, refetch } = useQuery({
     queryKey: ["user-sessions"],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/sessions", { signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/sessions", { signal })),
   });
   const end = useMutation({
-    mutationFn: (user: string) => take(api.POST("/api/v1/sessions:end", { body: { user } })),
+    mutationFn: (user: string) => unwrap(api.POST("/api/v1/sessions:end", { body: { user } })),
     onSuccess: ({ keys }) =>
       notifications.show({
         title: "Sessions ended",

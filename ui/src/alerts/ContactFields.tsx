@@ -1,6 +1,6 @@
 import { ActionIcon, Button, Input, TextInput } from "@mantine/core";
 import { IconPlus, IconX } from "@tabler/icons-react";
-import { errorsAt, type Typo } from "../lib/fields";
+import { errorsAt, type FieldError } from "../lib/fields";
 import { type ContactForm, linkRow } from "./contact";
 
 /** The owner and the links that alerts show for a job or monitor. */
@@ -11,7 +11,7 @@ export function ContactFields({
 }: {
   form: ContactForm;
   set: (change: Partial<ContactForm>) => void;
-  errors: readonly Typo[];
+  errors: readonly FieldError[];
 }) {
   const change = (id: string, part: { title?: string; url?: string }) =>
     set({ links: form.links.map((link) => (link.id === id ? { ...link, ...part } : link)) });

@@ -3,8 +3,8 @@ import { IconCheck, IconX } from "@tabler/icons-react";
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { DeliveryOut } from "../api/schema";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { notificationTypeLabel } from "./format";
 import { deliveriesQuery } from "./queries";
@@ -16,9 +16,9 @@ export function Deliveries({ channel }: { channel: string }) {
   return (
     <Panel title="History" flush>
       {history.error && !history.data ? (
-        <Problem error={history.error} retry={() => void history.refetch()} />
+        <ErrorNote error={history.error} retry={() => void history.refetch()} />
       ) : !history.data ? (
-        <Lines />
+        <SkeletonLines />
       ) : items.length === 0 ? (
         <div className="blank">No messages yet.</div>
       ) : (

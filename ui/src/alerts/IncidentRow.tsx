@@ -3,11 +3,11 @@ import { Link } from "react-router";
 import type { IncidentOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
-import { useKeys } from "../components/shortcuts";
+import { usePageShortcuts } from "../components/shortcuts";
 import { RelTime, useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 import {
   canRetry,
   closeReasonLabel,
@@ -26,7 +26,9 @@ export function IncidentRow({ incident, current }: { incident: IncidentOut; curr
   const open = incident.closed_at === null;
   const { refusal } = useSession();
   const { acknowledge } = useIncident(incident);
-  useKeys(current && open && refusal("operator") === null ? { a: () => acknowledge.mutate() } : {});
+  usePageShortcuts(
+    current && open && refusal("operator") === null ? { a: () => acknowledge.mutate() } : {},
+  );
   return (
     <li className="entry" data-incident={incident.number} data-current={current || undefined}>
       <IncidentMark incident={incident} />
@@ -51,14 +53,14 @@ function IncidentCondition({ incident }: { incident: IncidentOut }) {
   if (incident.closed_at) {
     return (
       <div className="dim">
-        {capital(closeReasonLabel(incident.closing, first?.kind))} after{" "}
+        {capitalize(closeReasonLabel(incident.closing, first?.kind))} after{" "}
         {formatDowntime(incident, 0)}
       </div>
     );
   }
   return (
     <>
-      <div>{capital(condition)}</div>
+      <div>{capitalize(condition)}</div>
       {first?.error && <div className="dim cut">{first.error}</div>}
       {incident.undeliverable && <div className="tone-warn">No working channel</div>}
       {first && <Links links={first.links} />}

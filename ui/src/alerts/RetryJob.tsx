@@ -3,8 +3,8 @@ import { notifications } from "@mantine/notifications";
 import { IconRefresh } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { api, take } from "../api/client";
-import { executionQuery, keys } from "../api/queries";
+import { api, unwrap } from "../api/client";
+import { executionQuery, queryKeys } from "../api/queries";
 import type { ExecutionOut, SubjectOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
@@ -20,9 +20,9 @@ export function RetrySubject({ subject }: { subject: SubjectOut }) {
 /** Retries the last failure of a job that is failing without an incident. */
 export function RetryJob({ id }: { id: string }) {
   const { data } = useQuery({
-    queryKey: [keys.executions, "last-failure", id],
+    queryKey: [queryKeys.executions, "last-failure", id],
     queryFn: () =>
-      take(
+      unwrap(
         api.GET("/api/v1/jobs/{ref}/executions", {
           params: { path: { ref: id }, query: { state: ["failed"], limit: 1 } },
         }),

@@ -4,7 +4,7 @@ import type { RuleOut } from "../api/schema";
 import { Segments } from "../components/Segments";
 import { Chips, type Editor, NameInput, Section } from "../forms";
 import { errorsAt } from "../lib/fields";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 import { alertTypeLabel, SEVERITIES } from "./format";
 import { channelsQuery } from "./queries";
 import { ALERT_TYPES, type RuleForm } from "./ruleForm";
@@ -41,7 +41,7 @@ export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
           label="Severity"
           data={[
             { value: "", label: "By alert type" },
-            ...SEVERITIES.map((one) => ({ value: one, label: capital(one) })),
+            ...SEVERITIES.map((one) => ({ value: one, label: capitalize(one) })),
           ]}
           {...editor.input("severity")}
         />
@@ -50,7 +50,7 @@ export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
       <Section title="Conditions">
         <Chips
           label="Alert types (all if none is selected)"
-          options={ALERT_TYPES.map((one) => [one, capital(alertTypeLabel(one))] as const)}
+          options={ALERT_TYPES.map((one) => [one, capitalize(alertTypeLabel(one))] as const)}
           value={form.on}
           onChange={(on) => set({ on })}
         />

@@ -6,7 +6,7 @@ import { Chips, type Editor, NameInput, Section } from "../forms";
 import { WEEKDAYS } from "../lib/cron";
 import { errorsAt } from "../lib/fields";
 import { useZone } from "../lib/prefs";
-import { fromWall, toWall } from "../lib/time";
+import { fromWallTime, toWallTime } from "../lib/time";
 import { ScopeFields } from "./ScopeFields";
 import type { SilenceForm } from "./silenceForm";
 
@@ -77,10 +77,10 @@ function StartEndFields({ form, set, errors }: Props) {
       type="datetime-local"
       label={field === "starts_at" ? "Starts" : "Ends"}
       description={field === "starts_at" ? "Leave empty to start now." : "Leave empty for no end."}
-      value={form[field] ? toWall(Date.parse(form[field]), zone).slice(0, 16) : ""}
+      value={form[field] ? toWallTime(Date.parse(form[field]), zone).slice(0, 16) : ""}
       error={errorsAt(errors, field)}
       onChange={(event) => {
-        const at = fromWall(event.currentTarget.value, zone);
+        const at = fromWallTime(event.currentTarget.value, zone);
         set({ [field]: Number.isNaN(at) ? "" : new Date(at).toISOString() });
       }}
     />

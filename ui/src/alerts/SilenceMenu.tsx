@@ -3,7 +3,7 @@ import { notifications } from "@mantine/notifications";
 import { IconBellOff, IconChevronDown } from "@tabler/icons-react";
 import { useMutation } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
 import type { SubjectKind } from "../api/schema";
 import { useSession } from "../api/session";
@@ -12,7 +12,7 @@ import { Guarded } from "../components/Guarded";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { dateOf, moment } from "../lib/time";
+import { compactTime, dateOf } from "../lib/time";
 import { abbreviateList } from "./scope";
 import { nextMorning } from "./silenceForm";
 import { useEndSilences, useRefreshSilences } from "./useSilences";
@@ -34,7 +34,7 @@ export function SilenceMenu({ target, subjects }: Props) {
   const end = useEndSilences();
   const silence = useMutation({
     mutationFn: ({ duration, note }: { duration: number; note: string | null }) =>
-      take(
+      unwrap(
         api.POST(`/api/v1/${target.kind}s/{ref}/silence`, {
           params: { path: { ref: target.id } },
           body: { duration: Math.ceil(duration / 1_000), note },
@@ -42,7 +42,7 @@ export function SilenceMenu({ target, subjects }: Props) {
       ),
     onSuccess: ({ items }) => {
       const id = `silence-${items[0]?.name}`;
-      const until = moment(Date.parse(items[0]?.ends_at ?? ""), zone, serverTime.now());
+      const until = compactTime(Date.parse(items[0]?.ends_at ?? ""), zone, serverTime.now());
       notifications.show({
         id,
         autoClose: 8_000,

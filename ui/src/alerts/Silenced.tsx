@@ -8,12 +8,12 @@ import { Guarded } from "../components/Guarded";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { count } from "../lib/text";
-import { moment } from "../lib/time";
+import { compactTime } from "../lib/time";
 import { alertingQuery } from "./queries";
 import { useEndSilences, useSilences } from "./useSilences";
 
 function formatUntil({ until }: ActiveSilenceOut, zone: string): string {
-  return until ? `until ${moment(Date.parse(until), zone, serverTime.now())}` : "indefinitely";
+  return until ? `until ${compactTime(Date.parse(until), zone, serverTime.now())}` : "indefinitely";
 }
 
 function describeExceptions({ passes }: ActiveSilenceOut): string | null {

@@ -1,8 +1,8 @@
 import { queryOptions } from "@tanstack/react-query";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 import type { BoardOut } from "../api/schema";
 import type { Resource } from "../forms";
-import { text } from "../lib/fields";
+import { optionalText } from "../lib/fields";
 
 export const BOARD_DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
@@ -10,7 +10,7 @@ type BoardForm = Omit<BoardOut, "version" | "created_at" | "updated_at" | "error
 
 export const boardsQuery = queryOptions({
   queryKey: ["boards"],
-  queryFn: ({ signal }) => take(api.GET("/api/v1/boards", { signal })),
+  queryFn: ({ signal }) => unwrap(api.GET("/api/v1/boards", { signal })),
   refetchInterval: 5_000,
 });
 
@@ -29,9 +29,9 @@ export const BOARD: Resource<BoardForm, BoardOut> = {
   toBody: (form) => ({
     ...form,
     name: form.name.trim(),
-    title: text(form.title),
-    window: text(form.window),
-    every: text(form.every),
+    title: optionalText(form.title),
+    window: optionalText(form.window),
+    every: optionalText(form.every),
     days: form.days.toSorted((one, other) => BOARD_DAYS.indexOf(one) - BOARD_DAYS.indexOf(other)),
   }),
   deletion: "Messages that were already posted stay in Slack, and are no longer updated.",

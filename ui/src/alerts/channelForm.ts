@@ -1,6 +1,6 @@
 import type { ChannelKindOut, ChannelOut, SettingOut } from "../api/schema";
 import type { Resource } from "../forms";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 
 /** The API's placeholder for a stored secret value. Sending it back keeps that value. */
 export const MASKED_SECRET = "***";
@@ -83,7 +83,7 @@ const ACRONYMS: Record<string, string> = { url: "URL", api: "API", oauth: "OAuth
 
 /** Converts a setting's name to a label: `api_url` becomes `API URL`. */
 export function settingLabel(name: string): string {
-  return capital(
+  return capitalize(
     name
       .split("_")
       .map((word) => ACRONYMS[word] ?? word)

@@ -6,9 +6,9 @@ import type {
   SubjectOut,
   Trouble,
 } from "../api/schema";
-import { capital, count } from "../lib/text";
-import { moment, span } from "../lib/time";
-import type { Tone } from "../lib/words";
+import type { Tone } from "../lib/labels";
+import { capitalize, count } from "../lib/text";
+import { compactTime, formatDuration } from "../lib/time";
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "info"];
 
@@ -18,7 +18,7 @@ export function severityDisplay(severity: string): { label: string; tone: Tone }
     warning: { label: "Warning", tone: "warn" },
     info: { label: "Info", tone: "busy" },
   };
-  return labels[severity as Severity] ?? { label: capital(severity), tone: "quiet" };
+  return labels[severity as Severity] ?? { label: capitalize(severity), tone: "quiet" };
 }
 
 /** A short label for an alert type. */
@@ -46,10 +46,10 @@ export function describeCondition(subject: SubjectCondition, zone: string, now: 
   const since = Date.parse(subject.since);
   if (subject.recovered_at) {
     const at = Date.parse(subject.recovered_at);
-    if (subject.set_aside) return `no longer expected since ${moment(at, zone, now)}`;
-    return `recovered ${moment(at, zone, now)}, after ${span(at - since)}`;
+    if (subject.set_aside) return `no longer expected since ${compactTime(at, zone, now)}`;
+    return `recovered ${compactTime(at, zone, now)}, after ${formatDuration(at - since)}`;
   }
-  const when = moment(since, zone, now);
+  const when = compactTime(since, zone, now);
   const many = subject.count > 1;
   const labels: Record<Trouble, string> = {
     failed: many ? `failing since ${when}, ${subject.count} in a row` : `failed ${when}`,
@@ -108,7 +108,7 @@ export function notificationTypeLabel(notificationType: string): string {
     digest: "Reliability digest",
     output: "Output of a run",
   };
-  return labels[notificationType as NotificationType] ?? capital(notificationType);
+  return labels[notificationType as NotificationType] ?? capitalize(notificationType);
 }
 
 const COMPONENT_PAGES: Record<string, string> = {
@@ -137,12 +137,12 @@ export function byUrgency(one: IncidentOut, other: IncidentOut): number {
 
 /** The downtime of an incident. It starts at the first failure, which may precede the incident. */
 export function formatDowntime(incident: IncidentOut, now: number): string {
-  if (incident.downtime_ms !== null) return span(incident.downtime_ms);
+  if (incident.downtime_ms !== null) return formatDuration(incident.downtime_ms);
   const began = Math.min(
     Date.parse(incident.opened_at),
     ...incident.subjects.map((one) => Date.parse(one.since)),
   );
-  return span(now - began);
+  return formatDuration(now - began);
 }
 
 /** Only failed and missed runs of jobs can be retried. Late or slow runs have already started. */

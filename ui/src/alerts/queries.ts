@@ -1,5 +1,5 @@
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
-import { api, take, takeWhole } from "../api/client";
+import { api, unwrap, unwrapResponse } from "../api/client";
 import { isMissing } from "../api/problem";
 import type { IncidentRetriesIn, operations, SilenceIn } from "../api/schema";
 
@@ -18,7 +18,7 @@ export const openIncidentsQuery = () => incidentsQuery({ open: true, limit: 50 }
 export function incidentsQuery(query: IncidentQuery) {
   return queryOptions({
     queryKey: ["incidents", "list", query],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/incidents", { params: { query }, signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/incidents", { params: { query }, signal })),
     placeholderData: keepPreviousData,
     refetchInterval: POLL_INTERVAL_MS,
   });
@@ -29,7 +29,7 @@ export function closedIncidentsQuery(query: IncidentQuery) {
   return infiniteQueryOptions({
     queryKey: ["incidents", "closed", query],
     queryFn: ({ pageParam, signal }) =>
-      take(
+      unwrap(
         api.GET("/api/v1/incidents", {
           params: { query: { ...query, open: false, limit: 25, cursor: pageParam } },
           signal,
@@ -45,7 +45,7 @@ export function incidentQuery(ref: string) {
   return queryOptions({
     queryKey: ["incidents", "one", ref],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/incidents/{ref}", { params: { path: { ref } }, signal })),
+      unwrap(api.GET("/api/v1/incidents/{ref}", { params: { path: { ref } }, signal })),
     refetchInterval: pollUnlessMissing,
   });
 }
@@ -54,7 +54,7 @@ export function incidentDeliveriesQuery(ref: string) {
   return queryOptions({
     queryKey: ["incidents", "told", ref],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/incidents/{ref}/deliveries", { params: { path: { ref } }, signal })),
+      unwrap(api.GET("/api/v1/incidents/{ref}/deliveries", { params: { path: { ref } }, signal })),
     refetchInterval: pollUnlessMissing,
   });
 }
@@ -63,23 +63,25 @@ export function incidentTimelineQuery(ref: string) {
   return queryOptions({
     queryKey: ["incidents", "timeline", ref],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/incidents/{ref}/timeline", { params: { path: { ref } }, signal })),
+      unwrap(api.GET("/api/v1/incidents/{ref}/timeline", { params: { path: { ref } }, signal })),
     refetchInterval: pollUnlessMissing,
   });
 }
 
 export const incidentMutations = {
   acknowledge: (ref: string, note: string | null = null) =>
-    take(
+    unwrap(
       api.POST("/api/v1/incidents/{ref}/acknowledge", {
         params: { path: { ref } },
         body: { note },
       }),
     ),
   retry: (ref: string, body: IncidentRetriesIn) =>
-    take(api.POST("/api/v1/incidents/{ref}/retry", { params: { path: { ref } }, body })),
+    unwrap(api.POST("/api/v1/incidents/{ref}/retry", { params: { path: { ref } }, body })),
   close: (ref: string, note: string | null) =>
-    take(api.POST("/api/v1/incidents/{ref}/close", { params: { path: { ref } }, body: { note } })),
+    unwrap(
+      api.POST("/api/v1/incidents/{ref}/close", { params: { path: { ref } }, body: { note } }),
+    ),
 };
 
 // --- channels
@@ -87,7 +89,7 @@ export const incidentMutations = {
 export function alertingQuery() {
   return queryOptions({
     queryKey: ["channels", "alerting", "status"],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/alerting", { signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/alerting", { signal })),
     refetchInterval: POLL_INTERVAL_MS,
   });
 }
@@ -95,7 +97,7 @@ export function alertingQuery() {
 export function channelsQuery() {
   return queryOptions({
     queryKey: ["channels"],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/channels", { signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/channels", { signal })),
     refetchInterval: POLL_INTERVAL_MS,
   });
 }
@@ -103,7 +105,7 @@ export function channelsQuery() {
 export function channelKindsQuery() {
   return queryOptions({
     queryKey: ["channel-kinds"],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/channel-kinds", { signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/channel-kinds", { signal })),
     staleTime: Number.POSITIVE_INFINITY,
   });
 }
@@ -112,7 +114,7 @@ export function channelQuery(name: string) {
   return queryOptions({
     queryKey: ["channels", "one", name],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/channels/{name}", { params: { path: { name } }, signal })),
+      unwrap(api.GET("/api/v1/channels/{name}", { params: { path: { name } }, signal })),
     refetchInterval: pollUnlessMissing,
   });
 }
@@ -122,7 +124,7 @@ export function deliveriesQuery(name: string) {
   return infiniteQueryOptions({
     queryKey: ["channels", "deliveries", name],
     queryFn: ({ pageParam, signal }) =>
-      take(
+      unwrap(
         api.GET("/api/v1/channels/{name}/deliveries", {
           params: { path: { name }, query: { limit: 25, cursor: pageParam } },
           signal,
@@ -136,7 +138,7 @@ export function deliveriesQuery(name: string) {
 }
 
 export function testChannel(name: string) {
-  return take(api.POST("/api/v1/channels/{name}/test", { params: { path: { name } } }));
+  return unwrap(api.POST("/api/v1/channels/{name}/test", { params: { path: { name } } }));
 }
 
 // --- rules and silences
@@ -144,22 +146,22 @@ export function testChannel(name: string) {
 export function rulesQuery() {
   return queryOptions({
     queryKey: ["rules"],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/rules", { signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/rules", { signal })),
   });
 }
 
 export function silencesQuery() {
   return queryOptions({
     queryKey: ["silences"],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/silences", { signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/silences", { signal })),
     refetchInterval: POLL_INTERVAL_MS,
   });
 }
 
 export const silenceMutations = {
   put: (name: string, body: SilenceIn) =>
-    take(api.PUT("/api/v1/silences/{name}", { params: { path: { name } }, body })),
+    unwrap(api.PUT("/api/v1/silences/{name}", { params: { path: { name } }, body })),
   remove: async (name: string) => {
-    await takeWhole(api.DELETE("/api/v1/silences/{name}", { params: { path: { name } } }));
+    await unwrapResponse(api.DELETE("/api/v1/silences/{name}", { params: { path: { name } } }));
   },
 };

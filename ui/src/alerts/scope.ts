@@ -1,5 +1,5 @@
 import type { ScopeIn, ScopeOut } from "../api/schema";
-import { capital, count } from "../lib/text";
+import { capitalize, count } from "../lib/text";
 
 /** Joins items as in a sentence: `a`, `a or b`, `a, b or c`. */
 export function joinList(words: readonly string[], last: "and" | "or"): string {
@@ -29,7 +29,7 @@ export function describeScope({ kinds, names, tags }: ScopeOut): string {
 export function scopeTitle(scope: ScopeOut): string {
   return scope.names.length && scope.kinds.length !== 1
     ? describeScope(scope)
-    : capital(describeScope(scope));
+    : capitalize(describeScope(scope));
 }
 
 /** Converts a scope for the API. Empty lists are omitted, and an empty scope is `null`. */

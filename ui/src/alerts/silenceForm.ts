@@ -1,7 +1,7 @@
 import type { ScheduleIn, ScopeOut, Severity, SilenceIn, SilenceOut } from "../api/schema";
 import type { Resource } from "../forms";
 import { fromCron, toCron, WEEKDAYS } from "../lib/cron";
-import { dateOf, fromWall, LOCAL_ZONE, moment, parseDuration } from "../lib/time";
+import { compactTime, dateOf, fromWallTime, LOCAL_ZONE, parseDuration } from "../lib/time";
 import { joinList, MATCH_ALL, scopeFrom } from "./scope";
 
 const HOUR = 3_600_000;
@@ -154,10 +154,10 @@ export function describeSilenceTimes(form: SilenceForm, zone: string, now: numbe
   const ends = Date.parse(form.ends_at);
   const bounds = (
     ends <= now
-      ? [`ended ${moment(ends, zone, now)}`]
+      ? [`ended ${compactTime(ends, zone, now)}`]
       : [
-          ...(begins > now ? [`starting ${moment(begins, zone, now)}`] : []),
-          ...(ends > now ? [`until ${moment(ends, zone, now)}`] : []),
+          ...(begins > now ? [`starting ${compactTime(begins, zone, now)}`] : []),
+          ...(ends > now ? [`until ${compactTime(ends, zone, now)}`] : []),
         ]
   ).join(", ");
   if (form.kind === "once") return bounds || "indefinitely";
@@ -185,9 +185,9 @@ function describeDays(days: readonly number[]): string {
 
 /** The next 08:00 that is at least an hour away. */
 export function nextMorning(now: number, zone: string): number {
-  const today = fromWall(`${dateOf(now, zone)}T08:00`, zone);
+  const today = fromWallTime(`${dateOf(now, zone)}T08:00`, zone);
   if (today - now >= HOUR) return today;
-  return fromWall(`${dateOf(today + DAY + 2 * HOUR, zone)}T08:00`, zone);
+  return fromWallTime(`${dateOf(today + DAY + 2 * HOUR, zone)}T08:00`, zone);
 }
 
 /** Generates a name from the first subject and the UTC time: `import-2026-12-24-0900`. */

@@ -1,7 +1,7 @@
 import { useDebouncedValue } from "@mantine/hooks";
 import { notifications } from "@mantine/notifications";
 import { keepPreviousData, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { messageOf } from "../api/problem";
 import type { ActiveSilenceOut, SubjectKind } from "../api/schema";
 import { alertingQuery } from "./queries";
@@ -21,7 +21,7 @@ export function useSilences(
   const { data } = useQuery({
     queryKey: ["silences", "active", query],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/silences:active", { params: { query }, signal })),
+      unwrap(api.GET("/api/v1/silences:active", { params: { query }, signal })),
     enabled: any && settled !== "",
     placeholderData: keepPreviousData,
     refetchInterval: 5_000,
@@ -41,7 +41,7 @@ export function useEndSilences() {
   return useMutation({
     mutationFn: async (names: readonly string[]) => {
       for (const name of names) {
-        await take(api.POST("/api/v1/silences/{name}/end", { params: { path: { name } } }));
+        await unwrap(api.POST("/api/v1/silences/{name}/end", { params: { path: { name } } }));
       }
     },
     onError: (error) =>

@@ -1,6 +1,6 @@
 import { infiniteQueryOptions } from "@tanstack/react-query";
 import { parse } from "lossless-json";
-import { ask } from "./client";
+import { fetchJson } from "./client";
 import type { ListOf } from "./queries";
 
 interface AuditEntity {
@@ -24,7 +24,7 @@ export const auditQuery = () =>
   infiniteQueryOptions({
     queryKey: ["audit"],
     queryFn: ({ pageParam }) =>
-      ask<ListOf<AuditOut>>(
+      fetchJson<ListOf<AuditOut>>(
         "GET",
         `/api/v1/audit?limit=100${pageParam ? `&cursor=${encodeURIComponent(pageParam)}` : ""}`,
         undefined,

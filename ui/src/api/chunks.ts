@@ -1,6 +1,6 @@
 import { hashKey, useQueries, useQueryClient } from "@tanstack/react-query";
 import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "react";
-import { type Chain, chunksFor, learn, rowsOf, START } from "../lib/chain";
+import { type CursorChain, chunksFor, EMPTY_CHAIN, rowCount, withChunk } from "../lib/cursorChain";
 
 export interface Chunk<T> {
   items: T[];
@@ -12,7 +12,7 @@ export interface ChunkSource<T> {
   key: readonly unknown[];
   size: number;
   /** The polling interval in milliseconds, for lists whose changes cause no events. */
-  every?: number;
+  pollIntervalMs?: number;
   read: (cursor: string | null, signal: AbortSignal) => Promise<Chunk<T>>;
 }
 
@@ -28,7 +28,7 @@ export interface Chunks<T> {
   /** Whether the first chunk is loading and there is nothing to show meanwhile. */
   pending: boolean;
   /** Whether the rows belong to the previous query, because the current one is still loading. */
-  old: boolean;
+  stale: boolean;
   error: Error | null;
   retry: () => void;
 }
@@ -36,9 +36,9 @@ export interface Chunks<T> {
 const RANGE_STEP = 25;
 const MAX_CACHED_CHAINS = 20;
 /** The cursors of recent lists, by query hash. They let the scroll position be restored. */
-const chains = new Map<string, Chain>();
+const chains = new Map<string, CursorChain>();
 
-function cacheChain(hash: string, chain: Chain): void {
+function cacheChain(hash: string, chain: CursorChain): void {
   chains.delete(hash);
   chains.set(hash, chain);
   for (const oldest of chains.keys()) {
@@ -57,12 +57,12 @@ interface View<T> {
  * Loads the chunks of a paginated list that cover the visible rows. An invalidation refetches only
  * those chunks, however far the user has scrolled.
  */
-export function useChunks<T>(source: ChunkSource<T>, { still = false } = {}): Chunks<T> {
+export function useChunks<T>(source: ChunkSource<T>, { still: frozen = false } = {}): Chunks<T> {
   const client = useQueryClient();
   const hash = hashKey(source.key);
   const [range, setRange] = useState<readonly [number, number]>([0, 0]);
   const [, forceRender] = useState({});
-  const chain = chains.get(hash) ?? START;
+  const chain = chains.get(hash) ?? EMPTY_CHAIN;
   const chunkIndexes = chunksFor(chain, source.size, range[0], range[1]);
   const keyOf = (chunkIndex: number) => [...source.key, chain.cursors[chunkIndex] ?? null];
 
@@ -72,9 +72,9 @@ export function useChunks<T>(source: ChunkSource<T>, { still = false } = {}): Ch
       queryFn: ({ signal }: { signal: AbortSignal }) =>
         source.read(chain.cursors[chunkIndex] ?? null, signal),
       // A frozen list fetches missing chunks, but does not refetch loaded ones.
-      enabled: !still || client.getQueryData(keyOf(chunkIndex)) === undefined,
+      enabled: !frozen || client.getQueryData(keyOf(chunkIndex)) === undefined,
       gcTime: 120_000,
-      refetchInterval: still ? false : (source.every ?? false),
+      refetchInterval: frozen ? false : (source.pollIntervalMs ?? false),
     })),
   });
 
@@ -88,25 +88,25 @@ export function useChunks<T>(source: ChunkSource<T>, { still = false } = {}): Ch
     let updated = chain;
     chunkIndexes.forEach((chunkIndex, index) => {
       const data = results[index]?.data;
-      if (data) updated = learn(updated, chunkIndex, data);
+      if (data) updated = withChunk(updated, chunkIndex, data);
     });
     if (updated === chain) return;
     cacheChain(hash, updated);
     forceRender({});
   });
 
-  const noData = rowsByChunk.size === 0 && chain === START;
+  const noData = rowsByChunk.size === 0 && chain === EMPTY_CHAIN;
   const currentView: View<T> = {
     hash,
-    count: noData ? 0 : rowsOf(chain, source.size),
+    count: noData ? 0 : rowCount(chain, source.size),
     rowsByChunk,
   };
   const previousView = useRef(currentView);
   const failed = results.find((result) => result.isError && !result.data);
   // Keep showing the previous query's rows until the new query's first chunk arrives.
-  const old =
+  const stale =
     noData && !failed && previousView.current.hash !== hash && previousView.current.count > 0;
-  const view = old ? previousView.current : currentView;
+  const view = stale ? previousView.current : currentView;
   useEffect(() => {
     if (!noData) previousView.current = currentView;
   });
@@ -125,8 +125,8 @@ export function useChunks<T>(source: ChunkSource<T>, { still = false } = {}): Ch
       chain.cursors.flatMap(
         (cursor) => client.getQueryData<Chunk<T>>([...source.key, cursor])?.items ?? [],
       ),
-    pending: noData && !failed && !old,
-    old,
+    pending: noData && !failed && !stale,
+    stale,
     error: (failed?.error as Error | undefined) ?? null,
     retry: () => {
       for (const result of results) if (result.isError) void result.refetch();

@@ -6,7 +6,7 @@ import { ApiError } from "./problem";
 import type { Problem, paths } from "./schema";
 
 /** The session's values for request headers; set by `session.tsx`. */
-export const credentials: {
+export const requestContext: {
   csrf: string | null;
   namespace: string | null;
   /** Called when a request returns 401. */
@@ -23,16 +23,20 @@ const sessionMiddleware: Middleware = {
     return request;
   },
   onResponse({ response }) {
-    serverTime.learn(response.headers.get("date"));
-    if (response.status === 401) credentials.onSignedOut();
+    serverTime.synchronize(response.headers.get("date"));
+    if (response.status === 401) requestContext.onSignedOut();
     return response;
   },
 };
 
-function sessionHeaders(method: string, namespace = credentials.namespace): Record<string, string> {
+function sessionHeaders(
+  method: string,
+  namespace = requestContext.namespace,
+): Record<string, string> {
   const headers: Record<string, string> = {};
   if (namespace) headers["Tocsin-Namespace"] = namespace;
-  if (credentials.csrf && !SAFE_METHODS.has(method)) headers["Tocsin-CSRF"] = credentials.csrf;
+  if (requestContext.csrf && !SAFE_METHODS.has(method))
+    headers["Tocsin-CSRF"] = requestContext.csrf;
   return headers;
 }
 
@@ -47,12 +51,12 @@ interface FetchResult<T> {
 }
 
 /** Returns the body of a successful response. HTTP and network errors throw an `ApiError`. */
-export async function take<T>(request: Promise<FetchResult<T>>): Promise<T> {
-  return (await takeWhole(request)).data as T;
+export async function unwrap<T>(request: Promise<FetchResult<T>>): Promise<T> {
+  return (await unwrapResponse(request)).data as T;
 }
 
 /** Returns the body and the `Response`. HTTP and network errors throw an `ApiError`. */
-export async function takeWhole<T>(request: Promise<FetchResult<T>>): Promise<FetchResult<T>> {
+export async function unwrapResponse<T>(request: Promise<FetchResult<T>>): Promise<FetchResult<T>> {
   let result: FetchResult<T>;
   try {
     result = await request;
@@ -67,13 +71,13 @@ export async function takeWhole<T>(request: Promise<FetchResult<T>>): Promise<Fe
 }
 
 /** Sends a JSON request without the generated types; the caller declares the response type. */
-export async function ask<T>(
+export async function fetchJson<T>(
   method: string,
   path: string,
   body?: unknown,
   parse: (text: string) => unknown = JSON.parse,
   // Session routes get no namespace: the key that signs in may have no access to this one.
-  namespace = path.startsWith("/api/v1/session") ? null : credentials.namespace,
+  namespace = path.startsWith("/api/v1/session") ? null : requestContext.namespace,
 ): Promise<T> {
   let response: Response;
   try {
@@ -97,7 +101,7 @@ export async function ask<T>(
     parsed = undefined;
   }
   if (!response.ok) {
-    if (response.status === 401) credentials.onSignedOut();
+    if (response.status === 401) requestContext.onSignedOut();
     throw new ApiError(response.status, asProblem(parsed));
   }
   return parsed as T;

@@ -1,5 +1,5 @@
 import { stringify } from "lossless-json";
-import { api, take } from "./client";
+import { api, unwrap } from "./client";
 
 type Method = "get" | "put" | "post" | "patch" | "delete";
 type PendingResult = Promise<{ data?: string; error?: unknown; response: Response }>;
@@ -39,5 +39,5 @@ export async function send(
     await new Promise((resolve) => setTimeout(resolve, seconds * 1_000));
     return sendWithRetry();
   };
-  return (await take(sendWithRetry())) ?? "";
+  return (await unwrap(sendWithRetry())) ?? "";
 }

@@ -1,8 +1,8 @@
 import { queryOptions } from "@tanstack/react-query";
 import { stringify } from "lossless-json";
 import { type Definition, type Job, readJob } from "../lib/definition";
-import { api, take } from "./client";
-import { keys } from "./queries";
+import { api, unwrap } from "./client";
+import { queryKeys } from "./queries";
 import type { JobIn } from "./schema";
 
 /** Request options that bypass JavaScript numbers, which would round large integers. */
@@ -13,19 +13,19 @@ const LOSSLESS = {
 
 export function jobQuery(ref: string) {
   return queryOptions({
-    queryKey: [keys.job, ref],
+    queryKey: [queryKeys.job, ref],
     queryFn: ({ signal }) => fetchJob(ref, signal),
   });
 }
 
 async function fetchJob(ref: string, signal?: AbortSignal): Promise<Job> {
   const params = { path: { ref } };
-  return readJob(await take(api.GET("/api/v1/jobs/{ref}", { ...LOSSLESS, params, signal })));
+  return readJob(await unwrap(api.GET("/api/v1/jobs/{ref}", { ...LOSSLESS, params, signal })));
 }
 
 /** Makes a test call with a job definition, without saving it. */
 export function tryJob(definition: Definition) {
   const { bodySerializer } = LOSSLESS;
   const body = definition as unknown as JobIn;
-  return take(api.POST("/api/v1/jobs:try", { bodySerializer, body }));
+  return unwrap(api.POST("/api/v1/jobs:try", { bodySerializer, body }));
 }

@@ -9,10 +9,10 @@ import {
   useSyncExternalStore,
 } from "react";
 import { BASE } from "../lib/base";
-import { credentials } from "./client";
+import { requestContext } from "./client";
 import { type LiveEvent, type LiveState, LiveStream } from "./live";
 import { isMissing } from "./problem";
-import { keys } from "./queries";
+import { queryKeys } from "./queries";
 
 const Context = createContext<LiveStream | null>(null);
 
@@ -22,7 +22,7 @@ const REFRESH_INTERVAL_MS = 1_500;
 /** Opens the event stream, and invalidates the queries that each event affects. */
 export function LiveProvider({ children }: { children: ReactNode }) {
   const client = useQueryClient();
-  const [stream] = useState(() => new LiveStream(`${BASE}/api/v1/events`, credentials));
+  const [stream] = useState(() => new LiveStream(`${BASE}/api/v1/events`, requestContext));
 
   useEffect(() => {
     const staleKeys = new Set<string>();
@@ -50,7 +50,7 @@ export function LiveProvider({ children }: { children: ReactNode }) {
     const unsubscribeState = stream.onState(() => {
       // On a disconnect, check whether the server is down. On a reconnect, refetch everything.
       if (stream.state === "lost") {
-        for (const key of [keys.health, keys.stats]) {
+        for (const key of [queryKeys.health, queryKeys.stats]) {
           void client.invalidateQueries({ queryKey: [key] });
         }
       }
@@ -76,12 +76,19 @@ function hasManyPages(data: unknown): boolean {
 }
 
 function affectedKeys(event: LiveEvent): readonly string[] {
-  if (event.type === "reset") return Object.values(keys);
-  if (event.type === "execution.started") return [keys.executions, keys.execution];
+  if (event.type === "reset") return Object.values(queryKeys);
+  if (event.type === "execution.started") return [queryKeys.executions, queryKeys.execution];
   if (event.type.startsWith("execution.")) {
-    return [keys.executions, keys.execution, keys.stats, keys.recent, keys.jobs, keys.job];
+    return [
+      queryKeys.executions,
+      queryKeys.execution,
+      queryKeys.stats,
+      queryKeys.recent,
+      queryKeys.jobs,
+      queryKeys.job,
+    ];
   }
-  return [keys.jobs, keys.job, keys.stats];
+  return [queryKeys.jobs, queryKeys.job, queryKeys.stats];
 }
 
 function useStream(): LiveStream {

@@ -2,7 +2,7 @@ import { keepPreviousData, queryOptions } from "@tanstack/react-query";
 import { BASE } from "../lib/base";
 import { randomUuid } from "../lib/uuid";
 import type { ChunkSource } from "./chunks";
-import { api, ask, take, takeWhole } from "./client";
+import { api, fetchJson, unwrap, unwrapResponse } from "./client";
 import { ApiError } from "./problem";
 import type {
   ErrorKind,
@@ -15,7 +15,7 @@ import type {
 } from "./schema";
 
 /** The first element of each query key. Live events invalidate queries by these prefixes. */
-export const keys = {
+export const queryKeys = {
   jobs: "jobs",
   job: "job",
   recent: "recent",
@@ -30,13 +30,13 @@ export const keys = {
 export type JobQuery = NonNullable<operations["listJobs"]["parameters"]["query"]>;
 export type ExecutionQuery = NonNullable<operations["listExecutions"]["parameters"]["query"]>;
 
-export const PAGE = 100;
+export const PAGE_SIZE = 100;
 
 export function statsQuery(window: string, step: string) {
   return queryOptions({
-    queryKey: [keys.stats, window, step],
+    queryKey: [queryKeys.stats, window, step],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/stats", { params: { query: { window, step } }, signal })),
+      unwrap(api.GET("/api/v1/stats", { params: { query: { window, step } }, signal })),
     placeholderData: keepPreviousData,
     refetchInterval: 15_000,
   });
@@ -44,8 +44,8 @@ export function statsQuery(window: string, step: string) {
 
 export function healthQuery() {
   return queryOptions({
-    queryKey: [keys.health, "healthz"],
-    queryFn: ({ signal }) => take(api.GET("/healthz", { signal })),
+    queryKey: [queryKeys.health, "healthz"],
+    queryFn: ({ signal }) => unwrap(api.GET("/healthz", { signal })),
     refetchInterval: 10_000,
     refetchIntervalInBackground: true,
   });
@@ -53,11 +53,11 @@ export function healthQuery() {
 
 export function readyQuery() {
   return queryOptions({
-    queryKey: [keys.health, "readyz"],
+    queryKey: [queryKeys.health, "readyz"],
     // A 503 response has a useful body: it lists the checks that failed.
     queryFn: async ({ signal }) => {
       try {
-        return await take(api.GET("/readyz", { signal }));
+        return await unwrap(api.GET("/readyz", { signal }));
       } catch (error) {
         if (error instanceof ApiError && error.status === 503) {
           const response = await fetch(`${BASE}/readyz`, { signal });
@@ -75,39 +75,41 @@ export function readyQuery() {
 
 export function clusterQuery() {
   return queryOptions({
-    queryKey: [keys.cluster],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/cluster", { signal })),
+    queryKey: [queryKeys.cluster],
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/cluster", { signal })),
     refetchInterval: 3_000,
   });
 }
 
 export function jobChunks(query: JobQuery): ChunkSource<JobOut> {
   return {
-    key: [keys.jobs, "chunks", query],
-    size: PAGE,
+    key: [queryKeys.jobs, "chunks", query],
+    size: PAGE_SIZE,
     read: (cursor, signal) =>
-      take(
+      unwrap(
         api.GET("/api/v1/jobs", {
-          params: { query: { ...query, limit: PAGE, cursor: cursor ?? undefined } },
+          params: { query: { ...query, limit: PAGE_SIZE, cursor: cursor ?? undefined } },
           signal,
         }),
       ),
   };
 }
 
-export function someJobsQuery(query: JobQuery) {
+export function jobPageQuery(query: JobQuery) {
   return queryOptions({
-    queryKey: [keys.jobs, "some", query],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/jobs", { params: { query }, signal })),
+    queryKey: [queryKeys.jobs, "some", query],
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/jobs", { params: { query }, signal })),
     placeholderData: keepPreviousData,
   });
 }
 
-export function recentQuery(ids: readonly string[], count: number) {
+export function recentExecutionsQuery(ids: readonly string[], count: number) {
   return queryOptions({
-    queryKey: [keys.recent, ids, count],
+    queryKey: [queryKeys.recent, ids, count],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/jobs:recent", { params: { query: { job: [...ids], count } }, signal })),
+      unwrap(
+        api.GET("/api/v1/jobs:recent", { params: { query: { job: [...ids], count } }, signal }),
+      ),
     enabled: ids.length > 0,
     placeholderData: keepPreviousData,
     staleTime: 2_000,
@@ -116,9 +118,9 @@ export function recentQuery(ids: readonly string[], count: number) {
 
 export function jobStatsQuery(ref: string, window: string) {
   return queryOptions({
-    queryKey: [keys.stats, "job", ref, window],
+    queryKey: [queryKeys.stats, "job", ref, window],
     queryFn: ({ signal }) =>
-      take(
+      unwrap(
         api.GET("/api/v1/jobs/{ref}/stats", {
           params: { path: { ref }, query: { window } },
           signal,
@@ -130,9 +132,9 @@ export function jobStatsQuery(ref: string, window: string) {
 
 export function jobPreviewQuery(ref: string, version: number, count: number) {
   return queryOptions({
-    queryKey: [keys.job, ref, "preview", version, count],
+    queryKey: [queryKeys.job, ref, "preview", version, count],
     queryFn: ({ signal }) =>
-      take(
+      unwrap(
         api.GET("/api/v1/jobs/{ref}/preview", {
           params: { path: { ref }, query: { count } },
           signal,
@@ -147,7 +149,7 @@ export function calendarQuery(ref: string, days: number, timezone: string) {
     // Not in `keys`, because this query is too expensive to refetch on every event.
     queryKey: ["calendar", ref, days, timezone],
     queryFn: ({ signal }) =>
-      take(
+      unwrap(
         api.GET("/api/v1/jobs/{ref}/calendar", {
           params: { path: { ref }, query: { days, timezone } },
           signal,
@@ -169,48 +171,48 @@ export interface HistoryFilter {
 
 export function executionChunks(filter: HistoryFilter): ChunkSource<ExecutionOut> {
   return {
-    key: [keys.executions, "chunks", filter],
-    size: PAGE,
+    key: [queryKeys.executions, "chunks", filter],
+    size: PAGE_SIZE,
     read: (cursor, signal) =>
-      take(
+      unwrap(
         api.GET("/api/v1/executions", {
-          params: { query: { ...filter, limit: PAGE, cursor: cursor ?? undefined } },
+          params: { query: { ...filter, limit: PAGE_SIZE, cursor: cursor ?? undefined } },
           signal,
         }),
       ),
   };
 }
 
-export function someExecutionsQuery(query: ExecutionQuery) {
+export function executionPageQuery(query: ExecutionQuery) {
   return queryOptions({
-    queryKey: [keys.executions, "some", query],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/executions", { params: { query }, signal })),
+    queryKey: [queryKeys.executions, "some", query],
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/executions", { params: { query }, signal })),
     placeholderData: keepPreviousData,
   });
 }
 
 export function executionQuery(ref: string) {
   return queryOptions({
-    queryKey: [keys.execution, ref],
+    queryKey: [queryKeys.execution, ref],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/executions/{ref}", { params: { path: { ref } }, signal })),
+      unwrap(api.GET("/api/v1/executions/{ref}", { params: { path: { ref } }, signal })),
   });
 }
 
-export function sentQuery(ref: string, attempts: number) {
+export function sentRequestQuery(ref: string, attempts: number) {
   return queryOptions({
     queryKey: ["sent", ref, attempts],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/executions/{ref}/request", { params: { path: { ref } }, signal })),
+      unwrap(api.GET("/api/v1/executions/{ref}/request", { params: { path: { ref } }, signal })),
     retry: false,
   });
 }
 
 export function timelineQuery(since: string, until: string, step: string) {
   return queryOptions({
-    queryKey: [keys.timeline, since, until, step],
+    queryKey: [queryKeys.timeline, since, until, step],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/timeline", { params: { query: { since, until, step } }, signal })),
+      unwrap(api.GET("/api/v1/timeline", { params: { query: { since, until, step } }, signal })),
     placeholderData: keepPreviousData,
     refetchInterval: 10_000,
   });
@@ -220,8 +222,9 @@ type LanesQuery = NonNullable<operations["listLanes"]["parameters"]["query"]>;
 
 export function lanesQuery(query: LanesQuery) {
   return queryOptions({
-    queryKey: [keys.timeline, "lanes", query],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/timeline/lanes", { params: { query }, signal })),
+    queryKey: [queryKeys.timeline, "lanes", query],
+    queryFn: ({ signal }) =>
+      unwrap(api.GET("/api/v1/timeline/lanes", { params: { query }, signal })),
     placeholderData: keepPreviousData,
     refetchInterval: 10_000,
   });
@@ -232,8 +235,9 @@ type BandQuery = NonNullable<operations["listBands"]["parameters"]["query"]>;
 /** The outages, pauses and silences to show next to the execution history. */
 export function bandsQuery(query: BandQuery) {
   return queryOptions({
-    queryKey: [keys.timeline, "bands", query],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/timeline/bands", { params: { query }, signal })),
+    queryKey: [queryKeys.timeline, "bands", query],
+    queryFn: ({ signal }) =>
+      unwrap(api.GET("/api/v1/timeline/bands", { params: { query }, signal })),
     placeholderData: keepPreviousData,
     refetchInterval: 30_000,
   });
@@ -243,7 +247,7 @@ export function previewQuery(schedule: JobIn["schedule"] | null, count = 5) {
   return queryOptions({
     queryKey: ["preview", schedule, count],
     queryFn: ({ signal }) =>
-      take(
+      unwrap(
         api.POST("/api/v1/schedules:preview", {
           body: { schedule: schedule as JobIn["schedule"], count },
           signal,
@@ -257,33 +261,33 @@ export function previewQuery(schedule: JobIn["schedule"] | null, count = 5) {
 
 // --- mutations
 
-export const changes = {
+export const jobMutations = {
   create: (body: JobIn, key: string) =>
-    take(api.POST("/api/v1/jobs", { body, params: { header: { "Idempotency-Key": key } } })),
+    unwrap(api.POST("/api/v1/jobs", { body, params: { header: { "Idempotency-Key": key } } })),
   trigger: (ref: string) =>
-    take(
+    unwrap(
       api.POST("/api/v1/jobs/{ref}/trigger", {
         params: { path: { ref }, header: { "Idempotency-Key": randomUuid() } },
       }),
     ),
   pause: (ref: string, body: JobPauseIn = {}) =>
-    take(api.POST("/api/v1/jobs/{ref}/pause", { params: { path: { ref } }, body })),
+    unwrap(api.POST("/api/v1/jobs/{ref}/pause", { params: { path: { ref } }, body })),
   resume: (ref: string) =>
-    take(api.POST("/api/v1/jobs/{ref}/resume", { params: { path: { ref } } })),
-  skip: (ref: string) => take(api.POST("/api/v1/jobs/{ref}/skip", { params: { path: { ref } } })),
+    unwrap(api.POST("/api/v1/jobs/{ref}/resume", { params: { path: { ref } } })),
+  skip: (ref: string) => unwrap(api.POST("/api/v1/jobs/{ref}/skip", { params: { path: { ref } } })),
   unskip: (ref: string) =>
-    take(api.POST("/api/v1/jobs/{ref}/unskip", { params: { path: { ref } } })),
+    unwrap(api.POST("/api/v1/jobs/{ref}/unskip", { params: { path: { ref } } })),
   remove: async (ref: string) => {
-    await takeWhole(api.DELETE("/api/v1/jobs/{ref}", { params: { path: { ref } } }));
+    await unwrapResponse(api.DELETE("/api/v1/jobs/{ref}", { params: { path: { ref } } }));
   },
   retry: (ref: string) =>
-    take(
+    unwrap(
       api.POST("/api/v1/executions/{ref}/retry", {
         params: { path: { ref }, header: { "Idempotency-Key": randomUuid() } },
       }),
     ),
   cancel: (ref: string, force?: true, note: string | null = null) =>
-    take(
+    unwrap(
       api.POST("/api/v1/executions/{ref}/cancel", {
         params: { path: { ref }, query: { force } },
         body: { note },
@@ -310,10 +314,13 @@ export interface ListOf<T> {
 }
 
 export const keysQuery = () =>
-  queryOptions({ queryKey: ["keys"], queryFn: () => ask<ListOf<KeyOut>>("GET", "/api/v1/keys") });
+  queryOptions({
+    queryKey: ["keys"],
+    queryFn: () => fetchJson<ListOf<KeyOut>>("GET", "/api/v1/keys"),
+  });
 
 export const secretsQuery = () =>
   queryOptions({
     queryKey: ["secrets"],
-    queryFn: () => ask<ListOf<SecretOut>>("GET", "/api/v1/secrets"),
+    queryFn: () => fetchJson<ListOf<SecretOut>>("GET", "/api/v1/secrets"),
   });

@@ -1,5 +1,5 @@
 import { queryOptions } from "@tanstack/react-query";
-import { api, take } from "./client";
+import { api, unwrap } from "./client";
 import type { SearchHitOut } from "./schema";
 
 /** Resource kinds that have a list page but no detail page. */
@@ -9,7 +9,7 @@ export function searchQuery(q: string) {
   return queryOptions({
     queryKey: ["search", q],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/search", { params: { query: { q: q.slice(0, 200) } }, signal })),
+      unwrap(api.GET("/api/v1/search", { params: { query: { q: q.slice(0, 200) } }, signal })),
   });
 }
 

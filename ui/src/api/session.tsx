@@ -1,8 +1,8 @@
 import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { createContext, type ReactNode, useContext, useEffect, useMemo } from "react";
 import { SERVER_URL, SIGN_IN_PATH } from "../lib/base";
-import type { Door } from "../lib/export";
-import { ask, credentials } from "./client";
+import type { Connection } from "../lib/export";
+import { fetchJson, requestContext } from "./client";
 import { ApiError } from "./problem";
 
 export type Role = "viewer" | "operator" | "editor" | "admin";
@@ -52,7 +52,7 @@ const NO_AUTH_SESSION: SessionOut = {
 
 async function fetchSession(): Promise<SessionOut | null> {
   try {
-    return await ask<SessionOut>("GET", "/api/v1/session");
+    return await fetchJson<SessionOut>("GET", "/api/v1/session");
   } catch (error) {
     if (error instanceof ApiError && error.status === 401) return null;
     throw error;
@@ -90,19 +90,19 @@ export function SessionProvider({
   children: ReactNode;
 }) {
   const client = useQueryClient();
-  credentials.csrf = session.csrf_token ?? null;
-  credentials.namespace = namespace;
+  requestContext.csrf = session.csrf_token ?? null;
+  requestContext.namespace = namespace;
 
   useEffect(() => {
-    credentials.onSignedOut = () => client.setQueryData(["session"], null);
+    requestContext.onSignedOut = () => client.setQueryData(["session"], null);
     // Signing out in one tab also hides the data in all other tabs.
     const onStorage = (event: StorageEvent) => {
-      if (event.key === SIGNED_OUT_KEY) credentials.onSignedOut();
+      if (event.key === SIGNED_OUT_KEY) requestContext.onSignedOut();
     };
     window.addEventListener("storage", onStorage);
     return () => {
       window.removeEventListener("storage", onStorage);
-      credentials.onSignedOut = () => {};
+      requestContext.onSignedOut = () => {};
     };
   }, [client]);
 
@@ -129,7 +129,7 @@ export function SessionProvider({
 }
 
 /** The connection settings to use in copyable curl and Python snippets. */
-export function useDoor(): Door {
+export function useConnection(): Connection {
   const { auth, namespace } = useSession();
   return { origin: SERVER_URL, key: auth === "on", namespace };
 }
@@ -142,8 +142,8 @@ export function mayOpen(session: SessionOut, namespace: string): boolean {
 
 /** Ends the session in all tabs, and loads `next`. */
 export async function signOut(session: SessionOut, next = SIGN_IN_PATH): Promise<void> {
-  credentials.csrf = session.csrf_token ?? null;
-  await ask("DELETE", "/api/v1/session");
+  requestContext.csrf = session.csrf_token ?? null;
+  await fetchJson("DELETE", "/api/v1/session");
   localStorage.setItem(SIGNED_OUT_KEY, new Date().toISOString());
   window.location.assign(next);
 }

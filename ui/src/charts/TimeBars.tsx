@@ -1,7 +1,7 @@
 import { utcTicks } from "d3-time";
 import { type ReactNode, useId } from "react";
 import { useZone } from "../lib/prefs";
-import { clockTime, dayOf, zoneOffset } from "../lib/time";
+import { clockTime, formatDay, zoneOffset } from "../lib/time";
 import { countTicks, linear } from "./scale";
 import { useHover } from "./useHover";
 import { useWidth } from "./useWidth";
@@ -34,7 +34,7 @@ export function timeTicks(since: number, until: number, width: number, zone: str
 
 export function tickLabel(at: number, zone: string, wide: boolean): string {
   const time = clockTime(at, zone, false);
-  if (time === "00:00") return dayOf(at, zone).replace(/^\w+ /, "");
+  if (time === "00:00") return formatDay(at, zone).replace(/^\w+ /, "");
   return wide ? time : clockTime(at, zone, at % 60_000 !== 0);
 }
 

@@ -1,13 +1,13 @@
 import type { ReactNode } from "react";
 import type { AttemptOut, ShownRequestOut } from "../api/schema";
-import { pretty } from "../lib/json";
-import { capital } from "../lib/text";
-import { millis } from "../lib/time";
-import { explain, kindLabel } from "../lib/words";
+import { prettyJson } from "../lib/json";
+import { errorKindLabel, explainError } from "../lib/labels";
+import { capitalize } from "../lib/text";
+import { formatMillis } from "../lib/time";
 import { COMMAND_DETAILS, CommandResult } from "../runners/CommandResult";
 import { Code } from "./Code";
+import { Redirects } from "./Redirects";
 import { StateBadge } from "./State";
-import { Steps } from "./Steps";
 import { ClockTime } from "./Time";
 import { Waterfall } from "./Waterfall";
 
@@ -35,10 +35,10 @@ export function AttemptView({
         {of !== undefined && <strong>Attempt {attempt.number}</strong>}
         <StateBadge state={attempt.error_kind ? "failed" : "succeeded"} />
         {attempt.http_status !== null && <span className="num">HTTP {attempt.http_status}</span>}
-        {attempt.error_kind && <KindLabel kind={attempt.error_kind} />}
+        {attempt.error_kind && <ErrorKindLabel kind={attempt.error_kind} />}
         <span className="dim">
           <ClockTime at={attempt.started_at} /> · {attempt.started === false && "waited "}
-          {millis(attempt.duration_ms)} · node {attempt.node}
+          {formatMillis(attempt.duration_ms)} · node {attempt.node}
         </span>
       </div>
       {attempt.error && (
@@ -47,7 +47,7 @@ export function AttemptView({
       {command && <CommandResult details={command} />}
       {Object.entries(attempt.details ?? {}).map(([name, value]) => {
         if (command && COMMAND_DETAILS.has(name)) return null;
-        const label = capital(name.replaceAll("_", " "));
+        const label = capitalize(name.replaceAll("_", " "));
         const text = typeof value === "string" ? value.trimEnd() : JSON.stringify(value, null, 2);
         return (
           <div key={name} style={{ marginTop: 10 }}>
@@ -58,14 +58,14 @@ export function AttemptView({
           </div>
         );
       })}
-      {attempt.steps && <Steps steps={attempt.steps} />}
+      {attempt.steps && <Redirects steps={attempt.steps} />}
       <Waterfall attempt={attempt} {...(scale === undefined ? {} : { scale })} />
       {attempt.response && attempt.response.excerpt !== "" && (
         <div style={{ marginTop: 10 }}>
           <div className="dim" style={{ marginBottom: 4 }}>
             Response{attempt.response.truncated ? " (truncated)" : ""}
           </div>
-          <Code text={pretty(attempt.response.excerpt)} wrap label="Response" maxHeight={260} />
+          <Code text={prettyJson(attempt.response.excerpt)} wrap label="Response" maxHeight={260} />
         </div>
       )}
       {attempt.response && attempt.response.excerpt === "" && (
@@ -78,32 +78,32 @@ export function AttemptView({
 }
 
 /** An error kind's label, with the API's value as its tooltip. */
-export function KindLabel({ kind }: { kind: string }) {
-  return <span data-tip={`error_kind: ${kind}`}>{kindLabel(kind)}</span>;
+export function ErrorKindLabel({ kind }: { kind: string }) {
+  return <span data-tip={`error_kind: ${kind}`}>{errorKindLabel(kind)}</span>;
 }
 
 /** Explains an error and suggests a fix. `children` show details, such as the error message. */
-export function Explained({
+export function ErrorExplanation({
   kind,
   status,
   target,
-  follows = "",
+  retryNote = "",
   children,
 }: {
   kind: string;
   status: number | null;
   target?: string | undefined;
-  follows?: string;
+  retryNote?: string;
   children?: ReactNode;
 }) {
-  const explanation = explain(kind, status, target);
+  const explanation = explainError(kind, status, target);
   return (
     <div className="note bad">
       <div className="grow" style={{ minWidth: 0 }}>
         <strong>{explanation.title}</strong>
         {children}
         <div>
-          {explanation.description} {follows}
+          {explanation.description} {retryNote}
         </div>
         <div style={{ marginTop: 4 }}>
           <span className="dim">Suggested fix: </span>
@@ -116,7 +116,7 @@ export function Explained({
 
 /** An HTTP request's method, URL, headers and body. */
 export function RequestView({ request }: { request: ShownRequestOut }) {
-  const body = pretty(request.body);
+  const body = prettyJson(request.body);
   const text = [
     `${request.method} ${request.url}`,
     ...request.headers.map((header) => `${header.name}: ${header.value}`),

@@ -1,7 +1,7 @@
 import { IconBellOff, IconPlayerPause, IconPlugConnectedX } from "@tabler/icons-react";
 import type { ReactNode } from "react";
 import type { BandOut } from "../api/schema";
-import { bandWords } from "../lib/bands";
+import { describeBand } from "../lib/bands";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { useTicking } from "./Time";
@@ -17,7 +17,7 @@ const ICONS: Record<string, ReactNode> = {
 /** An outage, pause or silence, with its icon and time range. */
 export function BandLabel({ band, named = false }: { band: BandOut; named?: boolean }) {
   const zone = useZone();
-  const description = useTicking(() => bandWords(band, zone, serverTime.now(), named));
+  const description = useTicking(() => describeBand(band, zone, serverTime.now(), named));
   return (
     <span className="band" data-band={band.kind}>
       {ICONS[band.kind]}

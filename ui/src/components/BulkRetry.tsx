@@ -6,14 +6,14 @@ import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { type ReactNode, useId, useState } from "react";
 import { Link } from "react-router";
 import { messageOf } from "../api/problem";
-import { keys } from "../api/queries";
+import { queryKeys } from "../api/queries";
 import type { RetriesOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { count } from "../lib/text";
-import { span } from "../lib/time";
+import { formatDuration } from "../lib/time";
+import { ErrorNote } from "./ErrorNote";
 import { Guarded } from "./Guarded";
-import { Lines } from "./Panel";
-import { Problem } from "./Problem";
+import { SkeletonLines } from "./Panel";
 
 /** Values are milliseconds between two retries. */
 const PACES = [
@@ -87,10 +87,10 @@ function RetryForm({ plan, onDone }: { plan: () => RetryPlan; onDone: () => void
     },
     onError: (error) =>
       notifications.show({ color: "red", title: "Could not retry", message: messageOf(error) }),
-    onSettled: () => client.invalidateQueries({ queryKey: [keys.executions] }),
+    onSettled: () => client.invalidateQueries({ queryKey: [queryKeys.executions] }),
   });
-  if (counts.error) return <Problem error={counts.error} retry={() => void counts.refetch()} />;
-  if (!counts.data) return <Lines count={4} />;
+  if (counts.error) return <ErrorNote error={counts.error} retry={() => void counts.refetch()} />;
+  if (!counts.data) return <SkeletonLines count={4} />;
   const [all] = counts.data;
   if (!all?.found)
     return <p>{empty} Retries that succeeded or are in progress are not repeated.</p>;
@@ -115,7 +115,7 @@ function RetryForm({ plan, onDone }: { plan: () => RetryPlan; onDone: () => void
       )}
       <NativeSelect
         label="Pace"
-        description={`Starting them takes about ${span(Math.max(1_000, (all.found - all.left_out) * Number(pace)))}.`}
+        description={`Starting them takes about ${formatDuration(Math.max(1_000, (all.found - all.left_out) * Number(pace)))}.`}
         data={PACES}
         value={pace}
         onChange={(event) => setPace(event.currentTarget.value)}

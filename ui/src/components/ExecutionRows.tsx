@@ -7,18 +7,18 @@ import { type Chunks, useChunks } from "../api/chunks";
 import { useLiveEvents } from "../api/liveContext";
 import { bandsQuery, executionChunks, type HistoryFilter } from "../api/queries";
 import type { BandOut, ExecutionOut } from "../api/schema";
-import { beganBetween, NONE } from "../lib/bands";
+import { beganBetween, NO_BANDS } from "../lib/bands";
+import { describeReason, explainError, shownState, triggerLabel } from "../lib/labels";
 import { hrefOf } from "../lib/namespace";
 import { count } from "../lib/text";
-import { millis } from "../lib/time";
-import { explain, reasonWords, shownState, triggerLabel } from "../lib/words";
+import { formatMillis } from "../lib/time";
 import { Bands, BandsAbove, BandsBelow } from "./Bands";
-import { Problem } from "./Problem";
+import { ErrorNote } from "./ErrorNote";
 import { StateBadge } from "./State";
 import { ClockTime } from "./Time";
 import { useRowKeys } from "./useRowKeys";
 import { useWindowRows } from "./useWindowRows";
-import { placed, WindowRows } from "./WindowRows";
+import { rowStyle, WindowRows } from "./WindowRows";
 
 const ROW_HEIGHT = 32;
 const PHONE_ROW_HEIGHT = 54;
@@ -43,7 +43,7 @@ export function ExecutionRows({
   const scrolledDown = useScrolledDown(top);
   const newCount = useNewCount(scrolledDown, filter.job);
   const list = useChunks(executionChunks(filter), { still: scrolledDown });
-  const sight = useWindowRows({
+  const viewport = useWindowRows({
     count: list.count,
     height: ROW_HEIGHT,
     phoneHeight: PHONE_ROW_HEIGHT,
@@ -52,14 +52,14 @@ export function ExecutionRows({
   const bands = useBands(filter);
   const currentRow = useRowKeys({
     length: list.count,
-    show: (index) => sight.scrollTo(index),
+    show: (index) => viewport.scrollTo(index),
     open: (index) => {
       const execution = list.at(index);
       if (execution) void navigate(`/executions/${execution.id}`);
     },
   });
 
-  if (list.error && list.count === 0) return <Problem error={list.error} retry={list.retry} />;
+  if (list.error && list.count === 0) return <ErrorNote error={list.error} retry={list.retry} />;
   const newestAt = Date.parse(list.at(0)?.fire_time ?? "");
   const grid = `executions-grid${withJob ? "" : " no-job"}`;
   return (
@@ -85,7 +85,7 @@ export function ExecutionRows({
       )}
       <WindowRows
         list={list}
-        sight={sight}
+        viewport={viewport}
         empty={emptyMessage(filter)}
         row={(execution, position) => (
           <ExecutionRow
@@ -93,7 +93,7 @@ export function ExecutionRows({
             execution={execution}
             index={position.index}
             withJob={withJob}
-            phone={sight.phone}
+            phone={viewport.phone}
             current={position.index === currentRow}
             grid={grid}
             top={position.top}
@@ -103,7 +103,7 @@ export function ExecutionRows({
         )}
       />
       {!list.pending && <BandsBelow bands={bandsAfter(list, bands)} />}
-      {list.error && <Problem error={list.error} retry={list.retry} />}
+      {list.error && <ErrorNote error={list.error} retry={list.retry} />}
     </div>
   );
 }
@@ -117,7 +117,7 @@ function useBands({ job, since, until }: HistoryFilter): readonly BandOut[] {
       ...(until ? { until } : {}),
     }),
   );
-  const items = found.data?.items ?? NONE;
+  const items = found.data?.items ?? NO_BANDS;
   return useMemo(
     () => (job ? items : items.filter((band) => band.kind === "outage")),
     [items, job],
@@ -130,14 +130,14 @@ function bandsBefore(
   execution: ExecutionOut,
   bands: readonly BandOut[],
 ): readonly BandOut[] {
-  if (!newer || !bands.length) return NONE;
+  if (!newer || !bands.length) return NO_BANDS;
   return beganBetween(bands, Date.parse(newer.fire_time), Date.parse(execution.fire_time));
 }
 
 /** The bands that began before the oldest execution; none until that has been loaded. */
 function bandsAfter(list: Chunks<ExecutionOut>, bands: readonly BandOut[]): readonly BandOut[] {
   const oldest = list.at(list.count - 1);
-  if (list.count > 0 && !oldest) return NONE;
+  if (list.count > 0 && !oldest) return NO_BANDS;
   const until = oldest ? Date.parse(oldest.fire_time) : Number.POSITIVE_INFINITY;
   return beganBetween(bands, until, Number.NEGATIVE_INFINITY).slice(-MAX_BANDS_BELOW);
 }
@@ -226,7 +226,7 @@ const ExecutionRow = memo(function ExecutionRow(props: RowProps) {
       role="row"
       aria-rowindex={index + 2}
       className={`vrow ${grid}`}
-      style={placed({ top, height })}
+      style={rowStyle({ top, height })}
       data-current={current || undefined}
       data-execution={execution.id}
     >
@@ -254,7 +254,7 @@ function PhoneCells({ execution, withJob }: RowProps) {
       <div className="right" role="cell">
         <StateBadge state={shownState(execution)} />
         <div className="dim num small">
-          {execution.duration_ms === null ? "" : millis(execution.duration_ms)}
+          {execution.duration_ms === null ? "" : formatMillis(execution.duration_ms)}
         </div>
       </div>
     </>
@@ -288,10 +288,10 @@ function Cells({ execution, withJob }: RowProps) {
         </span>
       )}
       <span className="right num" role="cell">
-        {execution.lateness_ms === null ? "–" : millis(execution.lateness_ms)}
+        {execution.lateness_ms === null ? "–" : formatMillis(execution.lateness_ms)}
       </span>
       <span className="right num" role="cell">
-        {millis(execution.duration_ms)}
+        {formatMillis(execution.duration_ms)}
       </span>
       <span className={`right num${execution.attempt_count > 1 ? " tone-warn" : ""}`} role="cell">
         {execution.attempt_count || "–"}
@@ -309,7 +309,7 @@ function detailsText(execution: ExecutionOut): string {
       execution.skipped_count && execution.skipped_count > 1
         ? `${execution.skipped_count} runs: `
         : "";
-    return range + reasonWords(execution.reason);
+    return range + describeReason(execution.reason);
   }
   if (execution.state === "pending" && execution.available_at === null)
     return "waiting for its pool";
@@ -319,6 +319,6 @@ function detailsText(execution: ExecutionOut): string {
   if (latest?.waiting_for) return `waiting for ${latest.waiting_for}`;
   if (latest?.cause) return [latest.cause, latest.host].filter(Boolean).join(" · ");
   if (execution.error) return execution.error;
-  if (execution.error_kind) return explain(execution.error_kind, execution.http_status).title;
+  if (execution.error_kind) return explainError(execution.error_kind, execution.http_status).title;
   return [latest?.warning ?? latest?.result, latest?.host].filter(Boolean).join(" · ");
 }

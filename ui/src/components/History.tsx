@@ -1,14 +1,14 @@
 import { Button, Select, TextInput } from "@mantine/core";
 import type { HistoryFilter } from "../api/queries";
+import { ERROR_KINDS, errorKindLabel } from "../lib/labels";
 import { useZone } from "../lib/prefs";
-import { capital } from "../lib/text";
-import { fromWall, toWall } from "../lib/time";
+import { capitalize } from "../lib/text";
+import { fromWallTime, toWallTime } from "../lib/time";
 import { someOf, useUrlState } from "../lib/useUrlState";
-import { ERROR_KINDS, kindLabel } from "../lib/words";
 import { ExecutionRows } from "./ExecutionRows";
+import { JobFilter } from "./JobFilter";
 import { RetryFailed } from "./RetryFailed";
 import { StateBadge } from "./State";
-import { WhoseFilter } from "./WhoseFilter";
 
 /** Maps each state filter to the stored state whose label and icon it shows. */
 const CHIPS = {
@@ -44,7 +44,7 @@ export function History({ job: fixedJob, sticky = true }: { job?: string; sticky
   return (
     <>
       <div className="toolbar">
-        {!fixedJob && <WhoseFilter job={job} tags={tags} change={change} />}
+        {!fixedJob && <JobFilter job={job} tags={tags} change={change} />}
         <fieldset className="chips" style={{ border: 0, padding: 0, margin: 0 }}>
           <legend className="sr-only">State</legend>
           {STATES.map((state) => (
@@ -73,7 +73,7 @@ export function History({ job: fixedJob, sticky = true }: { job?: string; sticky
           clearable
           data={ERROR_KINDS.map((errorKind) => ({
             value: errorKind,
-            label: capital(kindLabel(errorKind)),
+            label: capitalize(errorKindLabel(errorKind)),
           }))}
           value={kind ?? null}
           onChange={(value) => change({ error_kind: value })}
@@ -91,7 +91,7 @@ export function History({ job: fixedJob, sticky = true }: { job?: string; sticky
               aria-label={name === "since" ? "Scheduled from" : "Scheduled before"}
               value={toInputValue(params.get(name), zone)}
               onChange={(event) => {
-                const at = fromWall(event.currentTarget.value, zone);
+                const at = fromWallTime(event.currentTarget.value, zone);
                 change({ [name]: Number.isNaN(at) ? null : new Date(at).toISOString() });
               }}
             />
@@ -127,5 +127,5 @@ export function History({ job: fixedJob, sticky = true }: { job?: string; sticky
 
 function toInputValue(value: string | null, zone: string): string {
   const at = value ? Date.parse(value) : Number.NaN;
-  return Number.isNaN(at) ? "" : toWall(at, zone).slice(0, 16);
+  return Number.isNaN(at) ? "" : toWallTime(at, zone).slice(0, 16);
 }

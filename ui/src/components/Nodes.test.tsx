@@ -1,9 +1,9 @@
 import { renderToStaticMarkup } from "react-dom/server";
 import { describe, expect, it } from "vitest";
 import type { ClusterOut, NodeOut } from "../api/schema";
-import { coordinationWords } from "../lib/nodes";
-import { CopyTable, isHealthy } from "./Copies";
+import { describeCoordination } from "../lib/nodes";
 import { ClusterProblems, NodeList, NodeTable } from "./Nodes";
+import { isHealthy, ReplicaTable } from "./Replicas";
 
 const LOAD = { held: 1, max_held: 10, in_flight: 2, max_in_flight: 20, waiting_results: 0 };
 
@@ -73,7 +73,7 @@ describe("replicas", () => {
       checked_position: null,
       digest: null,
     };
-    const html = renderToStaticMarkup(<CopyTable copies={[copy]} here="n1" />);
+    const html = renderToStaticMarkup(<ReplicaTable replicas={[copy]} currentNode="n1" />);
     expect(html.replace(/(<[^>]*>|\s)+/g, " ")).toContain(`n1 this node ${words} a:7380`);
     expect(isHealthy(copy)).toBe(healthy);
   });
@@ -90,9 +90,9 @@ describe("nodes", () => {
   it("have no leader if they share a database", () => {
     const html = renderToStaticMarkup(<NodeList cluster={cluster()} />);
     expect(html).not.toContain("data-leader");
-    expect(coordinationWords(cluster())).toContain("All nodes share one PostgreSQL");
+    expect(describeCoordination(cluster())).toContain("All nodes share one PostgreSQL");
     const sqlite = cluster({ database: { kind: "sqlite", schema_revision: "0004" } });
-    expect(coordinationWords(sqlite)).toContain("one SQLite database");
+    expect(describeCoordination(sqlite)).toContain("one SQLite database");
   });
 
   it("mark the leader and list it first", () => {
@@ -106,13 +106,13 @@ describe("nodes", () => {
     }
     const list = renderToStaticMarkup(<NodeList cluster={LED} />);
     expect(list.indexOf("beta")).toBeLessThan(list.indexOf("alpha"));
-    expect(coordinationWords(LED)).toContain("beta is the leader");
+    expect(describeCoordination(LED)).toContain("beta is the leader");
   });
 
   it("report a missing leader", () => {
-    expect(coordinationWords({ ...LED, replication: { ...REPLICATION, leader: null } })).toContain(
-      "No leader",
-    );
+    expect(
+      describeCoordination({ ...LED, replication: { ...REPLICATION, leader: null } }),
+    ).toContain("No leader");
   });
 
   it("show how many are hidden", () => {

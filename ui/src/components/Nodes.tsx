@@ -1,8 +1,8 @@
 import { IconAlertTriangle, IconCheck, IconCrown } from "@tabler/icons-react";
 import type { ReactNode } from "react";
 import type { ClusterOut } from "../api/schema";
-import { leads } from "../lib/nodes";
-import { millis, span } from "../lib/time";
+import { isLeader } from "../lib/nodes";
+import { formatDuration, formatMillis } from "../lib/time";
 import { ScrollX } from "./ScrollX";
 import { RelTime } from "./Time";
 
@@ -13,7 +13,7 @@ const OFFSET_WARNING_MS = 100;
 /** A compact list of nodes, with the leader first. */
 export function NodeList({ cluster }: { cluster: ClusterOut }) {
   const sorted = [...cluster.nodes].sort(
-    (a, b) => Number(leads(cluster, b)) - Number(leads(cluster, a)),
+    (a, b) => Number(isLeader(cluster, b)) - Number(isLeader(cluster, a)),
   );
   return (
     <ul className="rows nodes">
@@ -23,7 +23,7 @@ export function NodeList({ cluster }: { cluster: ClusterOut }) {
           <LeaseBadge held={node.lease.state === "held"}>
             {node.lease.state === "held" ? "Healthy" : "Unreachable"}
           </LeaseBadge>
-          {leads(cluster, node) && <LeaderBadge />}
+          {isLeader(cluster, node) && <LeaderBadge />}
         </li>
       ))}
       {sorted.length > MAX_LISTED && <li className="dim">and {sorted.length - MAX_LISTED} more</li>}
@@ -60,7 +60,7 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
                     <span style={{ fontWeight: 550 }} data-tip={`Incarnation ${node.incarnation}`}>
                       {node.name}
                     </span>
-                    {leads(cluster, node) && <LeaderBadge />}
+                    {isLeader(cluster, node) && <LeaderBadge />}
                     {node.this && <span className="dim"> this node</span>}
                   </div>
                 </td>
@@ -68,7 +68,7 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
                   <LeaseBadge held={held}>
                     {held
                       ? `Active, ${(node.lease.remaining_ms / 1_000).toFixed(1)} s left`
-                      : `Expired ${span(node.lease.remaining_ms)} ago`}
+                      : `Expired ${formatDuration(node.lease.remaining_ms)} ago`}
                   </LeaseBadge>
                 </td>
                 <td data-label="In flight">
@@ -89,14 +89,14 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
                       shared
                     </span>
                   ) : (
-                    <span data-tip={`Measured in ${millis(node.round_trip_ms)}`}>
+                    <span data-tip={`Measured in ${formatMillis(node.round_trip_ms)}`}>
                       {offset > 0 ? "+" : ""}
                       {Math.round(offset)} ms
                     </span>
                   )}
                 </td>
                 <td data-label="Uptime" className="right nowrap">
-                  {span(node.uptime_ms)}
+                  {formatDuration(node.uptime_ms)}
                 </td>
                 <td data-label="Heartbeat">
                   <RelTime at={node.heartbeat_at} />

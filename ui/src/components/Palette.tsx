@@ -24,11 +24,11 @@ import { messageOf } from "../api/problem";
 import type { SearchHitOut } from "../api/schema";
 import { routeOfHit, searchQuery } from "../api/search";
 import { useSession } from "../api/session";
-import { ALL_FAILING } from "../jobs/query";
+import { FAILING_JOBS_ROUTE } from "../jobs/query";
 import { hrefOf } from "../lib/namespace";
 import type { NavItem } from "../lib/nav";
 import { setZone } from "../lib/prefs";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 import { LOCAL_ZONE } from "../lib/time";
 
 interface Command {
@@ -94,7 +94,7 @@ export default function Palette({
       id: "failing",
       label: "Show failing jobs",
       icon: <IconAlarm size={16} aria-hidden="true" />,
-      run: go(ALL_FAILING),
+      run: go(FAILING_JOBS_ROUTE),
     },
     {
       id: "down",
@@ -152,7 +152,7 @@ export default function Palette({
     id: `hit ${results.indexOf(hit)}`,
     label: hit.kind === "incident" ? `Incident ${hit.name}` : hit.name,
     detail: hit.detail,
-    hint: [capital(hit.kind), hit.namespace !== namespace && hit.namespace]
+    hint: [capitalize(hit.kind), hit.namespace !== namespace && hit.namespace]
       .filter(Boolean)
       .join(" in "),
     icon: icons[`/${hit.kind}s`] ?? <IconArrowRight size={16} aria-hidden="true" />,
@@ -166,7 +166,7 @@ export default function Palette({
       const id = `tag ${targetNamespace} ${kind} ${tag}`;
       tagCommands.set(id, {
         id,
-        label: `${capital(kind)}s tagged ${tag}`,
+        label: `${capitalize(kind)}s tagged ${tag}`,
         hint: targetNamespace === namespace ? "Tag" : `Tag in ${targetNamespace}`,
         icon: <IconTag size={16} aria-hidden="true" />,
         run: open(`/${kind}s?tag=${encodeURIComponent(tag)}`, targetNamespace),

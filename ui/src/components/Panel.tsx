@@ -50,7 +50,7 @@ export function Figure({
 }
 
 /** Skeleton lines, shown while content is loading. */
-export function Lines({ count = 4, height = 14 }: { count?: number; height?: number }) {
+export function SkeletonLines({ count = 4, height = 14 }: { count?: number; height?: number }) {
   return (
     <div className="grid" style={{ gap: 12, padding: "8px 14px 14px" }} aria-busy="true">
       {Array.from({ length: count }, (_, index) => (

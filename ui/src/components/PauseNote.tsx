@@ -1,7 +1,7 @@
 import { Button } from "@mantine/core";
 import { IconPlayerPause } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import type { CurrentPauseOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { askForNote } from "./askForNote";
@@ -20,7 +20,7 @@ export function PauseNote({
   const { refusal } = useSession();
   const { data, refetch } = useQuery({
     queryKey: ["pause", path],
-    queryFn: () => ask<CurrentPauseOut>("GET", `${path}/pause`),
+    queryFn: () => fetchJson<CurrentPauseOut>("GET", `${path}/pause`),
     refetchInterval: 5_000, // A new note causes no event.
     gcTime: 0,
   });

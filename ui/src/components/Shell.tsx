@@ -50,11 +50,11 @@ import { BASE } from "../lib/base";
 import { ALL_NAMESPACES, isCurrent, type NavItem, navFor } from "../lib/nav";
 import { allZones, setZone, useZone } from "../lib/prefs";
 import { clockTime, LOCAL_ZONE } from "../lib/time";
-import { Bell } from "./Bell";
+import { Logo } from "./Logo";
 import { ManualLink } from "./ManualLink";
 import { NamespaceSelect } from "./NamespaceSelect";
 import { useShortcuts } from "./shortcuts";
-import { Tips } from "./Tips";
+import { Tooltips } from "./Tooltips";
 
 const Palette = lazy(() => import("./Palette"));
 const ShortcutHelp = lazy(() => import("./ShortcutHelp"));
@@ -120,7 +120,7 @@ export function Shell() {
             <IconMenu2 size={19} aria-hidden="true" />
           </ActionIcon>
           <span className="brand">
-            <Bell size={20} /> <span className="brand-name">Tocsin</span>
+            <Logo size={20} /> <span className="brand-name">Tocsin</span>
           </span>
           {phone && <NamespaceSelect />}
           <span className="grow" />
@@ -136,7 +136,7 @@ export function Shell() {
         </header>
         <aside className="side" aria-label="Sidebar">
           <div className="brand">
-            <Bell /> Tocsin
+            <Logo /> Tocsin
           </div>
           {!phone && <NamespaceSelect />}
           {sidebar}
@@ -148,7 +148,7 @@ export function Shell() {
               <Outlet />
             </Suspense>
           </div>
-          <Tips />
+          <Tooltips />
         </main>
       </div>
       <Drawer opened={menu} onClose={close} size={250} title="Tocsin" padding="sm">

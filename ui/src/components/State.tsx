@@ -11,7 +11,7 @@ import {
   IconX,
 } from "@tabler/icons-react";
 import type { ReactNode } from "react";
-import { stateWords, statusWords } from "../lib/words";
+import { stateDisplay, statusDisplay } from "../lib/labels";
 
 const size = { size: 14, stroke: 2.25, "aria-hidden": true } as const;
 
@@ -35,7 +35,7 @@ const STATUS_ICONS: Record<string, ReactNode> = {
 
 /** An execution's state, as a coloured icon and a label. */
 export function StateBadge({ state, extra }: { state: string; extra?: ReactNode }) {
-  const { label, tone } = stateWords(state);
+  const { label, tone } = stateDisplay(state);
   return (
     <span className={`state tone-${tone}`} data-state={state}>
       {STATE_ICONS[state] ?? <IconCircleDot {...size} />}
@@ -47,7 +47,7 @@ export function StateBadge({ state, extra }: { state: string; extra?: ReactNode 
 
 /** An execution's state as an icon only, with the label for screen readers. */
 export function StateMark({ state }: { state: string }) {
-  const { label, tone } = stateWords(state);
+  const { label, tone } = stateDisplay(state);
   return (
     <span className={`state tone-${tone}`} role="img" aria-label={label} title={label}>
       {STATE_ICONS[state] ?? <IconCircleDot {...size} />}
@@ -57,7 +57,7 @@ export function StateMark({ state }: { state: string }) {
 
 /** A job's status, as a coloured icon and a label. */
 export function StatusBadge({ status }: { status: string }) {
-  const { label, tone } = statusWords(status);
+  const { label, tone } = statusDisplay(status);
   return (
     <span className={`state tone-${tone}`} data-status={status}>
       {STATUS_ICONS[status] ?? <IconCircleDot {...size} />}

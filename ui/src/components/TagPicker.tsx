@@ -2,7 +2,7 @@ import { Select } from "@mantine/core";
 import { IconTag, IconX } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 
 /** Filters a list by tags: offers those in use, and shows the chosen ones as chips. */
 export function TagPicker({
@@ -18,7 +18,8 @@ export function TagPicker({
   const [search, setSearch] = useState("");
   const tagsQuery = useQuery({
     queryKey: ["tags", kind],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/tags", { params: { query: { kind } }, signal })),
+    queryFn: ({ signal }) =>
+      unwrap(api.GET("/api/v1/tags", { params: { query: { kind } }, signal })),
     enabled: opened,
   });
   const offered = (tagsQuery.data?.items ?? []).filter((item) => !tags.includes(item.name));

@@ -1,7 +1,7 @@
 import { useSyncExternalStore } from "react";
 import { onTick, serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { relative, shortTime } from "../lib/time";
+import { relativeTime, shortTime } from "../lib/time";
 
 /** Calls `read` every second, and renders again only when its result changes. */
 export function useTicking<T extends string | number | boolean>(read: () => T): T {
@@ -17,7 +17,7 @@ export function useNow(): number {
 export function RelTime({ at, none = "–" }: { at: string | null | undefined; none?: string }) {
   const instant = at ? Date.parse(at) : Number.NaN;
   const text = useTicking(() =>
-    Number.isNaN(instant) ? none : relative(instant, serverTime.now()),
+    Number.isNaN(instant) ? none : relativeTime(instant, serverTime.now()),
   );
   if (Number.isNaN(instant)) return <span className="dim">{none}</span>;
   return (

@@ -1,6 +1,6 @@
 import type { AttemptOut } from "../api/schema";
-import { courseOf, type Part, type Phase } from "../lib/phases";
-import { millis } from "../lib/time";
+import { type Phase, type PhaseTiming, timingBreakdown } from "../lib/phases";
+import { formatMillis } from "../lib/time";
 
 const PHASE_STYLES: Record<Phase, { label: string; fill: string }> = {
   dns_ms: { label: "DNS", fill: "#8e7cc3" },
@@ -13,7 +13,7 @@ const PHASE_STYLES: Record<Phase, { label: string; fill: string }> = {
 
 /** A waterfall chart of an attempt's phases. The phase in which the call failed is hatched. */
 export function Waterfall({ attempt, scale }: { attempt: AttemptOut; scale?: number }) {
-  const breakdown = courseOf(attempt);
+  const breakdown = timingBreakdown(attempt);
   if (!breakdown) return null;
   const scaleMs = Math.max(scale ?? breakdown.total, 0.001);
   // Omit the proxy row unless the call used a proxy.
@@ -28,18 +28,20 @@ export function Waterfall({ attempt, scale }: { attempt: AttemptOut; scale?: num
       ))}
       <strong>Total</strong>
       <span />
-      <strong className="right num">{millis(breakdown.total)}</strong>
+      <strong className="right num">{formatMillis(breakdown.total)}</strong>
       {interrupted && (
         <span className="caption dim">
           {PHASE_STYLES[interrupted.phase].label}: waited {end}
         </span>
       )}
-      {breakdown.untold && <span className="caption dim">No timing details {end}.</span>}
+      {breakdown.interruptedInUnknownPhase && (
+        <span className="caption dim">No timing details {end}.</span>
+      )}
     </div>
   );
 }
 
-function Row({ part, scaleMs }: { part: Part; scaleMs: number }) {
+function Row({ part, scaleMs }: { part: PhaseTiming; scaleMs: number }) {
   const { label, fill } = PHASE_STYLES[part.phase];
   const percent = (value: number) => `${Math.min(100, (value / scaleMs) * 100)}%`;
   const dim = part.length === null ? " dim" : "";
@@ -58,7 +60,7 @@ function Row({ part, scaleMs }: { part: Part; scaleMs: number }) {
           />
         )}
       </span>
-      <span className={`right num${dim}`}>{millis(part.length)}</span>
+      <span className={`right num${dim}`}>{formatMillis(part.length)}</span>
     </>
   );
 }

@@ -1,36 +1,36 @@
 import type { CSSProperties, ReactNode } from "react";
 import type { Chunks } from "../api/chunks";
-import { Lines } from "./Panel";
+import { SkeletonLines } from "./Panel";
 import { useLinks } from "./useLinks";
 import type { useWindowRows } from "./useWindowRows";
 
 /** The position of a row in a virtualized list. */
-export interface Place {
+export interface RowPosition {
   index: number;
   top: number;
   height: number;
 }
 
 /** The inline style that positions a row. */
-export function placed({ top, height }: { top: number; height: number }): CSSProperties {
+export function rowStyle({ top, height }: { top: number; height: number }): CSSProperties {
   return { height, transform: `translateY(${top}px)` };
 }
 
 /** Renders the visible rows of a paginated list, with placeholders for those still loading. */
 export function WindowRows<T>({
   list,
-  sight,
+  viewport,
   empty,
   row,
 }: {
   list: Chunks<T>;
-  sight: ReturnType<typeof useWindowRows>;
+  viewport: ReturnType<typeof useWindowRows>;
   /** The message for an empty list. */
   empty: string;
-  row: (item: T, position: Place) => ReactNode;
+  row: (item: T, position: RowPosition) => ReactNode;
 }) {
   const onLinkClick = useLinks();
-  const { ref, rows, total, margin } = sight;
+  const { ref, rows, total, margin } = viewport;
   return (
     // biome-ignore lint/a11y/useKeyWithClickEvents: Enter on a link fires a click
     <div
@@ -39,17 +39,17 @@ export function WindowRows<T>({
       className="vgrid"
       style={{ height: total || undefined }}
       data-testid="rows"
-      data-old={list.old || undefined}
+      data-old={list.stale || undefined}
       aria-busy={list.pending || undefined}
       onClick={onLinkClick}
     >
-      {list.pending && <Lines count={8} />}
+      {list.pending && <SkeletonLines count={8} />}
       {!list.pending && !list.error && list.count === 0 && <div className="blank">{empty}</div>}
       {rows.map(({ index, start, size }) => {
         const position = { index, top: start - margin, height: size };
         const item = list.at(index);
         if (item) return row(item, position);
-        return <div key={index} className="vrow placeholder" style={placed(position)} />;
+        return <div key={index} className="vrow placeholder" style={rowStyle(position)} />;
       })}
     </div>
   );

@@ -2,7 +2,7 @@ import { Button, TextInput } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { useState } from "react";
 import { serverTime } from "../lib/clock";
-import { DAY, fromWall, toWall } from "../lib/time";
+import { DAY, fromWallTime, toWallTime } from "../lib/time";
 
 /** Opens a dialog for the time at which a job's or monitor's pause ends. */
 export function askForPauseEnd(zone: string, onPause: (until: string) => void): void {
@@ -10,8 +10,8 @@ export function askForPauseEnd(zone: string, onPause: (until: string) => void): 
 }
 
 function PauseEndForm({ zone, onPause }: { zone: string; onPause: (until: string) => void }) {
-  const [wall, setWall] = useState(() => toWall(serverTime.now() + DAY, zone).slice(0, 16));
-  const at = fromWall(wall, zone);
+  const [wall, setWall] = useState(() => toWallTime(serverTime.now() + DAY, zone).slice(0, 16));
+  const at = fromWallTime(wall, zone);
   const past = !Number.isNaN(at) && at <= serverTime.now();
   return (
     <form

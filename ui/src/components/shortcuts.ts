@@ -91,7 +91,7 @@ export function useShortcuts({ items, openPalette, openHelp, refresh }: Shortcut
 }
 
 /** Registers a page's shortcuts. They are ignored in inputs, dialogs and menus. */
-export function useKeys(bindings: Record<string, () => void>): void {
+export function usePageShortcuts(bindings: Record<string, () => void>): void {
   const latest = useRef(bindings);
   useEffect(() => {
     latest.current = bindings;

@@ -4,22 +4,22 @@ import { notifications } from "@mantine/notifications";
 import { useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { messageOf } from "../api/problem";
-import { changes, keys } from "../api/queries";
+import { jobMutations, queryKeys } from "../api/queries";
 import type { JobPauseIn } from "../api/schema";
 import { count } from "../lib/text";
-import { askBefore } from "./askBefore";
 import { askForNote } from "./askForNote";
+import { confirmIfAtMostOnce } from "./confirmIfAtMostOnce";
 
-export interface Named {
+export interface JobRef {
   id: string;
   name: string;
   delivery?: string;
   paused_until?: string | null;
 }
 
-export type Verb = "trigger" | "pause" | "resume" | "skip" | "unskip" | "remove";
+export type JobAction = "trigger" | "pause" | "resume" | "skip" | "unskip" | "remove";
 
-const PAST_LABELS: Record<Verb, string> = {
+const PAST_LABELS: Record<JobAction, string> = {
   trigger: "triggered",
   pause: "paused",
   resume: "resumed",
@@ -27,7 +27,7 @@ const PAST_LABELS: Record<Verb, string> = {
   unskip: "set to run as scheduled",
   remove: "deleted",
 };
-const PROGRESS_LABELS: Record<Verb, string> = {
+const PROGRESS_LABELS: Record<JobAction, string> = {
   trigger: "Triggering",
   pause: "Pausing",
   resume: "Resuming",
@@ -35,7 +35,7 @@ const PROGRESS_LABELS: Record<Verb, string> = {
   unskip: "Undoing the skip of",
   remove: "Deleting",
 };
-const UNDO: Partial<Record<Verb, Verb>> = {
+const UNDO: Partial<Record<JobAction, JobAction>> = {
   pause: "resume",
   resume: "pause",
   skip: "unskip",
@@ -46,36 +46,42 @@ const CONCURRENCY = 6;
 const PROGRESS_THRESHOLD = 20;
 
 /** Actions on one or more jobs. Reversible actions offer an undo instead of a confirmation. */
-export function useJobActions(onDone?: (verb: Verb, done: readonly Named[]) => void) {
+export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef[]) => void) {
   const client = useQueryClient();
 
   async function refresh() {
     await Promise.all(
-      [keys.jobs, keys.job, keys.executions, keys.stats, keys.recent, "pause"].map((key) =>
-        client.invalidateQueries({ queryKey: [key] }),
-      ),
+      [
+        queryKeys.jobs,
+        queryKeys.job,
+        queryKeys.executions,
+        queryKeys.stats,
+        queryKeys.recent,
+        "pause",
+      ].map((key) => client.invalidateQueries({ queryKey: [key] })),
     );
   }
 
   /** Applies the action to each job. Failures are reported in one toast, with the first error. */
   async function run(
-    verb: Verb,
-    jobs: readonly Named[],
+    action: JobAction,
+    jobs: readonly JobRef[],
     { quiet = false, pause }: { quiet?: boolean; pause?: JobPauseIn } = {},
   ): Promise<void> {
-    const failures: { job: Named; error: unknown }[] = [];
-    const done: Named[] = [];
+    const failures: { job: JobRef; error: unknown }[] = [];
+    const done: JobRef[] = [];
     let execution: string | undefined;
     const queue = [...jobs];
-    const progress = jobs.length > PROGRESS_THRESHOLD ? showProgressToast(verb, jobs.length) : null;
+    const progress =
+      jobs.length > PROGRESS_THRESHOLD ? showProgressToast(action, jobs.length) : null;
     await Promise.all(
       Array.from({ length: Math.min(CONCURRENCY, queue.length) }, async () => {
         for (let job = queue.shift(); job; job = queue.shift()) {
           try {
-            const result = await (verb === "pause"
-              ? changes.pause(job.id, { until: job.paused_until ?? null, ...pause })
-              : changes[verb](job.id));
-            if (verb === "trigger" && result) execution = result.id;
+            const result = await (action === "pause"
+              ? jobMutations.pause(job.id, { until: job.paused_until ?? null, ...pause })
+              : jobMutations[action](job.id));
+            if (action === "trigger" && result) execution = result.id;
             // A note or an undo repeats the pause, which must keep its end.
             done.push(pause?.until ? { ...job, paused_until: pause.until } : job);
           } catch (error) {
@@ -87,8 +93,8 @@ export function useJobActions(onDone?: (verb: Verb, done: readonly Named[]) => v
     if (progress) notifications.hide(progress);
     await refresh();
     if (done.length > 0) {
-      onDone?.(verb, done);
-      if (!quiet) showSuccessToast(verb, done, execution);
+      onDone?.(action, done);
+      if (!quiet) showSuccessToast(action, done, execution);
     }
     const first = failures[0];
     if (first) {
@@ -97,28 +103,32 @@ export function useJobActions(onDone?: (verb: Verb, done: readonly Named[]) => v
         autoClose: 12_000,
         title:
           failures.length === 1
-            ? `${first.job.name} was not ${PAST_LABELS[verb]}`
-            : `${count(failures.length, "job")} were not ${PAST_LABELS[verb]}`,
+            ? `${first.job.name} was not ${PAST_LABELS[action]}`
+            : `${count(failures.length, "job")} were not ${PAST_LABELS[action]}`,
         message: messageOf(first.error),
       });
     }
   }
 
-  function showProgressToast(verb: Verb, jobCount: number): string {
+  function showProgressToast(action: JobAction, jobCount: number): string {
     const id = `doing-${Date.now()}`;
     notifications.show({
       id,
       loading: true,
       autoClose: false,
       withCloseButton: false,
-      message: `${PROGRESS_LABELS[verb]} ${count(jobCount, "job")}…`,
+      message: `${PROGRESS_LABELS[action]} ${count(jobCount, "job")}…`,
     });
     return id;
   }
 
-  function showSuccessToast(verb: Verb, done: readonly Named[], execution: string | undefined) {
-    const subject = done.length === 1 ? (done[0] as Named).name : count(done.length, "job");
-    const undo = UNDO[verb];
+  function showSuccessToast(
+    action: JobAction,
+    done: readonly JobRef[],
+    execution: string | undefined,
+  ) {
+    const subject = done.length === 1 ? (done[0] as JobRef).name : count(done.length, "job");
+    const undo = UNDO[action];
     const id = `done-${Date.now()}`;
     notifications.show({
       id,
@@ -126,9 +136,9 @@ export function useJobActions(onDone?: (verb: Verb, done: readonly Named[]) => v
       message: (
         <Text size="sm" component="div" style={{ display: "flex", gap: 12 }}>
           <span className="grow">
-            {subject} {PAST_LABELS[verb]}
+            {subject} {PAST_LABELS[action]}
           </span>
-          {verb === "pause" && (
+          {action === "pause" && (
             <button
               type="button"
               className="sort"
@@ -139,7 +149,7 @@ export function useJobActions(onDone?: (verb: Verb, done: readonly Named[]) => v
                   title: `Note on the pause of ${subject}`,
                   labels: { confirm: "Save" },
                   onConfirm: (note) =>
-                    note && void run(verb, done, { quiet: true, pause: { note } }),
+                    note && void run(action, done, { quiet: true, pause: { note } }),
                 });
               }}
             >
@@ -174,40 +184,45 @@ export function useJobActions(onDone?: (verb: Verb, done: readonly Named[]) => v
   }
 
   /** Runs the action, after confirmation for a deletion, a bulk trigger or an at-most-once job. */
-  function ask(verb: Verb, jobs: readonly Named[]): void {
+  function confirmAndRun(action: JobAction, jobs: readonly JobRef[]): void {
     if (jobs.length === 0) return;
     const many = jobs.length > 1;
-    if (UNDO[verb]) {
-      void run(verb, jobs);
+    if (UNDO[action]) {
+      void run(action, jobs);
       return;
     }
-    const subject = many ? count(jobs.length, "job") : (jobs[0] as Named).name;
-    if (verb === "trigger" && !many) {
+    const subject = many ? count(jobs.length, "job") : (jobs[0] as JobRef).name;
+    if (action === "trigger" && !many) {
       const delivery = jobs[0]?.delivery ?? "";
-      askBefore(`Trigger ${subject} now?`, "Trigger", delivery, () => void run(verb, jobs));
+      confirmIfAtMostOnce(
+        `Trigger ${subject} now?`,
+        "Trigger",
+        delivery,
+        () => void run(action, jobs),
+      );
       return;
     }
     const atMostOnceCount = jobs.filter((job) => job.delivery === "at_most_once").length;
     modals.openConfirmModal({
-      title: verb === "remove" ? `Delete ${subject}?` : `Trigger ${subject} now?`,
+      title: action === "remove" ? `Delete ${subject}?` : `Trigger ${subject} now?`,
       children: (
         <Text size="sm">
-          {verb === "remove"
+          {action === "remove"
             ? "Scheduled runs stop and the name can be reused. History is kept until it expires. This cannot be undone."
             : "Each job runs now. Schedules are not affected."}
-          {verb === "trigger" &&
+          {action === "trigger" &&
             atMostOnceCount > 0 &&
             ` ${count(atMostOnceCount, "is", "are")} delivered at most once, so a duplicate call may be harmful.`}
         </Text>
       ),
       labels: {
-        confirm: verb === "remove" ? "Delete" : "Trigger",
+        confirm: action === "remove" ? "Delete" : "Trigger",
         cancel: "Cancel",
       },
-      ...(verb === "remove" ? { confirmProps: { color: "red.8" } } : {}),
-      onConfirm: () => void run(verb, jobs),
+      ...(action === "remove" ? { confirmProps: { color: "red.8" } } : {}),
+      onConfirm: () => void run(action, jobs),
     });
   }
 
-  return { ask, run };
+  return { ask: confirmAndRun, run };
 }

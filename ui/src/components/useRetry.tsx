@@ -4,11 +4,11 @@ import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { jobQuery } from "../api/jobs";
 import { messageOf } from "../api/problem";
-import { changes, keys } from "../api/queries";
+import { jobMutations, queryKeys } from "../api/queries";
 import type { ExecutionOut } from "../api/schema";
+import { AT_MOST_ONCE_WARNING } from "../lib/labels";
 import { count } from "../lib/text";
-import { AT_MOST_ONCE } from "../lib/words";
-import { askBefore } from "./askBefore";
+import { confirmIfAtMostOnce } from "./confirmIfAtMostOnce";
 
 /** Retries an execution, after confirmation for a range of skipped runs or an at-most-once job. */
 export function useRetry(execution: ExecutionOut, onDone: (created: ExecutionOut) => void) {
@@ -21,7 +21,7 @@ export function useRetry(execution: ExecutionOut, onDone: (created: ExecutionOut
       message: messageOf(error),
     });
   const retry = useMutation({
-    mutationFn: () => changes.retry(execution.id),
+    mutationFn: () => jobMutations.retry(execution.id),
     onSuccess: (created) => {
       if (created.retries?.left_out) {
         notifications.show({
@@ -34,14 +34,14 @@ export function useRetry(execution: ExecutionOut, onDone: (created: ExecutionOut
       onDone(created);
     },
     onError,
-    onSettled: () => client.invalidateQueries({ queryKey: [keys.executions] }),
+    onSettled: () => client.invalidateQueries({ queryKey: [queryKeys.executions] }),
   });
   // The retry uses the job's current definition.
   const confirmRetry = useMutation({
     mutationFn: () => client.fetchQuery(jobQuery(execution.job_id)),
     onSuccess: ({ name, delivery }) => {
       if (runCount === 1) {
-        askBefore(`Run ${name} again?`, "Run again", delivery, () => retry.mutate());
+        confirmIfAtMostOnce(`Run ${name} again?`, "Run again", delivery, () => retry.mutate());
         return;
       }
       modals.openConfirmModal({
@@ -49,7 +49,7 @@ export function useRetry(execution: ExecutionOut, onDone: (created: ExecutionOut
         children: (
           <Text size="sm">
             They start one per second, oldest first, each with its original scheduled time.{" "}
-            {delivery === "at_most_once" && AT_MOST_ONCE}
+            {delivery === "at_most_once" && AT_MOST_ONCE_WARNING}
           </Text>
         ),
         labels: { confirm: "Run all", cancel: "Cancel" },

@@ -1,5 +1,5 @@
 import { useState } from "react";
-import { useKeys } from "./shortcuts";
+import { usePageShortcuts } from "./shortcuts";
 
 /** `j` and `k` move through rows, Enter opens one, `x` selects it. */
 export function useRowKeys({
@@ -22,7 +22,7 @@ export function useRowKeys({
     setCurrent(next);
     show(next);
   };
-  useKeys({
+  usePageShortcuts({
     j: () => move(1),
     k: () => move(-1),
     Enter: () => {

@@ -1,10 +1,10 @@
 import { queryOptions } from "@tanstack/react-query";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import type { CredentialList } from "../api/schema";
 
 export const CREDENTIALS = "/api/v1/credentials";
 
 export const credentialsQuery = queryOptions({
   queryKey: ["credentials"],
-  queryFn: () => ask<CredentialList>("GET", CREDENTIALS),
+  queryFn: () => fetchJson<CredentialList>("GET", CREDENTIALS),
 });

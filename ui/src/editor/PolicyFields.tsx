@@ -1,7 +1,7 @@
 import { NativeSelect, TagsInput, Textarea, TextInput } from "@mantine/core";
-import { errorsAt, type Form } from "../lib/form";
+import { errorsAt, type JobForm } from "../lib/form";
 import { jsonProblem } from "../lib/json";
-import { POLICY_HELP } from "../lib/words";
+import { POLICY_HELP } from "../lib/labels";
 import { PoolInput } from "../pools/PoolInput";
 import { TARGETS } from "../targets";
 import { withCurrentValue } from "./choices";
@@ -25,24 +25,24 @@ const RETRY_ON = [
 ];
 
 interface Props {
-  form: Form;
-  set: (change: Partial<Form>) => void;
+  form: JobForm;
+  set: (change: Partial<JobForm>) => void;
   errors: Errors;
 }
 
-export function retrySummary({ retry, target }: Form): string {
+export function retrySummary({ retry, target }: JobForm): string {
   const attempts = retry.max_attempts.trim() || "3";
   if (attempts === "1" || retry.on?.length === 0) return "Off";
   return `Up to ${attempts} attempts${TARGETS[target.kind].retryNote?.(retry.on) ?? ""}`;
 }
 
-export function policySummary({ overlap, misfire, delivery }: Form): string {
+export function policySummary({ overlap, misfire, delivery }: JobForm): string {
   const guarantee = (delivery || "at_least_once").replaceAll("_", " ");
   return `Overlap: ${overlap || "allow"} · missed runs: ${misfire.policy || "latest"} · ${guarantee}`;
 }
 
 export function RetryFields({ form, set, errors }: Props) {
-  const change = (part: Partial<Form["retry"]>) => set({ retry: { ...form.retry, ...part } });
+  const change = (part: Partial<JobForm["retry"]>) => set({ retry: { ...form.retry, ...part } });
   return (
     <div className="fields">
       <TextInput

@@ -6,8 +6,8 @@ import { previewQuery } from "../api/queries";
 import type { JobIn } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { RelTime } from "../components/Time";
-import type { Typo } from "../lib/fields";
-import { clockTime, dayOf, offsetName } from "../lib/time";
+import type { FieldError } from "../lib/fields";
+import { clockTime, formatDay, offsetName } from "../lib/time";
 
 /** Fetches the description and next runs of a schedule, debounced while the user types. */
 export function useSchedulePreview(schedule: JobIn["schedule"]) {
@@ -60,20 +60,20 @@ export function SchedulePreview({
               <div className="blank">No upcoming runs. Choose a time in the future.</div>
             )}
             <ul className="rows">
-              {data.items.map((fire) => {
-                const at = Date.parse(fire.fire_time);
+              {data.items.map((run) => {
+                const at = Date.parse(run.fire_time);
                 return (
-                  <li key={fire.fire_time}>
+                  <li key={run.fire_time}>
                     <span className="num nowrap">
-                      {dayOf(at, data.timezone)} {clockTime(at, data.timezone)}
+                      {formatDay(at, data.timezone)} {clockTime(at, data.timezone)}
                     </span>
-                    {fire.offset_changed && (
+                    {run.offset_changed && (
                       <span className="tag tone-warn">
                         Changes to {offsetName(at, data.timezone)}
                       </span>
                     )}
                     <span className="end dim">
-                      <RelTime at={fire.fire_time} />
+                      <RelTime at={run.fire_time} />
                     </span>
                   </li>
                 );
@@ -90,11 +90,11 @@ export function SchedulePreview({
 
 /** Merges the schedule errors from the preview into the form's errors. */
 export function withPreviewErrors(
-  errors: readonly Typo[],
+  errors: readonly FieldError[],
   preview: ReturnType<typeof useSchedulePreview>,
   /** Accept a schedule that is valid but could not be saved as a new job's. */
   allowUnsavable: boolean,
-): readonly Typo[] {
+): readonly FieldError[] {
   if (!preview.settled) return errors;
   const invalid = preview.error instanceof ApiError ? preview.error.fields : [];
   const found = preview.error || allowUnsavable ? invalid : (preview.data?.errors ?? []);

@@ -3,13 +3,13 @@ import { IconChevronDown } from "@tabler/icons-react";
 import { useState } from "react";
 import { Segments } from "../components/Segments";
 import { Chips } from "../forms/inputs";
-import { fromCron, type Simple, toCron, WEEKDAYS } from "../lib/cron";
-import { errorsAt, type Form, type ScheduleKind } from "../lib/form";
-import { fromWall, toWall } from "../lib/time";
+import { fromCron, type SimpleSchedule, toCron, WEEKDAYS } from "../lib/cron";
+import { errorsAt, type JobForm, type ScheduleKind } from "../lib/form";
+import { fromWallTime, toWallTime } from "../lib/time";
 import { ZoneSelect } from "./ZoneSelect";
 
 type Errors = readonly { field: string; message: string }[];
-type Schedule = Form["schedule"];
+type Schedule = JobForm["schedule"];
 
 /** The help texts differ between jobs and monitors. */
 const HELP_TEXTS = {
@@ -30,17 +30,17 @@ const HELP_TEXTS = {
 } as const;
 
 export function ScheduleFields({
-  of = "job",
+  subject = "job",
   value,
   onChange,
   errors,
 }: {
-  of?: keyof typeof HELP_TEXTS;
+  subject?: keyof typeof HELP_TEXTS;
   value: Schedule;
   onChange: (change: Partial<Schedule>) => void;
   errors: Errors;
 }) {
-  const help = HELP_TEXTS[of];
+  const help = HELP_TEXTS[subject];
   const scheduleError = errors.find((one) => one.field === "schedule");
   const [expanded, setExpanded] = useState(
     Boolean(value.jitter || value.starts_at || value.ends_at || value.anchor),
@@ -168,7 +168,7 @@ export function ScheduleFields({
               error={errorsAt(errors, "schedule.ends_at")}
               onChange={(ends_at) => onChange({ ends_at })}
             />
-            {value.kind === "every" && of === "job" && (
+            {value.kind === "every" && subject === "job" && (
               <DateTimeInput
                 span={6}
                 label="Anchor"
@@ -228,10 +228,10 @@ function DateTimeInput({
       step={1}
       label={label}
       description={description}
-      value={Number.isNaN(at) ? "" : toWall(at, zone)}
+      value={Number.isNaN(at) ? "" : toWallTime(at, zone)}
       error={error}
       onChange={(event) => {
-        const found = fromWall(event.currentTarget.value, zone);
+        const found = fromWallTime(event.currentTarget.value, zone);
         onChange(Number.isNaN(found) ? "" : new Date(found).toISOString());
       }}
     />
@@ -249,8 +249,8 @@ const STEPS = [1, 2, 3, 4, 5, 6, 10, 12, 15, 20, 30];
 
 /** Builds a cron expression from simple inputs, and displays it. */
 function CronBuilder({ cron, onChange }: { cron: string; onChange: (cron: string) => void }) {
-  const simple: Simple = fromCron(cron) ?? { kind: "daily", hour: 9, minute: 0 };
-  const set = (next: Simple) => onChange(toCron(next));
+  const simple: SimpleSchedule = fromCron(cron) ?? { kind: "daily", hour: 9, minute: 0 };
+  const set = (next: SimpleSchedule) => onChange(toCron(next));
   const hour = "hour" in simple ? simple.hour : 9;
   const minute = "minute" in simple ? simple.minute : 0;
   const choose = (kind: string) => {

@@ -1,19 +1,19 @@
-import { keys } from "../api/queries";
+import { queryKeys } from "../api/queries";
 import type { JobOut } from "../api/schema";
 import type { Resource } from "../forms";
 import { fromCron } from "../lib/cron";
 import { readJob } from "../lib/definition";
-import { definitionFrom, type Form, formOf } from "../lib/form";
+import { definitionFrom, type JobForm, jobToForm } from "../lib/form";
 
-export const JOB: Resource<Form, JobOut> = {
+export const JOB: Resource<JobForm, JobOut> = {
   noun: "job",
   path: "/jobs",
-  queryKey: [keys.jobs, keys.job],
+  queryKey: [queryKeys.jobs, queryKeys.job],
   read: readJob,
-  toForm: (job) => formOf(job, (cron) => fromCron(cron) !== null),
-  toBody(form, typos) {
+  toForm: (job) => jobToForm(job, (cron) => fromCron(cron) !== null),
+  toBody(form, errors) {
     const result = definitionFrom(form);
-    typos.push(...result.typos);
+    errors.push(...result.errors);
     return result.definition;
   },
   replaces: (initial, form) => (initial.target.kind === form.target.kind ? [] : ["target"]),

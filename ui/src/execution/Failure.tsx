@@ -1,6 +1,6 @@
 import type { ExecutionOut } from "../api/schema";
-import { Explained } from "../components/AttemptView";
-import { afterFailure } from "../lib/words";
+import { ErrorExplanation } from "../components/AttemptView";
+import { describeRetry } from "../lib/labels";
 
 const LINES = 5;
 
@@ -15,11 +15,11 @@ export function Failure({ execution }: { execution: ExecutionOut }) {
   const shown = (excerpt?.is_end ? lines.slice(-LINES) : lines.slice(0, LINES)).join("\n");
   return (
     <section aria-label="Failure">
-      <Explained
+      <ErrorExplanation
         kind={last.error_kind}
         status={last.http_status}
         target={execution.latest_attempt?.kind}
-        follows={afterFailure(execution.state)}
+        retryNote={describeRetry(execution.state)}
       >
         {latest?.host && <span className="wrap"> on {latest.host}</span>}
         {latest?.cause && <div className="failure-cause wrap">{latest.cause}</div>}
@@ -28,7 +28,7 @@ export function Failure({ execution }: { execution: ExecutionOut }) {
             <span>{shown}</span>
           </pre>
         )}
-      </Explained>
+      </ErrorExplanation>
     </section>
   );
 }

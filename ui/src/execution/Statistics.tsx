@@ -1,10 +1,10 @@
 import type { ExecutionOut } from "../api/schema";
-import { KindLabel } from "../components/AttemptView";
+import { ErrorKindLabel } from "../components/AttemptView";
 import { Figure } from "../components/Panel";
 import { useNow } from "../components/Time";
-import { capital } from "../lib/text";
-import { millis } from "../lib/time";
-import { triggerLabel } from "../lib/words";
+import { triggerLabel } from "../lib/labels";
+import { capitalize } from "../lib/text";
+import { formatMillis } from "../lib/time";
 
 /** The key figures of an execution, also while it runs. */
 export function Statistics({ execution }: { execution: ExecutionOut }) {
@@ -20,15 +20,17 @@ export function Statistics({ execution }: { execution: ExecutionOut }) {
       <div className="figures execution-figures">
         <Figure
           label="Result"
-          value={latest?.result ? capital(latest.result) : "–"}
-          note={failure ? <KindLabel kind={failure} /> : undefined}
+          value={latest?.result ? capitalize(latest.result) : "–"}
+          note={failure ? <ErrorKindLabel kind={failure} /> : undefined}
         />
         <Figure label="Host" value={latest?.host ?? "–"} />
         <Figure label="Trigger" value={triggerLabel(execution.trigger)} />
-        <Figure label="Start delay" value={delay === null ? "–" : millis(delay)} />
+        <Figure label="Start delay" value={delay === null ? "–" : formatMillis(delay)} />
         <Figure
           label="Duration"
-          value={live && started ? <Elapsed since={startedAt} /> : millis(execution.duration_ms)}
+          value={
+            live && started ? <Elapsed since={startedAt} /> : formatMillis(execution.duration_ms)
+          }
           note={live && started ? "so far" : "including retries"}
         />
         <Figure label={live ? "Finished attempts" : "Attempts"} value={execution.attempt_count} />
@@ -39,5 +41,5 @@ export function Statistics({ execution }: { execution: ExecutionOut }) {
 
 function Elapsed({ since }: { since: number }) {
   const seconds = Math.max(1, Math.round((useNow() - since) / 1_000));
-  return millis(seconds * 1_000);
+  return formatMillis(seconds * 1_000);
 }

@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 import type { ExecutionOut } from "../api/schema";
 import { appendChunks, MAX_SHOWN, type Section } from "./sections";
 
@@ -17,7 +17,7 @@ const MAX_PAGES = 10;
 
 async function readPage(ref: string, before: Loaded, limit: number, signal?: AbortSignal) {
   const params = { path: { ref }, query: { offset: before.offset } };
-  const page = await take(
+  const page = await unwrap(
     api.GET("/api/v1/executions/{ref}/output", { params, signal: signal ?? null }),
   );
   return {

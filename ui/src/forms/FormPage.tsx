@@ -89,12 +89,12 @@ export function InlineForm<F, Out extends Identified>({
   );
 }
 
-function formProps({ save, refused }: { save: () => Promise<boolean>; refused: string | null }) {
+function formProps({ save, refusal }: { save: () => Promise<boolean>; refusal: string | null }) {
   return {
     noValidate: true,
     onSubmit(event: { preventDefault: () => void }) {
       event.preventDefault();
-      if (refused === null) void save();
+      if (refusal === null) void save();
     },
   };
 }
@@ -107,7 +107,7 @@ function SubmitButton<F, Out extends Identified>({
   label?: string;
 }) {
   return (
-    <Guarded reason={editor.refused}>
+    <Guarded reason={editor.refusal}>
       {(disabled) => (
         <Button type="submit" size="sm" loading={editor.saving} disabled={disabled}>
           {label ?? (editor.stored ? "Save changes" : `Create ${editor.resource.noun}`)}
@@ -133,7 +133,7 @@ export function DeleteButton<F, Out extends Identified>({ editor }: { editor: Ed
       onConfirm: () => removal.mutate(),
     });
   return (
-    <Guarded reason={editor.refused}>
+    <Guarded reason={editor.refusal}>
       {(disabled) => (
         <Button
           variant="default"

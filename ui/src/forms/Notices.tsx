@@ -3,8 +3,8 @@ import { stringify } from "lossless-json";
 import { type RefObject, useEffect, useRef, useState } from "react";
 import { messageOf } from "../api/problem";
 import { isObject } from "../lib/definition";
-import type { Typo } from "../lib/fields";
-import { capital } from "../lib/text";
+import type { FieldError } from "../lib/fields";
+import { capitalize } from "../lib/text";
 import { EditConflict } from "./merge";
 import type { Identified } from "./resource";
 import type { Editor } from "./useEditor";
@@ -21,7 +21,7 @@ export function Notices<F, Out extends Identified>({
   const { restored, problem, errors } = editor;
   const notice = useRef<HTMLDivElement>(null);
   // Errors that no input displays, such as those of a field that the form does not have.
-  const [unplaced, setUnplaced] = useState<readonly Typo[]>([]);
+  const [unplaced, setUnplaced] = useState<readonly FieldError[]>([]);
 
   // biome-ignore lint/correctness/useExhaustiveDependencies: once for each failure
   useEffect(() => {
@@ -56,7 +56,7 @@ export function Notices<F, Out extends Identified>({
               <div>
                 <strong>{problem.title}.</strong>{" "}
                 {errors.length === 0
-                  ? capital(messageOf(problem.error))
+                  ? capitalize(messageOf(problem.error))
                   : `Fix ${errors.length === 1 ? "1 error" : `${errors.length} errors`}.`}
                 {unplaced.map((one) => (
                   <div key={`${one.field} ${one.message}`}>
@@ -126,5 +126,5 @@ function Conflicts<F, Out extends Identified>({
 
 /** `Escalate › after` for `escalate.after`. */
 function fieldLabel(field: string): string {
-  return capital(field.replaceAll("_", " ").replaceAll(".", " › "));
+  return capitalize(field.replaceAll("_", " ").replaceAll(".", " › "));
 }

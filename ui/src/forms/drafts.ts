@@ -1,4 +1,4 @@
-import { isObject, own, same } from "../lib/definition";
+import { isObject, jsonEqual, ownValue } from "../lib/definition";
 
 /** Drafts live in sessionStorage: they survive a reload and a new sign-in, but not the tab. */
 const PREFIX = "tocsin.draft.";
@@ -20,10 +20,10 @@ export interface Draft {
 }
 
 export function editsOf(before: unknown, after: unknown, path: string[] = []): Edit[] {
-  if (same(before, after)) return [];
+  if (jsonEqual(before, after)) return [];
   if (!isObject(before) || !isObject(after)) return [{ path, before, after }];
   return [...new Set([...Object.keys(before), ...Object.keys(after)])].flatMap((name) =>
-    editsOf(own(before, name), own(after, name), [...path, name]),
+    editsOf(ownValue(before, name), ownValue(after, name), [...path, name]),
   );
 }
 
@@ -31,7 +31,7 @@ export function editsOf(before: unknown, after: unknown, path: string[] = []): E
 export function withEdits<F>(form: F, edits: readonly Edit[], side: "before" | "after"): F {
   const put = (part: unknown, [name, ...rest]: string[], value: unknown): unknown => {
     if (name === undefined) return value;
-    return isObject(part) ? { ...part, [name]: put(own(part, name), rest, value) } : part;
+    return isObject(part) ? { ...part, [name]: put(ownValue(part, name), rest, value) } : part;
   };
   return edits.reduce((result, edit) => put(result, edit.path, edit[side]) as F, form);
 }

@@ -1,5 +1,5 @@
 import { ApiError } from "../api/problem";
-import { type Definition, isObject, own, same } from "../lib/definition";
+import { type Definition, isObject, jsonEqual, ownValue } from "../lib/definition";
 import { type Identified, load, type Resource, refOf, type Stored, update } from "./resource";
 
 export type Side = "mine" | "theirs";
@@ -28,14 +28,14 @@ export function merge(
     const names = [...new Set([...Object.keys(theirs), ...Object.keys(mine)])];
     const entries = names.map((name) => [
       name,
-      mergeValue(path + name, own(old, name), own(mine, name), own(theirs, name)),
+      mergeValue(path + name, ownValue(old, name), ownValue(mine, name), ownValue(theirs, name)),
     ]);
     return Object.fromEntries(entries.filter(([, found]) => found !== undefined));
   }
 
   function mergeValue(field: string, old: unknown, mine: unknown, theirs: unknown): unknown {
-    if (same(old, mine) || same(mine, theirs)) return theirs;
-    if (same(old, theirs)) return mine;
+    if (jsonEqual(old, mine) || jsonEqual(mine, theirs)) return theirs;
+    if (jsonEqual(old, theirs)) return mine;
     if (isObject(old) && isObject(mine) && isObject(theirs) && !whole.includes(field)) {
       if (!removesEdited(old, mine, theirs) && !removesEdited(old, theirs, mine)) {
         return mergeObjects(`${field}.`, old, mine, theirs);
@@ -51,9 +51,9 @@ export function merge(
 function removesEdited(old: Definition, one: Definition, other: Definition): boolean {
   return Object.keys(old).some(
     (name) =>
-      own(one, name) === undefined &&
-      own(other, name) !== undefined &&
-      !same(old[name], other[name]),
+      ownValue(one, name) === undefined &&
+      ownValue(other, name) !== undefined &&
+      !jsonEqual(old[name], other[name]),
   );
 }
 
@@ -90,7 +90,7 @@ export async function saveMerged<F, Out extends Identified>(
   for (let merges = 0; ; merges += 1) {
     try {
       const saved = await update(resource, latest, wanted);
-      return { saved, merged: !same(base.definition, latest.definition) };
+      return { saved, merged: !jsonEqual(base.definition, latest.definition) };
     } catch (error) {
       if (!(error instanceof ApiError && error.status === 412) || merges === MAX_MERGES)
         throw error;

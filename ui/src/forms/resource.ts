@@ -1,8 +1,8 @@
 import { parse } from "lossless-json";
 import { send } from "../api/exact";
 import type { Role } from "../api/session";
-import { carry, type Definition, mergePatch } from "../lib/definition";
-import type { Typo } from "../lib/fields";
+import { applyDifference, type Definition, mergePatch } from "../lib/definition";
+import type { FieldError } from "../lib/fields";
 
 /** The fields that every response has. */
 export interface Identified {
@@ -32,7 +32,7 @@ export interface Resource<F, Out> {
   /** Omitted for a resource that can only be created. */
   toForm?: (stored: Stored<Out>) => F;
   /** Fields that this omits keep their stored values. It adds local errors to `typos`. */
-  toBody: (form: F, typos: Typo[]) => object;
+  toBody: (form: F, errors: FieldError[]) => object;
   /** The top-level fields that an edit replaces as a whole, such as a target of another kind. */
   replaces?: (initial: F, form: F) => string[];
   /** Dotted paths of inputs that hold secrets. */
@@ -61,8 +61,8 @@ function withoutEmpty(fields: [string, unknown][]): Definition {
   return Object.fromEntries(fields.filter(([, value]) => value !== null && value !== undefined));
 }
 
-export function bodyOf<F, Out>(resource: Resource<F, Out>, form: F, typos: Typo[] = []) {
-  return withoutEmpty(Object.entries(resource.toBody(form, typos)));
+export function bodyOf<F, Out>(resource: Resource<F, Out>, form: F, errors: FieldError[] = []) {
+  return withoutEmpty(Object.entries(resource.toBody(form, errors)));
 }
 
 /** Apply the changes from `initial` to `form` to `base`, and keep all its other fields. */
@@ -71,10 +71,10 @@ export function applyEdits<F, Out>(
   base: Definition,
   initial: F,
   form: F,
-  typos: Typo[] = [],
+  errors: FieldError[] = [],
 ): Definition {
-  const after = bodyOf(resource, form, typos);
-  const definition = { ...carry(base, bodyOf(resource, initial), after) };
+  const after = bodyOf(resource, form, errors);
+  const definition = { ...applyDifference(base, bodyOf(resource, initial), after) };
   for (const field of resource.replaces?.(initial, form) ?? []) definition[field] = after[field];
   return definition;
 }

@@ -5,7 +5,7 @@ import { useNavigate } from "react-router";
 import { ApiError } from "../api/problem";
 import { useSession } from "../api/session";
 import type { Definition } from "../lib/definition";
-import { errorsAt, type Typo } from "../lib/fields";
+import { errorsAt, type FieldError } from "../lib/fields";
 import { randomUuid } from "../lib/uuid";
 import { type Draft, draftOf, editsOf, readDraft, withEdits, writeDraft } from "./drafts";
 import { type Resolution, saveMerged } from "./merge";
@@ -94,15 +94,15 @@ export function useEditor<F, Out extends Identified>(
     writeDraft(draftKey, edits.length ? draftOf(edits, secrets ?? [], version) : null);
   }, [draftKey, edits, secrets, version]);
 
-  const typos: Typo[] = [];
+  const localErrors: FieldError[] = [];
   const definition = base
-    ? applyEdits(resource, base.definition, initial, form, typos)
-    : bodyOf(resource, form, typos);
+    ? applyEdits(resource, base.definition, initial, form, localErrors)
+    : bodyOf(resource, form, localErrors);
 
   /** Returns the request body, or throws the client-side validation errors. */
   function validated(): Definition {
-    if (!typos.length) return definition;
-    throw new ApiError(422, { errors: typos.map((one) => ({ ...one, code: "typo" })) });
+    if (!localErrors.length) return definition;
+    throw new ApiError(422, { errors: localErrors.map((one) => ({ ...one, code: "typo" })) });
   }
 
   async function write(resolution?: Resolution) {
@@ -154,7 +154,8 @@ export function useEditor<F, Out extends Identified>(
     }
   }
 
-  const errors: readonly Typo[] = problem?.error instanceof ApiError ? problem.error.fields : [];
+  const errors: readonly FieldError[] =
+    problem?.error instanceof ApiError ? problem.error.fields : [];
   const set = (change: Partial<F>) =>
     setState((before) => ({ ...before, form: { ...before.form, ...change } }));
 
@@ -174,7 +175,7 @@ export function useEditor<F, Out extends Identified>(
     setProblem,
     saving,
     /** Why this user may not save, or `null`. */
-    refused: refusal(resource.role ?? "editor"),
+    refusal: refusal(resource.role ?? "editor"),
     save,
     discard() {
       setState(initialState(options, latest.current));

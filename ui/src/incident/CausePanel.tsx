@@ -4,7 +4,7 @@ import { abbreviateList } from "../alerts/scope";
 import type { IncidentOut, SubjectOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { RelTime } from "../components/Time";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 import { type Cause, causesOf, latestBy } from "./causes";
 
 /** Why an incident is open: each distinct error once, with its evidence. */
@@ -94,7 +94,7 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
 
 /** Names a cause that has no error message. */
 function headline(trouble: string): string {
-  const label = capital(alertTypeLabel(trouble));
+  const label = capitalize(alertTypeLabel(trouble));
   return ["failed", "missed", "late"].includes(trouble) ? `${label} run` : label;
 }
 

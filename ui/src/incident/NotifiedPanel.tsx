@@ -6,8 +6,8 @@ import { DeliveryStatusIcon } from "../alerts/Deliveries";
 import { notificationTypeLabel } from "../alerts/format";
 import { incidentDeliveriesQuery } from "../alerts/queries";
 import type { DeliveryOut, IncidentOut } from "../api/schema";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 
 /** The last delivery to each channel, or why there was none. */
@@ -19,9 +19,9 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
   return (
     <Panel title="Notifications" flush>
       {deliveries.error && !deliveries.data ? (
-        <Problem error={deliveries.error} retry={() => void deliveries.refetch()} />
+        <ErrorNote error={deliveries.error} retry={() => void deliveries.refetch()} />
       ) : !deliveries.data ? (
-        <Lines count={2} />
+        <SkeletonLines count={2} />
       ) : (
         <>
           {items.every((one) => one.error !== null) && (

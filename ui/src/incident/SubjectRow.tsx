@@ -7,7 +7,7 @@ import type { IncidentOut, SubjectOut } from "../api/schema";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 
 /** A job or monitor in an incident: its condition, owner and links. */
 export function SubjectRow({ subject, incident }: { subject: SubjectOut; incident: IncidentOut }) {
@@ -28,7 +28,7 @@ export function SubjectRow({ subject, incident }: { subject: SubjectOut; inciden
             <span className="name entry-name">{displayName(subject)}</span>
           )}{" "}
           <span className="dim">· {subject.kind}</span> <SilenceMark silence={silence} />
-          <div className={down ? "tone-bad" : "dim"}>{capital(condition)}</div>
+          <div className={down ? "tone-bad" : "dim"}>{capitalize(condition)}</div>
           <div className="subject-links">
             {subject.execution_id && (
               <Link

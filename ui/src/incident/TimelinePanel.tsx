@@ -6,8 +6,8 @@ import { incidentTimelineQuery } from "../alerts/queries";
 import { useIncident } from "../alerts/useIncident";
 import type { IncidentEventOut, IncidentOut } from "../api/schema";
 import { useSession } from "../api/session";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { count } from "../lib/text";
 
@@ -28,9 +28,9 @@ export function TimelinePanel({ incident }: { incident: IncidentOut }) {
   return (
     <Panel title="Timeline" flush>
       {timeline.error && !timeline.data ? (
-        <Problem error={timeline.error} retry={() => void timeline.refetch()} />
+        <ErrorNote error={timeline.error} retry={() => void timeline.refetch()} />
       ) : !timeline.data ? (
-        <Lines count={3} />
+        <SkeletonLines count={3} />
       ) : (
         <>
           {timeline.data.truncated && <p className="panel-note">The oldest events are left out.</p>}

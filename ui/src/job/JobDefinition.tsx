@@ -1,36 +1,36 @@
 import { useQuery } from "@tanstack/react-query";
 import { Fragment, useState } from "react";
 import { Link } from "react-router";
-import { useDoor } from "../api/session";
+import { useConnection } from "../api/session";
 import { Code } from "../components/Code";
 import { Panel } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { ClockTime } from "../components/Time";
 import type { Job } from "../lib/definition";
 import { asCurl, asJson, asPython, asYaml } from "../lib/export";
-import { POLICY_HELP } from "../lib/words";
+import { POLICY_HELP } from "../lib/labels";
 import { poolPage } from "../pools/query";
 import { kindOf, TARGETS } from "../targets";
 import { KEYWORDS } from "../targets/KeywordFields";
 
 /** The Definition tab: the job as JSON, YAML, curl or Python, and a summary of its settings. */
 export function JobDefinition({ job }: { job: Job }) {
-  const door = useDoor();
+  const connection = useConnection();
   const kind = TARGETS[kindOf(job.target)];
-  const [form, setForm] = useState("JSON");
+  const [format, setFormat] = useState("JSON");
   const yaml = useQuery({
     queryKey: ["yaml", job.id, job.version],
     queryFn: () => asYaml(job.definition),
-    enabled: form === "YAML",
+    enabled: format === "YAML",
   });
   const text =
-    form === "JSON"
+    format === "JSON"
       ? asJson(job.definition)
-      : form === "YAML"
+      : format === "YAML"
         ? (yaml.data ?? "")
-        : form === "curl"
-          ? asCurl(job.definition, door)
-          : asPython(job.definition, door);
+        : format === "curl"
+          ? asCurl(job.definition, connection)
+          : asPython(job.definition, connection);
   return (
     <div className="grid cols-main">
       <Panel
@@ -38,13 +38,13 @@ export function JobDefinition({ job }: { job: Job }) {
         aside={
           <Segments
             data={["JSON", "YAML", "curl", "Python"]}
-            value={form}
-            onChange={setForm}
+            value={format}
+            onChange={setFormat}
             label="Format"
           />
         }
       >
-        <Code text={text} label={`Definition as ${form}`} maxHeight={640} />
+        <Code text={text} label={`Definition as ${format}`} maxHeight={640} />
       </Panel>
       <Panel title="Summary">
         <dl className="facts">

@@ -2,21 +2,21 @@ import { Skeleton } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
 import { Link, useNavigate } from "react-router";
-import { jobPreviewQuery, jobStatsQuery, someExecutionsQuery } from "../api/queries";
+import { executionPageQuery, jobPreviewQuery, jobStatsQuery } from "../api/queries";
 import type { JobOut } from "../api/schema";
-import { Lines as LineChart, type Point } from "../charts/Lines";
+import { LineChart, type Point } from "../charts/LineChart";
 import { describeValues } from "../charts/scale";
-import { Heat } from "../components/Heat";
-import { Figure, Lines, Panel } from "../components/Panel";
+import { Heatmap } from "../components/Heatmap";
+import { Figure, Panel, SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { Segments } from "../components/Segments";
 import { StateMark } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
+import { outcomeLabel, stateDisplay, statusDisplay } from "../lib/labels";
 import { useZone } from "../lib/prefs";
 import { count, percent } from "../lib/text";
-import { clockTime, dayOf, exactTime, millis, offsetName } from "../lib/time";
+import { clockTime, exactTime, formatDay, formatMillis, offsetName } from "../lib/time";
 import { oneOf, useUrlState } from "../lib/useUrlState";
-import { outcomeLabel, stateWords, statusWords } from "../lib/words";
 import { kindOf, TARGETS } from "../targets";
 
 const WINDOWS = ["1h", "24h", "7d"] as const;
@@ -50,7 +50,11 @@ export function JobOverview({ job }: { job: JobOut }) {
             label="Next run"
             value={<RelTime at={job.next_fire_at} none="none" />}
             note={
-              job.next_fire_at ? <ClockTime at={job.next_fire_at} /> : statusWords(job.status).label
+              job.next_fire_at ? (
+                <ClockTime at={job.next_fire_at} />
+              ) : (
+                statusDisplay(job.status).label
+              )
             }
           />
           <Figure
@@ -60,9 +64,9 @@ export function JobOverview({ job }: { job: JobOut }) {
                 <Link className="name" to={`/executions/${last.id}`}>
                   <span
                     style={{ fontSize: "0.875rem" }}
-                    className={`tone-${stateWords(last.state).tone}`}
+                    className={`tone-${stateDisplay(last.state).tone}`}
                   >
-                    <StateMark state={last.state} /> {stateWords(last.state).label}
+                    <StateMark state={last.state} /> {stateDisplay(last.state).label}
                   </span>
                 </Link>
               ) : (
@@ -79,14 +83,18 @@ export function JobOverview({ job }: { job: JobOut }) {
           <Figure
             label="Attempt duration p50"
             value={
-              data ? millis(data.attempt_duration_ms.p50) : <Skeleton width={70} height={20} />
+              data ? (
+                formatMillis(data.attempt_duration_ms.p50)
+              ) : (
+                <Skeleton width={70} height={20} />
+              )
             }
-            note={data ? `p95 ${millis(data.attempt_duration_ms.p95)}` : ""}
+            note={data ? `p95 ${formatMillis(data.attempt_duration_ms.p95)}` : ""}
           />
           <Figure
             label="Start delay p50"
-            value={data ? millis(data.lateness_ms.p50) : <Skeleton width={70} height={20} />}
-            note={data ? `p95 ${millis(data.lateness_ms.p95)}` : ""}
+            value={data ? formatMillis(data.lateness_ms.p50) : <Skeleton width={70} height={20} />}
+            note={data ? `p95 ${formatMillis(data.lateness_ms.p95)}` : ""}
           />
         </div>
       </section>
@@ -95,7 +103,7 @@ export function JobOverview({ job }: { job: JobOut }) {
         <NextRuns job={job} />
         <div className="grid" style={{ alignContent: "start" }}>
           <Panel title="Daily results" aside="12 weeks">
-            <Heat job={job.name} created={job.created_at} />
+            <Heatmap job={job.name} created={job.created_at} />
           </Panel>
           <RecentExecutions job={job} />
         </div>
@@ -107,7 +115,7 @@ export function JobOverview({ job }: { job: JobOut }) {
 function Charts({ job }: { job: JobOut }) {
   const navigate = useNavigate();
   const zone = useZone();
-  const history = useQuery(someExecutionsQuery({ job: job.id, limit: 100 }));
+  const history = useQuery(executionPageQuery({ job: job.id, limit: 100 }));
   const points = useMemo(() => {
     const ran = (history.data?.items ?? [])
       .filter((execution) => execution.duration_ms !== null)
@@ -151,14 +159,14 @@ function Charts({ job }: { job: JobOut }) {
               points={chartPoints}
               since={since}
               until={until}
-              label={`Recent executions: ${describeValues(chartPoints, [title.toLowerCase()], millis)}`}
+              label={`Recent executions: ${describeValues(chartPoints, [title.toLowerCase()], formatMillis)}`}
               series={[{ label: title, stroke }]}
               onPick={(point: Point) =>
                 void navigate(`/executions/${(point as Point & { id: string }).id}`)
               }
               tip={(point) => (
                 <>
-                  {millis(point.values[0])}
+                  {formatMillis(point.values[0])}
                   <br />
                   {exactTime(point.at, zone)}
                 </>
@@ -183,11 +191,11 @@ function NextRuns({ job }: { job: JobOut }) {
       aside={
         job.status === "active"
           ? undefined
-          : `preview; the job is ${statusWords(job.status).label.toLowerCase()}`
+          : `preview; the job is ${statusDisplay(job.status).label.toLowerCase()}`
       }
     >
       {!preview.data ? (
-        <Lines count={10} />
+        <SkeletonLines count={10} />
       ) : preview.data.items.length === 0 ? (
         <div className="blank">The schedule has ended.</div>
       ) : (
@@ -201,16 +209,16 @@ function NextRuns({ job }: { job: JobOut }) {
               </tr>
             </thead>
             <tbody>
-              {preview.data.items.map((fire) => {
-                const at = Date.parse(fire.fire_time);
+              {preview.data.items.map((run) => {
+                const at = Date.parse(run.fire_time);
                 return (
-                  <tr key={fire.fire_time}>
+                  <tr key={run.fire_time}>
                     <td className="nowrap">
-                      {dayOf(at, jobZone)} {clockTime(at, jobZone)}{" "}
-                      {fire.fire_time === job.skipped_fire_at && (
+                      {formatDay(at, jobZone)} {clockTime(at, jobZone)}{" "}
+                      {run.fire_time === job.skipped_fire_at && (
                         <span className="tag tone-warn">skipped</span>
                       )}
-                      {fire.offset_changed && (
+                      {run.offset_changed && (
                         <span
                           className="tag tone-warn"
                           data-tip={`The UTC offset changes to ${offsetName(at, jobZone)}`}
@@ -221,11 +229,11 @@ function NextRuns({ job }: { job: JobOut }) {
                     </td>
                     {showBothZones && (
                       <td className="nowrap">
-                        {dayOf(at, zone)} {clockTime(at, zone)}
+                        {formatDay(at, zone)} {clockTime(at, zone)}
                       </td>
                     )}
                     <td className="right dim">
-                      <RelTime at={fire.fire_time} />
+                      <RelTime at={run.fire_time} />
                     </td>
                   </tr>
                 );
@@ -239,7 +247,7 @@ function NextRuns({ job }: { job: JobOut }) {
 }
 
 function RecentExecutions({ job }: { job: JobOut }) {
-  const history = useQuery(someExecutionsQuery({ job: job.id, limit: 100 }));
+  const history = useQuery(executionPageQuery({ job: job.id, limit: 100 }));
   return (
     <Panel
       title="Recent executions"
@@ -251,7 +259,7 @@ function RecentExecutions({ job }: { job: JobOut }) {
       }
     >
       {!history.data ? (
-        <Lines count={5} />
+        <SkeletonLines count={5} />
       ) : history.data.items.length === 0 ? (
         <div className="blank">No executions yet.</div>
       ) : (
@@ -266,7 +274,7 @@ function RecentExecutions({ job }: { job: JobOut }) {
                 {outcomeLabel(execution)}
                 {execution.attempt_count > 1 ? ` · ${execution.attempt_count} attempts` : ""}
               </span>
-              <span className="end num">{millis(execution.duration_ms)}</span>
+              <span className="end num">{formatMillis(execution.duration_ms)}</span>
             </li>
           ))}
         </ul>

@@ -6,7 +6,7 @@ import type { JobOut } from "../api/schema";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 
 /**
  * A banner with the condition, error and actions of a failing job. Renders nothing if it is
@@ -33,7 +33,7 @@ export function JobProblem({ job }: { job: JobOut }) {
         </span>
         <div className="grow">
           <h2 className="condition" data-testid="condition">
-            {capital(condition)}
+            {capitalize(condition)}
           </h2>
           {error && <div className="error-line">{error}</div>}
         </div>

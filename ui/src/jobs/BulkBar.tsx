@@ -11,10 +11,10 @@ import {
 import type { JobOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
-import type { Verb } from "../components/useJobActions";
+import type { JobAction } from "../components/useJobActions";
 import { count } from "../lib/text";
 
-const VERBS = [
+const ACTIONS = [
   ["pause", "Pause", <IconPlayerPause key="i" size={14} aria-hidden="true" />, "operator"],
   ["resume", "Resume", <IconPlayerPlay key="i" size={14} aria-hidden="true" />, "operator"],
   ["trigger", "Trigger", <IconPlayerTrackNext key="i" size={14} aria-hidden="true" />, "operator"],
@@ -23,14 +23,14 @@ const VERBS = [
 
 /** What can be done to all that are selected. */
 export function BulkBar({
-  chosen,
-  onVerb,
+  selected,
+  onAction,
   onChange,
   onCopy,
   onClear,
 }: {
-  chosen: readonly JobOut[];
-  onVerb: (verb: Verb, jobs: readonly JobOut[]) => void;
+  selected: readonly JobOut[];
+  onAction: (action: JobAction, jobs: readonly JobOut[]) => void;
   onChange: () => void;
   onCopy: () => void;
   onClear: () => void;
@@ -39,7 +39,7 @@ export function BulkBar({
   return (
     <section className="bulk" aria-label="Bulk actions">
       <strong className="num" role="status">
-        {count(chosen.length, "job")}
+        {count(selected.length, "job")}
       </strong>
       <Guarded reason={refusal("editor")}>
         {(disabled) => (
@@ -60,17 +60,17 @@ export function BulkBar({
       >
         Copy to…
       </Button>
-      {VERBS.map(([verb, label, icon, role]) => {
-        const fitting = applicable(verb, chosen);
-        const none = fitting.length === 0;
+      {ACTIONS.map(([action, label, icon, role]) => {
+        const eligible = eligibleJobs(action, selected);
+        const none = eligible.length === 0;
         return (
-          <Guarded key={verb} reason={refusal(role) ?? (none ? NONE[verb] : null)}>
+          <Guarded key={action} reason={refusal(role) ?? (none ? NONE_ELIGIBLE[action] : null)}>
             {(disabled) => (
               <Button
-                color={verb === "remove" ? "red.8" : "dark.4"}
+                color={action === "remove" ? "red.8" : "dark.4"}
                 leftSection={icon}
                 disabled={disabled}
-                onClick={() => onVerb(verb, fitting)}
+                onClick={() => onAction(action, eligible)}
               >
                 {label}
               </Button>
@@ -85,7 +85,7 @@ export function BulkBar({
   );
 }
 
-const NONE: Record<Exclude<Verb, "skip" | "unskip">, string> = {
+const NONE_ELIGIBLE: Record<Exclude<JobAction, "skip" | "unskip">, string> = {
   pause: "No selected job is active.",
   resume: "No selected job is paused.",
   trigger: "All selected jobs are cancelled.",
@@ -93,9 +93,9 @@ const NONE: Record<Exclude<Verb, "skip" | "unskip">, string> = {
 };
 
 /** Pausing what is paused would only be refused. */
-function applicable(verb: Verb, jobs: readonly JobOut[]): readonly JobOut[] {
-  if (verb === "pause") return jobs.filter((job) => job.status === "active");
-  if (verb === "resume") return jobs.filter((job) => job.status === "paused");
-  if (verb === "trigger") return jobs.filter((job) => job.status !== "cancelled");
+function eligibleJobs(action: JobAction, jobs: readonly JobOut[]): readonly JobOut[] {
+  if (action === "pause") return jobs.filter((job) => job.status === "active");
+  if (action === "resume") return jobs.filter((job) => job.status === "paused");
+  if (action === "trigger") return jobs.filter((job) => job.status !== "cancelled");
   return jobs;
 }

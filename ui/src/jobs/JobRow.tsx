@@ -2,14 +2,14 @@ import { IconDots } from "@tabler/icons-react";
 import { memo } from "react";
 import { SilenceMark } from "../alerts/Silenced";
 import type { ActiveSilenceOut, JobOut, JobRecentOut } from "../api/schema";
-import { Check } from "../components/Check";
+import { RecentResults } from "../components/RecentResults";
+import { RowCheckbox } from "../components/RowCheckbox";
 import { StateMark, StatusBadge } from "../components/State";
-import { Strip } from "../components/Strip";
 import { RelTime } from "../components/Time";
-import { placed } from "../components/WindowRows";
+import { rowStyle } from "../components/WindowRows";
 import { hrefOf } from "../lib/namespace";
 import { percent } from "../lib/text";
-import { millis } from "../lib/time";
+import { formatMillis } from "../lib/time";
 
 export interface RowHandlers {
   toggle: (job: JobOut) => void;
@@ -17,7 +17,7 @@ export interface RowHandlers {
   menu: (job: JobOut, button: HTMLElement) => void;
 }
 
-export function pathOf(job: JobOut): string {
+export function jobPath(job: JobOut): string {
   return `/jobs/${encodeURIComponent(job.name)}`;
 }
 
@@ -25,7 +25,7 @@ interface Props {
   job: JobOut;
   recent: JobRecentOut | undefined;
   silence: ActiveSilenceOut | undefined;
-  number: number;
+  index: number;
   selected: boolean;
   current: boolean;
   phone: boolean;
@@ -39,13 +39,13 @@ interface Props {
  * components of the library cost ten times as much.
  */
 export const JobRow = memo(function JobRow(props: Props) {
-  const { job, recent, silence, number, selected, current, phone, top, height, handlers } = props;
+  const { job, recent, silence, index, selected, current, phone, top, height, handlers } = props;
   return (
     <div
       role="row"
-      aria-rowindex={number + 2}
+      aria-rowindex={index + 2}
       className="vrow jobs-grid"
-      style={placed({ top, height })}
+      style={rowStyle({ top, height })}
       data-current={current || undefined}
       data-selected={selected}
       data-job={job.name}
@@ -57,7 +57,7 @@ export const JobRow = memo(function JobRow(props: Props) {
             <div className="cut dim small">{job.schedule.description}</div>
           </div>
           <div className="right" style={{ width: 92 }} role="cell">
-            {recent && <Strip executions={recent.executions} slots={14} />}
+            {recent && <RecentResults executions={recent.executions} slots={14} />}
             <RelTime at={job.next_fire_at} none="not scheduled" />
           </div>
         </>
@@ -85,7 +85,7 @@ function Cells({
   return (
     <>
       <span role="cell">
-        <Check
+        <RowCheckbox
           checked={selected}
           onChange={() => handlers.toggle(job)}
           label={`Select ${job.name}`}
@@ -106,7 +106,7 @@ function Cells({
           </div>
         )}
       </span>
-      <span role="cell">{recent && <Strip executions={recent.executions} />}</span>
+      <span role="cell">{recent && <RecentResults executions={recent.executions} />}</span>
       <span
         role="cell"
         className={`right num${(recent?.success_ratio ?? 1) < 0.9 ? " tone-bad" : ""}`}
@@ -114,7 +114,7 @@ function Cells({
         {percent(recent?.success_ratio)}
       </span>
       <span className="right num wide" role="cell">
-        {millis(recent?.duration_ms.p95)}
+        {formatMillis(recent?.duration_ms.p95)}
       </span>
       <span className="wide cut last" role="cell">
         {last ? (
@@ -153,7 +153,7 @@ function Name({ job, silence, handlers }: Pick<Props, "job" | "silence" | "handl
           </span>
         )}
         <SilenceMark silence={silence} />
-        <a className="name job-name" href={hrefOf(pathOf(job))}>
+        <a className="name job-name" href={hrefOf(jobPath(job))}>
           {job.name}
         </a>
       </div>

@@ -4,19 +4,19 @@ import { useNavigate } from "react-router";
 import { useSilences } from "../alerts/useSilences";
 import type { Chunks } from "../api/chunks";
 import type { JobOut } from "../api/schema";
-import { Check } from "../components/Check";
-import { Problem } from "../components/Problem";
-import type { Verb } from "../components/useJobActions";
+import { ErrorNote } from "../components/ErrorNote";
+import { RowCheckbox } from "../components/RowCheckbox";
+import type { JobAction } from "../components/useJobActions";
 import { useRowKeys } from "../components/useRowKeys";
 import { useWindowRows } from "../components/useWindowRows";
 import { WindowRows } from "../components/WindowRows";
-import { JobRow, pathOf, type RowHandlers } from "./JobRow";
+import { JobRow, jobPath, type RowHandlers } from "./JobRow";
 import type { Sort } from "./query";
-import { type Opened, RowMenu } from "./RowMenu";
+import { type MenuTarget, RowMenu } from "./RowMenu";
 import { useRecent } from "./useRecent";
 
-const ROW = 46;
-const PHONE_ROW = 64;
+const ROW_HEIGHT = 46;
+const PHONE_ROW_HEIGHT = 64;
 
 /** The table of jobs: rows that are in sight, and no others. */
 export function JobRows({
@@ -26,7 +26,7 @@ export function JobRows({
   selected,
   onSelect,
   onTag,
-  onVerb,
+  onAction,
 }: {
   list: Chunks<JobOut>;
   sort: Sort;
@@ -34,32 +34,32 @@ export function JobRows({
   selected: ReadonlyMap<string, JobOut>;
   onSelect: (selected: ReadonlyMap<string, JobOut>) => void;
   onTag: (tag: string) => void;
-  onVerb: (verb: Verb, job: JobOut) => void;
+  onAction: (action: JobAction, job: JobOut) => void;
 }) {
   const navigate = useNavigate();
-  const [menu, setMenu] = useState<Opened | null>(null);
-  const sight = useWindowRows({
+  const [menu, setMenu] = useState<MenuTarget | null>(null);
+  const viewport = useWindowRows({
     count: list.count,
-    height: ROW,
-    phoneHeight: PHONE_ROW,
+    height: ROW_HEIGHT,
+    phoneHeight: PHONE_ROW_HEIGHT,
     show: list.show,
   });
-  const recent = useRecent(list, sight.first, sight.last);
+  const recent = useRecent(list, viewport.first, viewport.last);
   const silences = useSilences(
     "job",
-    sight.rows.map(({ index }) => list.at(index)?.id),
+    viewport.rows.map(({ index }) => list.at(index)?.id),
   );
   const toggle = (job: JobOut) => {
     const next = new Map(selected);
     if (!next.delete(job.id)) next.set(job.id, job);
     onSelect(next);
   };
-  const at = useRowKeys({
+  const currentRow = useRowKeys({
     length: list.count,
-    show: (index) => sight.scrollTo(index),
+    show: (index) => viewport.scrollTo(index),
     open: (index) => {
       const job = list.at(index);
-      if (job) void navigate(pathOf(job));
+      if (job) void navigate(jobPath(job));
     },
     toggle: (index) => {
       const job = list.at(index);
@@ -84,36 +84,41 @@ export function JobRows({
 
   return (
     <div className="panel" role="table" aria-label="Jobs" aria-rowcount={list.count + 1}>
-      <Head list={list} sort={sort} onSort={onSort} selected={selected} onSelect={onSelect} />
+      <HeaderRow list={list} sort={sort} onSort={onSort} selected={selected} onSelect={onSelect} />
       <WindowRows
         list={list}
-        sight={sight}
+        viewport={viewport}
         empty="No jobs match the filters."
-        row={(job, place) => (
+        row={(job, position) => (
           <JobRow
             key={job.id}
             job={job}
             recent={recent.get(job.id)}
             silence={silences.find((one) => one.subject_ids.includes(job.id))}
-            number={place.index}
+            index={position.index}
             selected={selected.has(job.id)}
-            current={place.index === at}
-            phone={sight.phone}
-            top={place.top}
-            height={place.height}
+            current={position.index === currentRow}
+            phone={viewport.phone}
+            top={position.top}
+            height={position.height}
             handlers={handlers}
           />
         )}
       />
-      {list.error && <Problem error={list.error} retry={list.retry} />}
+      {list.error && <ErrorNote error={list.error} retry={list.retry} />}
       {menu && (
-        <RowMenu key={menu.job.id} opened={menu} onClose={() => setMenu(null)} onVerb={onVerb} />
+        <RowMenu
+          key={menu.job.id}
+          opened={menu}
+          onClose={() => setMenu(null)}
+          onAction={onAction}
+        />
       )}
     </div>
   );
 }
 
-function Head({
+function HeaderRow({
   list,
   sort,
   onSort,
@@ -132,19 +137,19 @@ function Head({
     <div role="rowgroup">
       <div className="vhead jobs-grid" role="row" aria-rowindex={1}>
         <span role="columnheader">
-          <Check
+          <RowCheckbox
             label="Select all loaded jobs"
             checked={all}
-            some={selected.size > 0 && !all}
+            indeterminate={selected.size > 0 && !all}
             onChange={() =>
               onSelect(all ? new Map() : new Map(list.loaded().map((job) => [job.id, job])))
             }
           />
         </span>
-        <SortHead word="name" label="Job" sort={sort} onSort={onSort} />
+        <SortableHeader field="name" label="Job" sort={sort} onSort={onSort} />
         <span role="columnheader">Schedule</span>
-        <SortHead word="next_fire_at" label="Next run" sort={sort} onSort={onSort} />
-        <SortHead word="last_result" label="Recent results" sort={sort} onSort={onSort} />
+        <SortableHeader field="next_fire_at" label="Next run" sort={sort} onSort={onSort} />
+        <SortableHeader field="last_result" label="Recent results" sort={sort} onSort={onSort} />
         <span className="right" role="columnheader">
           Success
         </span>
@@ -162,37 +167,40 @@ function Head({
   );
 }
 
-const SAID: Record<"name" | "next_fire_at" | "last_result", string> = {
+const SORT_LABELS: Record<"name" | "next_fire_at" | "last_result", string> = {
   name: "Sort by job",
   next_fire_at: "Sort by next run",
   last_result: "Sort by recent results, failing first",
 };
 
-function SortHead({
-  word,
+function SortableHeader({
+  field,
   label,
   sort,
   onSort,
 }: {
-  word: keyof typeof SAID;
+  field: keyof typeof SORT_LABELS;
   label: string;
   sort: Sort;
   onSort: (sort: Sort) => void;
 }) {
-  const up = sort === word;
-  const on = up || sort === `-${word}`;
+  const ascending = sort === field;
+  const active = ascending || sort === `-${field}`;
   return (
-    <span role="columnheader" aria-sort={on ? (up ? "ascending" : "descending") : undefined}>
+    <span
+      role="columnheader"
+      aria-sort={active ? (ascending ? "ascending" : "descending") : undefined}
+    >
       <button
         type="button"
         className="sort"
-        data-on={on}
-        aria-label={up ? `${SAID[word]}, reversed` : SAID[word]}
-        onClick={() => onSort(up ? `-${word}` : word)}
+        data-on={active}
+        aria-label={ascending ? `${SORT_LABELS[field]}, reversed` : SORT_LABELS[field]}
+        onClick={() => onSort(ascending ? `-${field}` : field)}
       >
         {label}
-        {on &&
-          (up ? (
+        {active &&
+          (ascending ? (
             <IconArrowUp size={12} aria-hidden="true" />
           ) : (
             <IconArrowDown size={12} aria-hidden="true" />

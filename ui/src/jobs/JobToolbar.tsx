@@ -1,26 +1,26 @@
 import { Button, Select } from "@mantine/core";
 import { memo } from "react";
 import type { JobStatus } from "../api/schema";
-import { Search } from "../components/Search";
+import { SearchInput } from "../components/SearchInput";
 import { StatusBadge } from "../components/State";
 import { TagPicker } from "../components/TagPicker";
 import type { useUrlState } from "../lib/useUrlState";
-import { type Chosen, isFiltered, STATUSES } from "./query";
+import { isFiltered, type JobListFilter, STATUSES } from "./query";
 
 /** What the list of jobs is narrowed by. */
 export const JobToolbar = memo(function JobToolbar({
-  chosen,
+  filter,
   counts,
   change,
 }: {
-  chosen: Chosen;
+  filter: JobListFilter;
   counts: Record<JobStatus, number> | Partial<Record<JobStatus, number>> | undefined;
   change: ReturnType<typeof useUrlState>[1];
 }) {
-  const { text, statuses, tags, kind, result } = chosen;
+  const { text, statuses, tags, kind, result } = filter;
   return (
     <div className="toolbar">
-      <Search label="Search jobs" value={text} onChange={(value) => change({ text: value })} />
+      <SearchInput label="Search jobs" value={text} onChange={(value) => change({ text: value })} />
       <fieldset className="chips" style={{ border: 0, padding: 0, margin: 0 }}>
         <legend className="sr-only">Status</legend>
         {STATUSES.map((status) => (
@@ -73,7 +73,7 @@ export const JobToolbar = memo(function JobToolbar({
         onChange={(value) => change({ last_result: value })}
       />
       <TagPicker kind="job" tags={tags} onChange={(tag) => change({ tag })} />
-      {isFiltered(chosen) && (
+      {isFiltered(filter) && (
         <Button
           variant="subtle"
           color="gray"

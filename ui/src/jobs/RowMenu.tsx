@@ -12,10 +12,10 @@ import { useEffect, useRef } from "react";
 import { Link } from "react-router";
 import type { JobOut } from "../api/schema";
 import { useSession } from "../api/session";
-import type { Verb } from "../components/useJobActions";
-import { pathOf } from "./JobRow";
+import type { JobAction } from "../components/useJobActions";
+import { jobPath } from "./JobRow";
 
-export interface Opened {
+export interface MenuTarget {
   job: JobOut;
   button: HTMLElement;
 }
@@ -24,14 +24,14 @@ export interface Opened {
 export function RowMenu({
   opened,
   onClose,
-  onVerb,
+  onAction,
 }: {
-  opened: Opened;
+  opened: MenuTarget;
   onClose: () => void;
-  onVerb: (verb: Verb, job: JobOut) => void;
+  onAction: (action: JobAction, job: JobOut) => void;
 }) {
   const { refusal } = useSession();
-  const operate = refusal("operator") !== null;
+  const cannotOperate = refusal("operator") !== null;
   const { job, button } = opened;
   const box = useRef(button.getBoundingClientRect()).current;
   useEffect(() => {
@@ -43,7 +43,8 @@ export function RowMenu({
     // Where one was; what opens next comes back to there in its turn.
     requestAnimationFrame(() => button.isConnected && button.focus());
   };
-  const act = (verb: Verb) => requestAnimationFrame(() => setTimeout(() => onVerb(verb, job)));
+  const act = (action: JobAction) =>
+    requestAnimationFrame(() => setTimeout(() => onAction(action, job)));
   return (
     <Menu opened onChange={(open) => !open && close()} position="bottom-end" width={190}>
       <Menu.Target>
@@ -60,10 +61,10 @@ export function RowMenu({
         />
       </Menu.Target>
       <Menu.Dropdown aria-label={`Actions for ${job.name}`}>
-        {operate && <Menu.Label>{refusal("operator")}</Menu.Label>}
+        {cannotOperate && <Menu.Label>{refusal("operator")}</Menu.Label>}
         <Menu.Item
           leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
-          disabled={operate || job.status === "cancelled"}
+          disabled={cannotOperate || job.status === "cancelled"}
           onClick={() => act("trigger")}
         >
           Trigger now
@@ -71,7 +72,7 @@ export function RowMenu({
         {job.status === "paused" ? (
           <Menu.Item
             leftSection={<IconPlayerPlay size={15} aria-hidden="true" />}
-            disabled={operate}
+            disabled={cannotOperate}
             onClick={() => act("resume")}
           >
             Resume
@@ -79,7 +80,7 @@ export function RowMenu({
         ) : (
           <Menu.Item
             leftSection={<IconPlayerPause size={15} aria-hidden="true" />}
-            disabled={operate || job.status !== "active"}
+            disabled={cannotOperate || job.status !== "active"}
             onClick={() => act("pause")}
           >
             Pause
@@ -87,7 +88,7 @@ export function RowMenu({
         )}
         <Menu.Item
           leftSection={<IconPlayerSkipForward size={15} aria-hidden="true" />}
-          disabled={operate || !(job.next_fire_at || job.skipped_fire_at)}
+          disabled={cannotOperate || !(job.next_fire_at || job.skipped_fire_at)}
           onClick={() => act(job.skipped_fire_at ? "unskip" : "skip")}
         >
           {job.skipped_fire_at ? "Do not skip" : "Skip next run"}
@@ -98,7 +99,7 @@ export function RowMenu({
             <Menu.Item
               leftSection={<IconPencil size={15} aria-hidden="true" />}
               component={Link}
-              to={`${pathOf(job)}/edit`}
+              to={`${jobPath(job)}/edit`}
               disabled={Boolean(job.managed_by)}
             >
               Edit

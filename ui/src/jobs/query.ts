@@ -27,13 +27,13 @@ export const FAILING = {
 } satisfies JobQuery;
 
 /** The list of just these. */
-export const ALL_FAILING = `/jobs?${new URLSearchParams([
+export const FAILING_JOBS_ROUTE = `/jobs?${new URLSearchParams([
   ["last_result", FAILING.last_result],
   ...FAILING.status.map((status) => ["status", status]),
 ])}`;
 
 /** What the address says about the list of jobs. */
-export interface Chosen {
+export interface JobListFilter {
   text: string;
   statuses: JobStatus[];
   tags: string[];
@@ -42,7 +42,7 @@ export interface Chosen {
   sort: Sort;
 }
 
-export function chosenIn(params: URLSearchParams): Chosen {
+export function parseFilter(params: URLSearchParams): JobListFilter {
   return {
     text: params.get("text") ?? "",
     statuses: someOf(params.getAll("status"), STATUSES),
@@ -53,11 +53,11 @@ export function chosenIn(params: URLSearchParams): Chosen {
   };
 }
 
-export function isFiltered({ text, statuses, tags, kind, result }: Chosen): boolean {
+export function isFiltered({ text, statuses, tags, kind, result }: JobListFilter): boolean {
   return Boolean(text || statuses.length || tags.length || kind || result);
 }
 
-export function queryOf({ text, statuses, tags, kind, result, sort }: Chosen): JobQuery {
+export function toQuery({ text, statuses, tags, kind, result, sort }: JobListFilter): JobQuery {
   return {
     ...(text ? { text } : {}),
     ...(statuses.length ? { status: statuses } : {}),

@@ -1,11 +1,11 @@
 import { useDebouncedValue } from "@mantine/hooks";
 import { useQueries } from "@tanstack/react-query";
 import type { Chunks } from "../api/chunks";
-import { recentQuery } from "../api/queries";
+import { recentExecutionsQuery } from "../api/queries";
 import type { JobOut, JobRecentOut } from "../api/schema";
 
-const BLOCK = 25;
-const SETTLED_AFTER = 100;
+const BLOCK_SIZE = 25;
+const DEBOUNCE_MS = 100;
 
 /** The last results of the rows in sight, asked for where the scrolling comes to rest. */
 export function useRecent(
@@ -14,16 +14,17 @@ export function useRecent(
   last: number,
 ): ReadonlyMap<string, JobRecentOut> {
   const [settled] = useDebouncedValue(
-    `${Math.floor(first / BLOCK)} ${Math.floor(last / BLOCK)}`,
-    SETTLED_AFTER,
+    `${Math.floor(first / BLOCK_SIZE)} ${Math.floor(last / BLOCK_SIZE)}`,
+    DEBOUNCE_MS,
   );
   const [from, to] = settled.split(" ").map(Number) as [number, number];
   const blocks = Array.from({ length: to - from + 1 }, (_, index) =>
-    Array.from({ length: BLOCK }, (_, row) => list.at((from + index) * BLOCK + row)?.id).filter(
-      (id) => id !== undefined,
-    ),
+    Array.from(
+      { length: BLOCK_SIZE },
+      (_, row) => list.at((from + index) * BLOCK_SIZE + row)?.id,
+    ).filter((id) => id !== undefined),
   );
-  const results = useQueries({ queries: blocks.map((ids) => recentQuery(ids, 20)) });
+  const results = useQueries({ queries: blocks.map((ids) => recentExecutionsQuery(ids, 20)) });
   const found = new Map<string, JobRecentOut>();
   for (const result of results) {
     for (const one of result.data?.items ?? []) found.set(one.job_id, one);

@@ -1,6 +1,6 @@
 import { parse } from "lossless-json";
 import { describe, expect, it } from "vitest";
-import { actionWords, changeLines, subjectWords } from "./audit";
+import { actionLabel, changeLines, subjectLabel } from "./audit";
 
 describe("audit log labels", () => {
   it.each([
@@ -12,11 +12,11 @@ describe("audit log labels", () => {
     ["node.leave", "Removed"],
     ["session.create", "Signed in"],
     ["job.of_a_later_version", "job.of_a_later_version"],
-  ])("%s is %s", (action, words) => expect(actionWords(action)).toBe(words));
+  ])("%s is %s", (action, words) => expect(actionLabel(action)).toBe(words));
 
   it("labels the subject type", () => {
-    expect(subjectWords("signing")).toBe("signing key");
-    expect(subjectWords("job")).toBe("job");
+    expect(subjectLabel("signing")).toBe("signing key");
+    expect(subjectLabel("job")).toBe("job");
   });
 
   it("lists only the changed fields", () => {

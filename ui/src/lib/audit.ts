@@ -35,14 +35,14 @@ const SUBJECTS: Record<string, string> = {
 };
 
 /** The display label of an audit action, such as `Paused` for `job.pause`. */
-export function actionWords(action: string): string {
+export function actionLabel(action: string): string {
   if (action === "session.create") return "Signed in";
   if (action === "session.delete") return "Signed out";
   return VERBS[action.slice(action.indexOf(".") + 1)] ?? action;
 }
 
 /** The display label of an audit entry's subject type. */
-export function subjectWords(type: string): string {
+export function subjectLabel(type: string): string {
   return SUBJECTS[type] ?? type;
 }
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { BandOut } from "../api/schema";
-import { bandWords, beganBetween, NONE } from "./bands";
+import { beganBetween, describeBand, NO_BANDS } from "./bands";
 
 const ZONE = "Europe/Berlin";
 const NOW = Date.parse("2026-12-24T09:00:00Z");
@@ -19,7 +19,8 @@ const band = (more: Partial<BandOut>): BandOut => ({
 });
 
 it("describes each kind of band with its time range", () => {
-  const words = (more: Partial<BandOut>, named = false) => bandWords(band(more), ZONE, NOW, named);
+  const words = (more: Partial<BandOut>, named = false) =>
+    describeBand(band(more), ZONE, NOW, named);
   expect(words({})).toBe("Tocsin was down from 02:55 to 05:20");
   expect(words({ since: "2026-12-22T21:00:00Z", until: "2026-12-23T05:00:00Z" })).toBe(
     "Tocsin was down from Tue 22:00 to Wed 06:00",
@@ -42,5 +43,5 @@ it("puts a band between the executions around its beginning", () => {
   const [since, bands] = [Date.parse("2026-12-24T01:55:00Z"), [band({})]];
   expect(beganBetween(bands, since + 1, since - 1)).toEqual(bands);
   expect(beganBetween(bands, since + 1, since)).toEqual(bands);
-  expect(beganBetween(bands, since, since - 1)).toBe(NONE);
+  expect(beganBetween(bands, since, since - 1)).toBe(NO_BANDS);
 });

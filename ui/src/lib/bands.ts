@@ -1,24 +1,24 @@
 import { scopeTitle } from "../alerts/scope";
 import type { BandOut } from "../api/schema";
-import { clockTime, dateOf, moment } from "./time";
+import { clockTime, compactTime, dateOf } from "./time";
 
 /** `Thu 02:55 to 05:20`, `since 14:03`. */
-export function stretch(band: BandOut, zone: string, now: number): string {
+export function formatBandTimes(band: BandOut, zone: string, now: number): string {
   const since = Date.parse(band.since);
-  const start = moment(since, zone, now);
+  const start = compactTime(since, zone, now);
   if (band.until === null) return `since ${start}`;
   const until = Date.parse(band.until);
-  if (moment(until, zone, now) === start) return `at ${start}`;
+  if (compactTime(until, zone, now) === start) return `at ${start}`;
   const sameDay = dateOf(since, zone) === dateOf(until, zone);
-  return `${start} to ${sameDay ? clockTime(until, zone, false) : moment(until, zone, now)}`;
+  return `${start} to ${sameDay ? clockTime(until, zone, false) : compactTime(until, zone, now)}`;
 }
 
 /**
  * Describes a band (an outage, pause or silence): `Tocsin was down from Thu 02:55 to 05:20`. With
  * `named`, the text also names the affected job or scope.
  */
-export function bandWords(band: BandOut, zone: string, now: number, named = false): string {
-  const when = stretch(band, zone, now);
+export function describeBand(band: BandOut, zone: string, now: number, named = false): string {
+  const when = formatBandTimes(band, zone, now);
   if (band.kind === "outage")
     return `Tocsin was down ${when.includes(" to ") ? "from " : ""}${when}`;
   if (band.kind === "pause") {
@@ -40,8 +40,8 @@ export function beganBetween(
     const since = Date.parse(band.since);
     return since >= older && since < newer;
   });
-  return found.length ? found : NONE;
+  return found.length ? found : NO_BANDS;
 }
 
 /** A shared empty array, so that memoized rows without bands do not render again. */
-export const NONE: readonly BandOut[] = [];
+export const NO_BANDS: readonly BandOut[] = [];

@@ -4,7 +4,7 @@ export const serverTime = {
   offset: 0,
 
   /** Updates the offset from a `Date` header, which has a resolution of one second. */
-  learn(date: string | null, now: number = Date.now()): void {
+  synchronize(date: string | null, now: number = Date.now()): void {
     const at = date === null ? Number.NaN : Date.parse(date);
     if (Number.isNaN(at)) return;
     const skew = at + 500 - now;

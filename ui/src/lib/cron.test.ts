@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { fromCron, type Simple, toCron } from "./cron";
+import { fromCron, type SimpleSchedule, toCron } from "./cron";
 
 describe("the builder and cron", () => {
-  const pairs: [Simple, string][] = [
+  const pairs: [SimpleSchedule, string][] = [
     [{ kind: "minutes", every: 1 }, "* * * * *"],
     [{ kind: "minutes", every: 15 }, "*/15 * * * *"],
     [{ kind: "hourly", minute: 5 }, "5 * * * *"],

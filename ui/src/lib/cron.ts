@@ -1,5 +1,5 @@
 /** A schedule that the schedule builder can edit. Each maps to one cron expression. */
-export type Simple =
+export type SimpleSchedule =
   | { kind: "minutes"; every: number }
   | { kind: "hourly"; minute: number }
   | { kind: "daily"; hour: number; minute: number }
@@ -9,7 +9,7 @@ export type Simple =
 export const WEEKDAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"] as const;
 
 /** The cron expression (5 fields) of a simple schedule. */
-export function toCron(simple: Simple): string {
+export function toCron(simple: SimpleSchedule): string {
   switch (simple.kind) {
     case "minutes":
       return simple.every === 1 ? "* * * * *" : `*/${simple.every} * * * *`;
@@ -25,7 +25,7 @@ export function toCron(simple: Simple): string {
 }
 
 /** Parses a cron expression; returns `null` if the schedule builder cannot represent it. */
-export function fromCron(expression: string): Simple | null {
+export function fromCron(expression: string): SimpleSchedule | null {
   const fields = expression.trim().split(/\s+/);
   if (fields.length !== 5) return null;
   const [minute, hour, day, month, weekday] = fields as [string, string, string, string, string];

@@ -1,6 +1,6 @@
 import { parse, stringify } from "lossless-json";
 import { describe, expect, it } from "vitest";
-import { carry, type Definition, mergePatch } from "./definition";
+import { applyDifference, type Definition, mergePatch } from "./definition";
 
 const read = (text: string) => parse(text) as Definition;
 const patch = (before: string, after: string) => stringify(mergePatch(read(before), read(after)));
@@ -32,6 +32,6 @@ describe("applying a change to another base", () => {
     ['{"a":[1,2]}', '{"a":[1]}', '{"a":[3]}', '{"a":[3]}'],
     ['{"a":2.0}', '{"a":2}', '{"a":2,"b":1}', '{"a":2.0,"b":1}'],
   ])("base %s, changed from %s to %s", (base, before, after, expected) => {
-    expect(stringify(carry(read(base), read(before), read(after)))).toBe(expected);
+    expect(stringify(applyDifference(read(base), read(before), read(after)))).toBe(expected);
   });
 });

@@ -48,14 +48,17 @@ function withoutNull(part: Definition): Definition {
 }
 
 /** Applies the difference between `before` and `after` to `base`, keeping its other fields. */
-export function carry<T>(base: T, before: T, after: T): T;
-export function carry(base: unknown, before: unknown, after: unknown): unknown {
-  if (same(before, after)) return base;
+export function applyDifference<T>(base: T, before: T, after: T): T;
+export function applyDifference(base: unknown, before: unknown, after: unknown): unknown {
+  if (jsonEqual(before, after)) return base;
   if (!isObject(base) || !isObject(before) || !isObject(after)) return after;
   const names = new Set([...Object.keys(base), ...Object.keys(after)]);
   return Object.fromEntries(
     [...names]
-      .map((name) => [name, carry(own(base, name), own(before, name), own(after, name))])
+      .map((name) => [
+        name,
+        applyDifference(ownValue(base, name), ownValue(before, name), ownValue(after, name)),
+      ])
       .filter(([, value]) => value !== undefined),
   );
 }
@@ -68,8 +71,8 @@ export function mergePatch(before: Definition, after: Definition): Definition | 
   const removed = Object.keys(before).filter((name) => !Object.hasOwn(after, name));
   const patch: [string, unknown][] = removed.map((name) => [name, null]);
   for (const [name, value] of Object.entries(after)) {
-    const old = own(before, name);
-    if (same(old, value)) continue;
+    const old = ownValue(before, name);
+    if (jsonEqual(old, value)) continue;
     const part = isObject(value) ? mergePatch(isObject(old) ? old : {}, value) : value;
     if (part === null) return null;
     patch.push([name, part]);
@@ -77,11 +80,11 @@ export function mergePatch(before: Definition, after: Definition): Definition | 
   return Object.fromEntries(patch);
 }
 
-export function own(part: Definition, name: string): unknown {
+export function ownValue(part: Definition, name: string): unknown {
   return Object.hasOwn(part, name) ? part[name] : undefined;
 }
 
-export function same(a: unknown, b: unknown): boolean {
+export function jsonEqual(a: unknown, b: unknown): boolean {
   return a === b || stringify(a) === stringify(b);
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { readJob } from "./definition";
-import { asCurl, asJson, asPython, asYaml, type Door, python } from "./export";
+import { asCurl, asJson, asPython, asYaml, type Connection, pythonLiteral } from "./export";
 
 const RESPONSE = {
   name: "it-s",
@@ -28,8 +28,8 @@ const RESPONSE = {
 };
 const JOB = readJob(JSON.stringify(RESPONSE)).definition;
 
-const NO_AUTH: Door = { origin: "http://localhost:8080", key: false, namespace: "default" };
-const WITH_KEY: Door = { origin: "http://here", key: true, namespace: "team" };
+const NO_AUTH: Connection = { origin: "http://localhost:8080", key: false, namespace: "default" };
+const WITH_KEY: Connection = { origin: "http://here", key: true, namespace: "team" };
 
 describe("exporting a job", () => {
   it("escapes quotes for the shell", () => {
@@ -43,7 +43,7 @@ describe("exporting a job", () => {
   });
 
   it("writes Python literals", () => {
-    expect(python({ ok: true, no: null, list: [], more: [1, "x"] }, 0)).toBe(
+    expect(pythonLiteral({ ok: true, no: null, list: [], more: [1, "x"] }, 0)).toBe(
       '{\n    "ok": True,\n    "no": None,\n    "list": [],\n    "more": [\n        1,\n        "x",\n    ],\n}',
     );
     expect(asPython(JOB, NO_AUTH)).toContain('"http://localhost:8080/api/v1/jobs/it-s"');

@@ -4,7 +4,7 @@ import type { Definition } from "./definition";
 import { DEFAULT_NAMESPACE } from "./namespace";
 
 /** The server, authentication and namespace that a generated snippet uses. */
-export interface Door {
+export interface Connection {
   origin: string;
   /** Whether the server requires an API key. Snippets read it from `TOCSIN_KEY`. */
   key: boolean;
@@ -12,7 +12,7 @@ export interface Door {
 }
 
 /** The `curl` options for the API key and for a namespace other than the default. */
-export function curlHeaders({ key, namespace }: Door): string[] {
+export function curlHeaders({ key, namespace }: Connection): string[] {
   return [
     ...(key ? [`  -H "Authorization: Bearer $TOCSIN_KEY" \\`] : []),
     ...(namespace !== DEFAULT_NAMESPACE ? [`  -H 'Tocsin-Namespace: ${namespace}' \\`] : []),
@@ -25,34 +25,34 @@ export function asJson(definition: Definition): string {
 }
 
 /** A `curl` command that creates or replaces the job. */
-export function asCurl(job: Definition, door: Door): string {
+export function asCurl(job: Definition, connection: Connection): string {
   const { name, ...definition } = job;
   const body = asJson(definition).replaceAll("'", "'\\''");
   return [
-    `curl -X PUT '${door.origin}/api/v1/jobs/${name}' \\`,
-    ...curlHeaders(door),
+    `curl -X PUT '${connection.origin}/api/v1/jobs/${name}' \\`,
+    ...curlHeaders(connection),
     `  -H 'Content-Type: application/json' \\`,
     `  -d '${body}'`,
   ].join("\n");
 }
 
 /** A Python script that creates or replaces the job, using only the standard library. */
-export function asPython(job: Definition, door: Door): string {
+export function asPython(job: Definition, connection: Connection): string {
   const { name, ...definition } = job;
   const headers = [
-    ...(door.key ? [`"Authorization": "Bearer " + os.environ["TOCSIN_KEY"],`] : []),
-    ...(door.namespace !== DEFAULT_NAMESPACE
-      ? [`"Tocsin-Namespace": ${python(door.namespace, 0)},`]
+    ...(connection.key ? [`"Authorization": "Bearer " + os.environ["TOCSIN_KEY"],`] : []),
+    ...(connection.namespace !== DEFAULT_NAMESPACE
+      ? [`"Tocsin-Namespace": ${pythonLiteral(connection.namespace, 0)},`]
       : []),
     `"Content-Type": "application/json",`,
   ].map((line) => `        ${line}\n`);
   return `import json
-${door.key ? "import os\n" : ""}import urllib.request
+${connection.key ? "import os\n" : ""}import urllib.request
 
-definition = ${python(definition, 0)}
+definition = ${pythonLiteral(definition, 0)}
 
 request = urllib.request.Request(
-    ${python(`${door.origin}/api/v1/jobs/${name}`, 0)},
+    ${pythonLiteral(`${connection.origin}/api/v1/jobs/${name}`, 0)},
     data=json.dumps(definition).encode(),
     headers={
 ${headers.join("")}    },
@@ -64,7 +64,7 @@ with urllib.request.urlopen(request) as answer:
 }
 
 /** A JSON value as a Python literal. */
-export function python(value: unknown, depth: number): string {
+export function pythonLiteral(value: unknown, depth: number): string {
   const inner = "    ".repeat(depth + 1);
   const outer = "    ".repeat(depth);
   if (value === null || value === undefined) return "None";
@@ -74,13 +74,13 @@ export function python(value: unknown, depth: number): string {
   if (isLosslessNumber(value)) return value.toString();
   if (Array.isArray(value)) {
     if (value.length === 0) return "[]";
-    return `[\n${value.map((item) => `${inner}${python(item, depth + 1)},\n`).join("")}${outer}]`;
+    return `[\n${value.map((item) => `${inner}${pythonLiteral(item, depth + 1)},\n`).join("")}${outer}]`;
   }
   if (typeof value === "object") {
     const entries = Object.entries(value);
     if (entries.length === 0) return "{}";
     const lines = entries.map(
-      ([key, item]) => `${inner}${JSON.stringify(key)}: ${python(item, depth + 1)},\n`,
+      ([key, item]) => `${inner}${JSON.stringify(key)}: ${pythonLiteral(item, depth + 1)},\n`,
     );
     return `{\n${lines.join("")}${outer}}`;
   }

@@ -1,27 +1,27 @@
 import { parse, stringify } from "lossless-json";
 import type { Definition } from "./definition";
-import { capital } from "./text";
+import { capitalize } from "./text";
 
-export function written(value: unknown): string {
+export function formatJson(value: unknown): string {
   return stringify(value, null, 2) ?? "";
 }
 
-export interface Typo {
+export interface FieldError {
   field: string;
   message: string;
 }
 
-export function text(value: string): string | undefined {
+export function optionalText(value: string): string | undefined {
   return value.trim() || undefined;
 }
 
 /** Parses a number input. Invalid text is returned as it is, for the server to reject. */
-export function number(value: string): number | string | undefined {
+export function optionalNumber(value: string): number | string | undefined {
   const parsed = Number(value);
-  return value.trim() && Number.isFinite(parsed) ? parsed : text(value);
+  return value.trim() && Number.isFinite(parsed) ? parsed : optionalText(value);
 }
 
-export function present(values: Definition): Definition {
+export function omitUndefined(values: Definition): Definition {
   return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined));
 }
 
@@ -37,12 +37,12 @@ export function errorsAt(
 }
 
 function toSentence(message: string): string {
-  const text = capital(message);
-  return /[.!?]$/.test(text) ? text : `${text}.`;
+  const optionalText = capitalize(message);
+  return /[.!?]$/.test(optionalText) ? optionalText : `${optionalText}.`;
 }
 
 /** Parses a JSON input. Empty text and null omit the field; invalid JSON is added to `errors`. */
-export function json(value: string, field: string, errors: Typo[]): unknown {
+export function optionalJson(value: string, field: string, errors: FieldError[]): unknown {
   try {
     return value.trim() ? (parse(value) ?? undefined) : undefined;
   } catch {

@@ -5,7 +5,7 @@ import { applyEdits } from "../forms/resource";
 import { headerRow } from "../targets/MessageFields";
 import { fromCron } from "./cron";
 import { readJob } from "./definition";
-import { definitionFrom, EMPTY, errorsAt, type Form, formOf } from "./form";
+import { definitionFrom, errorsAt, type JobForm, jobToForm, NEW_JOB } from "./form";
 import FULL from "./full-job.test.json";
 
 const RESPONSE = {
@@ -65,7 +65,7 @@ const isSimple = (cron: string) => fromCron(cron) !== null;
 
 describe("the form of a job", () => {
   it("changes nothing in a job when nothing was typed", () => {
-    const form = formOf(JOB, isSimple);
+    const form = jobToForm(JOB, isSimple);
     expect(applyEdits(RESOURCE, JOB.definition, form, form)).toEqual(JOB.definition);
   });
 
@@ -80,15 +80,15 @@ describe("the form of a job", () => {
       target: { ...RESPONSE.target, body: [1], auth: { type: "new", by: [1] }, later: { a: 1 } },
       later: true,
     });
-    const initial = formOf(found, isSimple);
-    const form = merged(initial, typed) as Form;
+    const initial = jobToForm(found, isSimple);
+    const form = merged(initial, typed) as JobForm;
     const definition = applyEdits(RESOURCE, found.definition, initial, form);
     expect(definition).toEqual(merged(found.definition, expected));
   });
 
   // tests/api/test_job_fields.py checks that FULL has every declared field.
   it("holds every field of a job", () => {
-    const { definition } = definitionFrom(formOf(read(FULL), isSimple));
+    const { definition } = definitionFrom(jobToForm(read(FULL), isSimple));
     expect(JSON.parse(stringify(definition) ?? "")).toEqual(FULL);
   });
 
@@ -97,7 +97,7 @@ describe("the form of a job", () => {
     ["function", '{"function":"shop/a","path":"/a","method":"PUT","timeout":"30s"}'],
   ])("preserves a target of the kind %s", (kind, target) => {
     const job = readJob(JSON.stringify({ ...RESPONSE, target: "T" }).replace('"T"', target));
-    const initial = formOf(job, isSimple);
+    const initial = jobToForm(job, isSimple);
     expect(initial.target.kind).toBe(kind);
     const definition = applyEdits(RESOURCE, job.definition, initial, {
       ...initial,
@@ -107,14 +107,17 @@ describe("the form of a job", () => {
   });
 
   it("drops the HTTP fields when the target changes to a log", () => {
-    const initial = formOf(JOB, isSimple);
+    const initial = jobToForm(JOB, isSimple);
     const target = { ...initial.target, kind: "log" as const, log: "said" };
     const definition = applyEdits(RESOURCE, JOB.definition, initial, { ...initial, target });
     expect(definition.target).toEqual({ log: "said" });
   });
 
   it("omits empty fields", () => {
-    const form: Form = { ...EMPTY, target: { ...EMPTY.target, url: " https://example.com " } };
+    const form: JobForm = {
+      ...NEW_JOB,
+      target: { ...NEW_JOB.target, url: " https://example.com " },
+    };
     const { definition } = definitionFrom(form);
     expect(definition.target).toEqual({ url: "https://example.com", method: "POST" });
     expect(definition.retry).toEqual({});
@@ -123,24 +126,27 @@ describe("the form of a job", () => {
   });
 
   it("reports invalid JSON", () => {
-    const form: Form = {
-      ...EMPTY,
+    const form: JobForm = {
+      ...NEW_JOB,
       metadata: "{",
-      target: { ...EMPTY.target, bodyKind: "json", body: '{"a": }' },
+      target: { ...NEW_JOB.target, bodyKind: "json", body: '{"a": }' },
     };
-    expect(definitionFrom(form).typos.map((one) => one.field)).toEqual(["target.body", "metadata"]);
+    expect(definitionFrom(form).errors.map((one) => one.field)).toEqual([
+      "target.body",
+      "metadata",
+    ]);
   });
 
   it("reports duplicate headers", () => {
     const headers = [headerRow("X-Team", "ops"), headerRow("X-Team ", "sales")];
-    const { typos } = definitionFrom({ ...EMPTY, target: { ...EMPTY.target, headers } });
-    expect(typos).toEqual([{ field: "target.headers.X-Team", message: "is duplicated" }]);
+    const { errors } = definitionFrom({ ...NEW_JOB, target: { ...NEW_JOB.target, headers } });
+    expect(errors).toEqual([{ field: "target.headers.X-Team", message: "is duplicated" }]);
   });
 
   it("shows an expression that the builder cannot represent as cron", () => {
     const schedule = { ...RESPONSE.schedule, cron: "0 0 2 * * *" };
-    expect(formOf(read({ schedule }), isSimple).schedule.kind).toBe("cron");
-    expect(formOf(JOB, isSimple).schedule.kind).toBe("simple");
+    expect(jobToForm(read({ schedule }), isSimple).schedule.kind).toBe("cron");
+    expect(jobToForm(JOB, isSimple).schedule.kind).toBe("simple");
   });
 
   it.each([
@@ -155,7 +161,7 @@ describe("the form of a job", () => {
       jitter: "0s",
       description: "",
     };
-    const form = formOf(read({ schedule }), isSimple);
+    const form = jobToForm(read({ schedule }), isSimple);
     expect(form.schedule.kind).toBe(kind);
     expect(definitionFrom(form).definition.schedule).toEqual({ ...part, timezone: "UTC" });
   });

@@ -2,15 +2,22 @@ import { type ContactForm, contactForm, linksOf } from "../alerts/contact";
 import type { JobIn, ScheduleOut } from "../api/schema";
 import { TARGETS, type TargetForm, targetForm } from "../targets";
 import type { Definition, Job } from "./definition";
-import { json, number, present, type Typo, text, written } from "./fields";
+import {
+  type FieldError,
+  formatJson,
+  omitUndefined,
+  optionalJson,
+  optionalNumber,
+  optionalText,
+} from "./fields";
 import { LOCAL_ZONE } from "./time";
 
-export { errorsAt, type Typo } from "./fields";
+export { errorsAt, type FieldError } from "./fields";
 
 export type ScheduleKind = "simple" | "cron" | "oncalendar" | "every" | "at";
 
 /** The job editor's state. Values stay raw text, so that incomplete input is not lost. */
-export interface Form extends ContactForm {
+export interface JobForm extends ContactForm {
   name: string;
   description: string;
   tags: string[];
@@ -45,7 +52,7 @@ export interface Form extends ContactForm {
   success: string[];
 }
 
-export const EMPTY: Form = {
+export const NEW_JOB: JobForm = {
   name: "",
   description: "",
   owner: "",
@@ -75,14 +82,14 @@ export const EMPTY: Form = {
 };
 
 /** The initial form values for an existing job. */
-export function formOf(job: Job, isSimple: (cron: string) => boolean): Form {
+export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobForm {
   return {
     name: job.name,
     description: job.description,
     ...contactForm(job),
     tags: [...job.tags],
     notify_output: [...(job.notify_output ?? [])],
-    metadata: Object.keys(job.metadata).length ? written(job.definition.metadata) : "",
+    metadata: Object.keys(job.metadata).length ? formatJson(job.definition.metadata) : "",
     schedule: scheduleForm(job.schedule, isSimple),
     target: targetForm(job.target, job.definition.target as Definition),
     retry: {
@@ -109,15 +116,15 @@ export function formOf(job: Job, isSimple: (cron: string) => boolean): Form {
 export function scheduleForm(
   schedule: ScheduleOut,
   isSimple: (cron: string) => boolean,
-): Form["schedule"] {
+): JobForm["schedule"] {
   return {
     kind:
       schedule.cron !== undefined && isSimple(schedule.cron)
         ? "simple"
         : ((["cron", "oncalendar", "every"] as const).find((kind) => kind in schedule) ?? "at"),
-    oncalendar: schedule.oncalendar ?? EMPTY.schedule.oncalendar,
-    cron: schedule.cron ?? EMPTY.schedule.cron,
-    every: schedule.every ?? EMPTY.schedule.every,
+    oncalendar: schedule.oncalendar ?? NEW_JOB.schedule.oncalendar,
+    cron: schedule.cron ?? NEW_JOB.schedule.cron,
+    every: schedule.every ?? NEW_JOB.schedule.every,
     anchor: schedule.anchor ?? "",
     at: schedule.at ?? "",
     timezone: schedule.timezone,
@@ -131,54 +138,54 @@ export function scheduleForm(
  * Converts a form to a job definition. Empty fields are omitted and get the server's defaults. Also
  * returns the errors that only the client can detect: invalid JSON and duplicate headers.
  */
-export function definitionFrom(form: Form): { definition: Definition; typos: Typo[] } {
-  const typos: Typo[] = [];
+export function definitionFrom(form: JobForm): { definition: Definition; errors: FieldError[] } {
+  const errors: FieldError[] = [];
   const { retry, misfire } = form;
   const links = linksOf(form);
-  const definition = present({
-    name: text(form.name),
+  const definition = omitUndefined({
+    name: optionalText(form.name),
     description: form.description,
     schedule: scheduleFrom(form),
-    target: TARGETS[form.target.kind].toTarget(form.target, typos),
-    retry: present({
-      max_attempts: number(retry.max_attempts),
-      initial: text(retry.initial),
-      factor: number(retry.factor),
-      max: text(retry.max),
-      jitter: number(retry.jitter),
+    target: TARGETS[form.target.kind].toTarget(form.target, errors),
+    retry: omitUndefined({
+      max_attempts: optionalNumber(retry.max_attempts),
+      initial: optionalText(retry.initial),
+      factor: optionalNumber(retry.factor),
+      max: optionalText(retry.max),
+      jitter: optionalNumber(retry.jitter),
       on: retry.on ?? undefined,
     }),
-    misfire: present({
-      policy: text(misfire.policy),
-      grace: text(misfire.grace),
-      max: number(misfire.max),
+    misfire: omitUndefined({
+      policy: optionalText(misfire.policy),
+      grace: optionalText(misfire.grace),
+      max: optionalNumber(misfire.max),
     }),
-    overlap: text(form.overlap),
-    pool: text(form.pool),
-    delivery: text(form.delivery),
+    overlap: optionalText(form.overlap),
+    pool: optionalText(form.pool),
+    delivery: optionalText(form.delivery),
     success: form.success.length ? form.success : undefined,
-    owner: text(form.owner),
+    owner: optionalText(form.owner),
     links: links.length ? links : undefined,
     notify_output: form.notify_output.length ? form.notify_output : undefined,
     tags: form.tags,
-    metadata: json(form.metadata, "metadata", typos),
+    metadata: optionalJson(form.metadata, "metadata", errors),
   });
-  return { definition, typos };
+  return { definition, errors };
 }
 
 /** Converts only the schedule fields, which the live preview also needs. */
-export function scheduleFrom({ schedule }: Pick<Form, "schedule">): JobIn["schedule"] {
-  const common = present({
+export function scheduleFrom({ schedule }: Pick<JobForm, "schedule">): JobIn["schedule"] {
+  const common = omitUndefined({
     timezone: schedule.timezone,
-    starts_at: text(schedule.starts_at),
-    ends_at: text(schedule.ends_at),
-    jitter: text(schedule.jitter),
+    starts_at: optionalText(schedule.starts_at),
+    ends_at: optionalText(schedule.ends_at),
+    jitter: optionalText(schedule.jitter),
   });
   if (schedule.kind === "every") {
     return {
       every: schedule.every.trim(),
       ...common,
-      ...present({ anchor: text(schedule.anchor) }),
+      ...omitUndefined({ anchor: optionalText(schedule.anchor) }),
     } as JobIn["schedule"];
   }
   if (schedule.kind === "oncalendar") {

@@ -1,18 +1,18 @@
 import { describe, expect, it } from "vitest";
-import { jsonProblem, pretty } from "./json";
+import { jsonProblem, prettyJson } from "./json";
 
 describe("JSON", () => {
   it("is printed on several lines, and only JSON is", () => {
-    expect(pretty('{"a":1}')).toBe('{\n  "a": 1\n}');
-    expect(pretty("{ no")).toBe("{ no");
-    expect(pretty("")).toBe("");
+    expect(prettyJson('{"a":1}')).toBe('{\n  "a": 1\n}');
+    expect(prettyJson("{ no")).toBe("{ no");
+    expect(prettyJson("")).toBe("");
   });
 
   it("keeps the digits of its numbers, and every member", () => {
-    expect(pretty("[1234567890123456789,1.0,1e3]")).toBe(
+    expect(prettyJson("[1234567890123456789,1.0,1e3]")).toBe(
       "[\n  1234567890123456789,\n  1.0,\n  1e3\n]",
     );
-    expect(pretty('{"a":1,"a":2}')).toBe('{"a":1,"a":2}');
+    expect(prettyJson('{"a":1,"a":2}')).toBe('{"a":1,"a":2}');
   });
 
   it("reports the line and column of an error", () => {

@@ -1,7 +1,7 @@
 import { type DuplicateKeyInfo, parse, stringify } from "lossless-json";
 
 /** Pretty-prints JSON without loss of numeric precision. Other text is returned unchanged. */
-export function pretty(text: string): string {
+export function prettyJson(text: string): string {
   if (!/^\s*[[{"]/.test(text)) return text;
   try {
     return stringify(parse(text), null, 2) ?? text;

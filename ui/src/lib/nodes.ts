@@ -1,12 +1,14 @@
 import type { ClusterOut, NodeOut } from "../api/schema";
 
 /** Whether the node is the leader. Only replicated clusters have one. */
-export function leads(cluster: Pick<ClusterOut, "leader">, node: NodeOut): boolean {
+export function isLeader(cluster: Pick<ClusterOut, "leader">, node: NodeOut): boolean {
   return cluster.leader !== null && node.incarnation === cluster.leader;
 }
 
 /** Describes how the nodes coordinate: through a shared database or through a leader. */
-export function coordinationWords(cluster: Pick<ClusterOut, "replication" | "database">): string {
+export function describeCoordination(
+  cluster: Pick<ClusterOut, "replication" | "database">,
+): string {
   if (!cluster.replication) {
     return cluster.database.kind === "sqlite"
       ? "All processes share one SQLite database. There is no leader."

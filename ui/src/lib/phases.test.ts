@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { AttemptOut } from "../api/schema";
-import { courseOf } from "./phases";
+import { timingBreakdown } from "./phases";
 
 type Timings = NonNullable<AttemptOut["timings"]>;
 
@@ -27,7 +27,7 @@ function attempt(timings: Partial<Timings>, more: Partial<AttemptOut> = {}): Att
 }
 
 function open(call: AttemptOut) {
-  const course = courseOf(call);
+  const course = timingBreakdown(call);
   return course?.parts.filter((part) => part.open);
 }
 
@@ -35,7 +35,7 @@ describe("the phase in which a call was interrupted", () => {
   it("is the first byte where most of the time comes after the connection", () => {
     const call = attempt({ dns_ms: 2, connect_ms: 8, tls_ms: 20 });
     expect(open(call)).toEqual([{ phase: "first_byte_ms", start: 30, length: 970, open: true }]);
-    expect(courseOf(call)?.untold).toBe(false);
+    expect(timingBreakdown(call)?.interruptedInUnknownPhase).toBe(false);
   });
 
   it("is the first byte on a reused connection", () => {
@@ -65,7 +65,7 @@ describe("the phase in which a call was interrupted", () => {
     ["it took no time", attempt({ total_ms: 0 })],
   ])("is unknown if %s", (_, call) => {
     expect(open(call)).toEqual([]);
-    expect(courseOf(call)?.untold).toBe(true);
+    expect(timingBreakdown(call)?.interruptedInUnknownPhase).toBe(true);
   });
 });
 
@@ -73,12 +73,12 @@ describe("a call that was not interrupted", () => {
   it("has no unfinished phase", () => {
     const call = attempt({ connect_ms: 10, first_byte_ms: 90 }, { error_kind: null });
     expect(open(call)).toEqual([]);
-    expect(courseOf(call)).toMatchObject({ untold: false, total: 1_000 });
-    expect(courseOf(call)?.parts.at(-1)).toMatchObject({ start: 100, length: 900 });
+    expect(timingBreakdown(call)).toMatchObject({ untold: false, total: 1_000 });
+    expect(timingBreakdown(call)?.parts.at(-1)).toMatchObject({ start: 100, length: 900 });
   });
 
   it("has none after an error response, and no breakdown without timings", () => {
     expect(open(attempt({ first_byte_ms: 900 }, { error_kind: "http_status" }))).toEqual([]);
-    expect(courseOf(attempt({}, { timings: null }))).toBeNull();
+    expect(timingBreakdown(attempt({}, { timings: null }))).toBeNull();
   });
 });

@@ -11,7 +11,7 @@ export const PHASES = [
 ] as const;
 export type Phase = (typeof PHASES)[number];
 
-export interface Part {
+export interface PhaseTiming {
   phase: Phase;
   /** Milliseconds from the beginning of the call. */
   start: number;
@@ -21,11 +21,11 @@ export interface Part {
   open: boolean;
 }
 
-export interface Course {
-  parts: readonly Part[];
+export interface TimingBreakdown {
+  parts: readonly PhaseTiming[];
   total: number;
   /** Whether the call timed out or lost its connection, but the timings do not show when. */
-  untold: boolean;
+  interruptedInUnknownPhase: boolean;
 }
 
 const CONNECTION_PHASES = ["dns_ms", "connect_ms", "proxy_ms", "tls_ms"] as const;
@@ -37,7 +37,7 @@ const CONNECTION_PHASES = ["dns_ms", "connect_ms", "proxy_ms", "tls_ms"] as cons
  * the call failed in the last of them. If most of the time comes after them, it failed while
  * waiting for the first byte.
  */
-export function courseOf(attempt: AttemptOut): Course | null {
+export function timingBreakdown(attempt: AttemptOut): TimingBreakdown | null {
   const timings = attempt.timings;
   if (!timings) return null;
   const total = timings.total_ms ?? attempt.duration_ms;
@@ -58,7 +58,7 @@ export function courseOf(attempt: AttemptOut): Course | null {
     elapsed += length ?? 0;
     return part;
   });
-  return { parts, total, untold: interrupted && failedPhase === null };
+  return { parts, total, interruptedInUnknownPhase: interrupted && failedPhase === null };
 }
 
 function interruptedPhase(attempt: AttemptOut, rest: number, total: number): Phase | null {

@@ -3,7 +3,7 @@ import type { RetriesIn } from "../api/schema";
 import { DAY } from "./time";
 
 /** The bulk retry request for a history filter. `since` defaults to 24 hours ago. */
-export function retriesOf(filter: HistoryFilter, now: number): RetriesIn {
+export function bulkRetryRequest(filter: HistoryFilter, now: number): RetriesIn {
   return {
     since: filter.since ?? new Date(now - DAY).toISOString(),
     ...(filter.until ? { until: filter.until } : {}),

@@ -3,14 +3,14 @@ import {
   clockTime,
   dateOf,
   exactTime,
-  fromWall,
-  millis,
+  formatDuration,
+  formatMillis,
+  fromWallTime,
   offsetName,
   parseDuration,
-  relative,
+  relativeTime,
   shortTime,
-  span,
-  toWall,
+  toWallTime,
   zoneOffset,
 } from "./time";
 
@@ -39,15 +39,15 @@ describe("times in a zone", () => {
     "come back from the wall time in %s",
     (zone) => {
       for (let at = Date.parse("2026-01-01T00:30:00Z"); at < NOW; at += 91 * 3_600_000) {
-        expect(fromWall(toWall(at, zone), zone)).toBe(at);
+        expect(fromWallTime(toWallTime(at, zone), zone)).toBe(at);
       }
     },
   );
 
   it("map a wall time in a DST gap to a time next to the gap", () => {
-    const at = fromWall("2026-03-29T02:30", "Europe/Berlin");
+    const at = fromWallTime("2026-03-29T02:30", "Europe/Berlin");
     expect(Math.abs(at - Date.parse("2026-03-29T01:00:00Z"))).toBeLessThanOrEqual(1_800_000);
-    expect(fromWall("", "UTC")).toBeNaN();
+    expect(fromWallTime("", "UTC")).toBeNaN();
   });
 });
 
@@ -66,16 +66,16 @@ describe("lengths of time", () => {
     [1_096 * 86_400_000, "3y"],
     [1_494 * 86_400_000, "4y 1mo"],
     [40 * 366 * 86_400_000, "40y"],
-  ])("%d ms is %s", (ms, text) => expect(span(ms)).toBe(text));
+  ])("%d ms is %s", (ms, text) => expect(formatDuration(ms)).toBe(text));
 
   it("tell past and future apart", () => {
-    expect(relative(NOW + 5_000, NOW)).toBe("in 5s");
-    expect(relative(NOW - 5_000, NOW)).toBe("5s ago");
-    expect(relative(NOW - 500, NOW)).toBe("now");
+    expect(relativeTime(NOW + 5_000, NOW)).toBe("in 5s");
+    expect(relativeTime(NOW - 5_000, NOW)).toBe("5s ago");
+    expect(relativeTime(NOW - 500, NOW)).toBe("now");
   });
 
   it("have fewer decimals as they grow", () => {
-    expect([null, 0.84, 42.4, 1_249, 65_000].map((ms) => millis(ms))).toEqual([
+    expect([null, 0.84, 42.4, 1_249, 65_000].map((ms) => formatMillis(ms))).toEqual([
       "–",
       "0.8 ms",
       "42 ms",

@@ -48,7 +48,7 @@ export function clockTime(at: number, zone: string, seconds = true): string {
 }
 
 /** `Fri 27 Nov`. */
-export function dayOf(at: number, zone: string): string {
+export function formatDay(at: number, zone: string): string {
   const month = cachedFormatter(zone, "month", { month: "short" }).format(at).replace(".", "");
   const p = dateParts(at, zone);
   return `${p.weekday?.replace(".", "")} ${Number(p.day)} ${month}`;
@@ -63,11 +63,11 @@ export function dateOf(at: number, zone: string): string {
 /** `14:03:05` for today, `Fri 27 Nov, 14:03` for any other day. */
 export function shortTime(at: number, zone: string, now: number): string {
   if (dateOf(at, zone) === dateOf(now, zone)) return clockTime(at, zone);
-  return `${dayOf(at, zone)}, ${clockTime(at, zone, false)}`;
+  return `${formatDay(at, zone)}, ${clockTime(at, zone, false)}`;
 }
 
 /** `3m`, `2h 5m`, `4d 3h`, `5mo`, `4y 1mo`: at most two units, rounded down. */
-export function span(ms: number): string {
+export function formatDuration(ms: number): string {
   const abs = Math.abs(ms);
   if (abs < MINUTE) return `${Math.floor(abs / SECOND)}s`;
   if (abs < HOUR) {
@@ -93,19 +93,19 @@ export function span(ms: number): string {
 }
 
 /** `in 3m`, `2h 5m ago`, `now`. */
-export function relative(at: number, now: number): string {
+export function relativeTime(at: number, now: number): string {
   const remaining = at - now;
   if (Math.abs(remaining) < SECOND) return "now";
-  return remaining > 0 ? `in ${span(remaining)}` : `${span(remaining)} ago`;
+  return remaining > 0 ? `in ${formatDuration(remaining)}` : `${formatDuration(remaining)} ago`;
 }
 
 /** Formats a measured duration: `0.8 ms`, `12 ms`, `1.25 s`, `2m 3s`. */
-export function millis(ms: number | null | undefined): string {
+export function formatMillis(ms: number | null | undefined): string {
   if (ms === null || ms === undefined) return "–";
   if (ms < 10) return `${ms.toFixed(1)} ms`;
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   if (ms < MINUTE) return `${(ms / SECOND).toFixed(ms < 10_000 ? 2 : 1)} s`;
-  return span(ms);
+  return formatDuration(ms);
 }
 
 /** Parses an API duration (`1h30m`, `500ms`) into milliseconds; NaN if it is invalid. */
@@ -132,13 +132,13 @@ export function parseDuration(text: string): number {
 }
 
 /** For `<input type="datetime-local">`: the wall time in a zone. */
-export function toWall(at: number, zone: string): string {
+export function toWallTime(at: number, zone: string): string {
   const p = dateParts(at, zone);
   return `${p.year}-${p.month}-${p.day}T${p.hour}:${p.minute}:${p.second}`;
 }
 
 /** Converts a wall time in a zone to a timestamp; NaN if it is invalid. */
-export function fromWall(wall: string, zone: string): number {
+export function fromWallTime(wall: string, zone: string): number {
   const asUtc = Date.parse(`${wall.length === 16 ? `${wall}:00` : wall}Z`);
   if (Number.isNaN(asUtc)) return Number.NaN;
   // Iterate twice, because the first estimate may be on the other side of a DST transition.
@@ -150,7 +150,7 @@ export function fromWall(wall: string, zone: string): number {
 /** How far a zone's wall time is ahead of UTC, in milliseconds. */
 export function zoneOffset(at: number, zone: string): number {
   const second = Math.floor(at / SECOND) * SECOND;
-  return Date.parse(`${toWall(second, zone)}Z`) - second;
+  return Date.parse(`${toWallTime(second, zone)}Z`) - second;
 }
 
 /** `UTC+1`, `UTC−3:30`. */
@@ -163,9 +163,9 @@ export function offsetName(at: number, zone: string): string {
 }
 
 /** `14:03` for today, `Thu 01:30` within six days, and `3 Dec 01:30` otherwise. */
-export function moment(at: number, zone: string, now: number): string {
+export function compactTime(at: number, zone: string, now: number): string {
   const clock = clockTime(at, zone, false);
   if (dateOf(at, zone) === dateOf(now, zone)) return clock;
-  const [weekday, day, month] = dayOf(at, zone).split(" ");
+  const [weekday, day, month] = formatDay(at, zone).split(" ");
   return Math.abs(now - at) < 6 * DAY ? `${weekday} ${clock}` : `${day} ${month} ${clock}`;
 }

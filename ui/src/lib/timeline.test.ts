@@ -1,6 +1,15 @@
 import { describe, expect, it } from "vitest";
 import type { AheadSpanOut, LaneOut, PastSpanOut } from "../api/schema";
-import { AHEAD, laneInWords, linesOf, marksOf, PAST, POINT, stepOf, viewOf } from "./timeline";
+import {
+  describeLane,
+  MAX_FUTURE_MS,
+  MAX_PAST_MS,
+  marksOf,
+  POINT_WIDTH,
+  stepOf,
+  viewOf,
+  wrapName,
+} from "./timeline";
 
 const NOW = Date.parse("2026-11-27T12:00:30Z");
 const HOUR = 3_600_000;
@@ -40,8 +49,8 @@ describe("the visible time range", () => {
     for (const center of [0, NOW - 60 * 24 * HOUR, NOW + 400 * 24 * HOUR]) {
       for (const range of [300_000, 28 * 24 * HOUR]) {
         const view = viewOf(center, range, NOW);
-        expect(view.since).toBeGreaterThanOrEqual(NOW - PAST);
-        expect(view.until).toBeLessThanOrEqual(NOW + AHEAD);
+        expect(view.since).toBeGreaterThanOrEqual(NOW - MAX_PAST_MS);
+        expect(view.until).toBeLessThanOrEqual(NOW + MAX_FUTURE_MS);
         expect(view.until).toBeGreaterThan(view.since);
       }
     }
@@ -64,7 +73,12 @@ describe("the marks of a lane", () => {
       ),
       place,
     );
-    expect(good).toMatchObject({ x: 0, width: POINT, state: "succeeded", words: "Succeeded" });
+    expect(good).toMatchObject({
+      x: 0,
+      width: POINT_WIDTH,
+      state: "succeeded",
+      words: "Succeeded",
+    });
     expect(bad).toMatchObject({ x: 9, state: "failed", words: "Failed", to: "/executions/e1" });
     expect(ahead).toMatchObject({ x: 20, state: "ahead", words: "Upcoming", to: "/jobs/nightly" });
   });
@@ -103,21 +117,27 @@ describe("the marks of a lane", () => {
       [span(NOW, NOW, 1), span(NOW, NOW, 2_000, { failed: 3, at_least: true })],
       [{ since: at(NOW), until: at(NOW), count: 1 }],
     );
-    expect(laneInWords(lane)).toBe("at least 2,001 executions, 3 failed; 1 upcoming run");
+    expect(describeLane(lane)).toBe("at least 2,001 executions, 3 failed; 1 upcoming run");
   });
 });
 
 describe("the name of a lane", () => {
   it("is broken where words end, into two lines at most", () => {
-    expect(linesOf("nightly", 12)).toEqual(["nightly"]);
-    expect(linesOf("nightly-report-eu", 12)).toEqual(["nightly-", "report-eu"]);
-    expect(linesOf("nightlyreporteu", 12)).toEqual(["nightlyrepor", "teu"]);
+    expect(wrapName("nightly", 12)).toEqual(["nightly"]);
+    expect(wrapName("nightly-report-eu", 12)).toEqual(["nightly-", "report-eu"]);
+    expect(wrapName("nightlyreporteu", 12)).toEqual(["nightlyrepor", "teu"]);
   });
 
   it("keeps its end however long it is: names with one beginning differ there", () => {
     const start = "acme-billing-production-invoice-export";
-    expect(linesOf(`${start}-eu-west-1`, 20)).toEqual(["acme-billing-produc…", "export-eu-west-1"]);
-    expect(linesOf(`${start}-eu-west-2`, 20)).toEqual(["acme-billing-produc…", "export-eu-west-2"]);
-    expect(linesOf("x".repeat(100), 20).map((line) => line.length)).toEqual([20, 20]);
+    expect(wrapName(`${start}-eu-west-1`, 20)).toEqual([
+      "acme-billing-produc…",
+      "export-eu-west-1",
+    ]);
+    expect(wrapName(`${start}-eu-west-2`, 20)).toEqual([
+      "acme-billing-produc…",
+      "export-eu-west-2",
+    ]);
+    expect(wrapName("x".repeat(100), 20).map((line) => line.length)).toEqual([20, 20]);
   });
 });

@@ -1,12 +1,12 @@
 import type { AheadSpanOut, LaneOut, PastSpanOut } from "../api/schema";
-import { capital, count } from "./text";
+import { capitalize, count } from "./text";
 import { DAY } from "./time";
 
 const MINUTE = 60_000;
-export const PAST = 14 * DAY;
-export const AHEAD = 60 * DAY;
-export const SHORTEST = 5 * MINUTE;
-export const LONGEST = 28 * DAY;
+export const MAX_PAST_MS = 14 * DAY;
+export const MAX_FUTURE_MS = 60 * DAY;
+export const MIN_RANGE_MS = 5 * MINUTE;
+export const MAX_RANGE_MS = 28 * DAY;
 
 export interface View {
   since: number;
@@ -19,10 +19,10 @@ export interface View {
  * to its step and clamped to the period that the server can return.
  */
 export function viewOf(center: number, range: number, now: number): View {
-  const length = Math.min(LONGEST, Math.max(SHORTEST, range));
+  const length = Math.min(MAX_RANGE_MS, Math.max(MIN_RANGE_MS, range));
   const step = stepOf(length);
-  const earliest = Math.ceil((now - PAST + MINUTE) / step) * step;
-  const latest = Math.floor((now + AHEAD - MINUTE) / step) * step;
+  const earliest = Math.ceil((now - MAX_PAST_MS + MINUTE) / step) * step;
+  const latest = Math.floor((now + MAX_FUTURE_MS - MINUTE) / step) * step;
   let since = Math.floor((center - (length * 2) / 3) / step) * step;
   since = Math.min(Math.max(since, earliest), latest - step);
   const until = Math.min(since + Math.ceil(length / step) * step, latest);
@@ -57,7 +57,7 @@ export interface Mark {
 }
 
 /** The width of a single run's mark, in pixels. */
-export const POINT = 3;
+export const POINT_WIDTH = 3;
 
 const STATES = [
   ["failed", "failed"],
@@ -81,7 +81,7 @@ export function marksOf(lane: LaneOut, xAt: (at: number) => number): Mark[] {
       atLeast: span.at_least,
       failing: span.failed / span.count,
       good: span.succeeded / span.count,
-      words: span.count === 1 ? capital(found[0]?.[1] ?? "") : words.join(", "),
+      words: span.count === 1 ? capitalize(found[0]?.[1] ?? "") : words.join(", "),
       to: single ? `/executions/${span.execution_id}` : historyRoute(lane, span, worst),
     };
   });
@@ -100,7 +100,7 @@ export function marksOf(lane: LaneOut, xAt: (at: number) => number): Mark[] {
 function layoutSpan(span: AheadSpanOut, xAt: (at: number) => number) {
   const [since, until] = [Date.parse(span.since), Date.parse(span.until)];
   const x = xAt(since);
-  const width = span.count === 1 ? POINT : Math.max(POINT, xAt(until) - x - 1);
+  const width = span.count === 1 ? POINT_WIDTH : Math.max(POINT_WIDTH, xAt(until) - x - 1);
   return { x, width, since, until, count: span.count };
 }
 
@@ -112,7 +112,7 @@ function historyRoute(lane: LaneOut, span: PastSpanOut, worst: string): string {
 }
 
 /** A lane's label for screen readers: the numbers of past, failed and upcoming runs. */
-export function laneInWords(lane: LaneOut): string {
+export function describeLane(lane: LaneOut): string {
   const sum = (spans: readonly { count: number }[]) =>
     spans.reduce((total, span) => total + span.count, 0);
   const failed = lane.past.reduce((total, span) => total + span.failed, 0);
@@ -127,7 +127,7 @@ export function laneInWords(lane: LaneOut): string {
  * Wraps a name into at most two lines of limited length. A longer name is truncated in the middle,
  * because similar names usually differ at the end.
  */
-export function linesOf(name: string, maxLength: number): string[] {
+export function wrapName(name: string, maxLength: number): string[] {
   if (name.length <= maxLength) return [name];
   const breaks = [...name.matchAll(/[-_.]/g)].map((found) => found.index + 1);
   const fits = breaks.filter((at) => at <= maxLength && name.length - at <= maxLength).at(-1);

@@ -1,13 +1,13 @@
 import { useMemo } from "react";
-import { Lines as LineChart } from "../charts/Lines";
+import { LineChart } from "../charts/LineChart";
 import { describeValues } from "../charts/scale";
 import { Panel } from "../components/Panel";
 import { useZone } from "../lib/prefs";
-import { exactTime, millis } from "../lib/time";
-import type { Told } from "./runs";
+import { exactTime, formatMillis } from "../lib/time";
+import type { MonitorRun } from "./runs";
 
 /** How long the last runs took. */
-export function Durations({ runs }: { runs: readonly Told[] }) {
+export function Durations({ runs }: { runs: readonly MonitorRun[] }) {
   const zone = useZone();
   const points = useMemo(
     () =>
@@ -30,11 +30,11 @@ export function Durations({ runs }: { runs: readonly Told[] }) {
         points={points}
         since={since}
         until={Math.max(since + 60_000, points.at(-1)?.at ?? 0)}
-        label={`Recent runs: ${describeValues(points, ["duration"], millis)}`}
+        label={`Recent runs: ${describeValues(points, ["duration"], formatMillis)}`}
         series={[{ label: "Duration", stroke: "var(--busy-fill)" }]}
         tip={(point) => (
           <>
-            {millis(point.values[0])}
+            {formatMillis(point.values[0])}
             <br />
             {exactTime(point.at, zone)}
           </>

@@ -1,5 +1,5 @@
 import { IconPlus } from "@tabler/icons-react";
-import { useDoor, useSession } from "../api/session";
+import { useConnection, useSession } from "../api/session";
 import { Code } from "../components/Code";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
@@ -7,7 +7,7 @@ import { LinkButton } from "../components/LinkButton";
 /** What is shown where there are no monitors yet: what one is, and how to get the first. */
 export function FirstMonitor() {
   const { refusal } = useSession();
-  const { origin } = useDoor();
+  const { origin } = useConnection();
   return (
     <section className="panel" style={{ padding: "22px 22px 24px" }} aria-label="Get started">
       <h2 style={{ margin: "0 0 4px" }}>No monitors yet</h2>

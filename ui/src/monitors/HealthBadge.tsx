@@ -6,7 +6,7 @@ import {
   IconQuestionMark,
   IconX,
 } from "@tabler/icons-react";
-import { healthWords } from "./words";
+import { healthDisplay } from "./labels";
 
 // Each has a shape of its own: colour is never the only sign.
 const ICONS: Record<string, typeof IconX> = {
@@ -25,7 +25,7 @@ export function HealthIcon({ health, size = 14 }: { health: string; size?: numbe
 
 /** How a monitor is: a shape, a colour and a word. */
 export function HealthBadge({ health }: { health: string }) {
-  const { label, tone } = healthWords(health);
+  const { label, tone } = healthDisplay(health);
   return (
     <span className={`state tone-${tone}`} data-health={health}>
       <HealthIcon health={health} />

@@ -1,12 +1,12 @@
 import { Button } from "@mantine/core";
 import { useInfiniteQuery } from "@tanstack/react-query";
 import type { MonitorOut } from "../api/schema";
-import { Lines, Panel } from "../components/Panel";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 import { HealthBadge } from "./HealthBadge";
+import { describeTransition, formatLasted } from "./labels";
 import { transitionsQuery } from "./queries";
-import { lastedWords, reasonOf } from "./words";
 
 /** How the health of a monitor changed, newest first. */
 export function HealthLog({ monitor }: { monitor: MonitorOut }) {
@@ -15,14 +15,14 @@ export function HealthLog({ monitor }: { monitor: MonitorOut }) {
   return (
     <Panel title="Health history" flush>
       {!log.data ? (
-        <Lines count={5} />
+        <SkeletonLines count={5} />
       ) : items.length === 0 ? (
         <div className="blank">None yet.</div>
       ) : (
         <ul className="rows health-log">
           {items.map((one, index) => {
             const next = items[index - 1];
-            const why = one.detail ?? reasonOf(one.health, one.reason);
+            const why = one.detail ?? describeTransition(one.health, one.reason);
             return (
               <li key={one.id}>
                 <HealthBadge health={one.health} />
@@ -30,8 +30,8 @@ export function HealthLog({ monitor }: { monitor: MonitorOut }) {
                   <ClockTime at={one.at} />
                 </span>
                 <span className="dim small why">
-                  {capital(why)}
-                  {next && lastedWords(Date.parse(next.at) - Date.parse(one.at))}
+                  {capitalize(why)}
+                  {next && formatLasted(Date.parse(next.at) - Date.parse(one.at))}
                 </span>
               </li>
             );

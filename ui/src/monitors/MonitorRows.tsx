@@ -4,21 +4,21 @@ import { SilenceMark } from "../alerts/Silenced";
 import { useSilences } from "../alerts/useSilences";
 import type { Chunks } from "../api/chunks";
 import type { ActiveSilenceOut, MonitorOut } from "../api/schema";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
 import { RelTime, useTicking } from "../components/Time";
 import { useRowKeys } from "../components/useRowKeys";
 import { useWindowRows } from "../components/useWindowRows";
-import { type Place, placed, WindowRows } from "../components/WindowRows";
+import { type RowPosition, rowStyle, WindowRows } from "../components/WindowRows";
 import { serverTime } from "../lib/clock";
 import { hrefOf } from "../lib/namespace";
 import { useZone } from "../lib/prefs";
-import { millis } from "../lib/time";
+import { formatMillis } from "../lib/time";
 import { HealthBadge } from "./HealthBadge";
+import { describeHealth, healthDisplay } from "./labels";
 import { monitorPath } from "./paths";
-import { conditionOf, healthWords } from "./words";
 
-const ROW = 48;
-const PHONE_ROW = 58;
+const ROW_HEIGHT = 48;
+const PHONE_ROW_HEIGHT = 58;
 
 /** The table of monitors: rows that are in sight, and no others. */
 export function MonitorRows({
@@ -29,19 +29,19 @@ export function MonitorRows({
   onTag: (tag: string) => void;
 }) {
   const navigate = useNavigate();
-  const sight = useWindowRows({
+  const viewport = useWindowRows({
     count: list.count,
-    height: ROW,
-    phoneHeight: PHONE_ROW,
+    height: ROW_HEIGHT,
+    phoneHeight: PHONE_ROW_HEIGHT,
     show: list.show,
   });
   const silences = useSilences(
     "monitor",
-    sight.rows.map(({ index }) => list.at(index)?.id),
+    viewport.rows.map(({ index }) => list.at(index)?.id),
   );
   const current = useRowKeys({
     length: list.count,
-    show: (index) => sight.scrollTo(index),
+    show: (index) => viewport.scrollTo(index),
     open: (index) => {
       const monitor = list.at(index);
       if (monitor) void navigate(monitorPath(monitor));
@@ -71,26 +71,26 @@ export function MonitorRows({
       </div>
       <WindowRows
         list={list}
-        sight={sight}
+        viewport={viewport}
         empty="No monitors match the filters."
-        row={(monitor, place) => (
+        row={(monitor, position) => (
           <Row
             key={monitor.id}
             monitor={monitor}
             silence={silences.find((one) => one.subject_ids.includes(monitor.id))}
-            {...place}
-            current={place.index === current}
-            phone={sight.phone}
+            {...position}
+            current={position.index === current}
+            phone={viewport.phone}
             onTag={tag}
           />
         )}
       />
-      {list.error && <Problem error={list.error} retry={list.retry} />}
+      {list.error && <ErrorNote error={list.error} retry={list.retry} />}
     </div>
   );
 }
 
-interface RowProps extends Place {
+interface RowProps extends RowPosition {
   monitor: MonitorOut;
   silence: ActiveSilenceOut | undefined;
   current: boolean;
@@ -105,7 +105,7 @@ const Row = memo(function Row(props: RowProps) {
       role="row"
       aria-rowindex={index + 2}
       className="vrow monitors-grid"
-      style={placed({ top, height })}
+      style={rowStyle({ top, height })}
       data-current={current || undefined}
       data-monitor={monitor.name}
     >
@@ -133,7 +133,7 @@ const Row = memo(function Row(props: RowProps) {
               </span>
             ))}
         </div>
-        <Second monitor={monitor} />
+        <Subtitle monitor={monitor} />
       </div>
       {!phone && (
         <>
@@ -147,7 +147,7 @@ const Row = memo(function Row(props: RowProps) {
             <RelTime at={monitor.due_at} none="–" />
           </span>
           <span className="right num" role="cell">
-            {millis(monitor.last_duration_ms)}
+            {formatMillis(monitor.last_duration_ms)}
           </span>
         </>
       )}
@@ -156,14 +156,14 @@ const Row = memo(function Row(props: RowProps) {
 });
 
 /** What is to be known beside its name: how it is, where it is not well. */
-function Second({ monitor }: { monitor: MonitorOut }) {
+function Subtitle({ monitor }: { monitor: MonitorOut }) {
   const zone = useZone();
-  const how = useTicking(() => conditionOf(monitor, zone, serverTime.now()));
+  const condition = useTicking(() => describeHealth(monitor, zone, serverTime.now()));
   const { runs, description, title, name, error } = monitor;
   if (monitor.health !== "up") {
     return (
       <div className="cut small">
-        <span className={`tone-${healthWords(monitor.health).tone}`}>{how}</span>
+        <span className={`tone-${healthDisplay(monitor.health).tone}`}>{condition}</span>
         {monitor.health === "down" && error && <span className="dim"> · {error}</span>}
       </div>
     );
@@ -175,7 +175,7 @@ function Second({ monitor }: { monitor: MonitorOut }) {
           Running, started <RelTime at={runs[0]?.started_at} />
         </span>
       ) : (
-        description || (title ? name : how)
+        description || (title ? name : condition)
       )}
     </div>
   );

@@ -5,15 +5,15 @@ import { Figure } from "../components/Panel";
 import { ClockTime, RelTime, useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { millis, span } from "../lib/time";
+import { formatDuration, formatMillis } from "../lib/time";
 import { HealthIcon } from "./HealthBadge";
-import { conditionOf, healthWords } from "./words";
+import { describeHealth, healthDisplay } from "./labels";
 
 /** How a monitor is, since when, why, and where to look. */
 export function MonitorState({ monitor }: { monitor: MonitorOut }) {
   const zone = useZone();
-  const how = useTicking(() => conditionOf(monitor, zone, serverTime.now()));
-  const { tone } = healthWords(monitor.health);
+  const condition = useTicking(() => describeHealth(monitor, zone, serverTime.now()));
+  const { tone } = healthDisplay(monitor.health);
   const [run] = monitor.runs;
   const overdue = monitor.due_at !== null && Date.parse(monitor.due_at) < serverTime.now();
   const down = monitor.health === "down";
@@ -25,7 +25,7 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
         </span>
         <div className="grow">
           <h2 className="condition" data-testid="condition" aria-live="polite">
-            {how}
+            {condition}
           </h2>
           {down && monitor.error && <div className="error-line">{monitor.error}</div>}
           {(monitor.links.length > 0 || monitor.owner) && (
@@ -78,7 +78,7 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
         />
         <Figure
           label="Last duration"
-          value={millis(monitor.last_duration_ms)}
+          value={formatMillis(monitor.last_duration_ms)}
           note={monitor.longest_run ? `limit ${monitor.longest_run}` : "from start to finish"}
         />
       </div>
@@ -87,5 +87,5 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
 }
 
 function Elapsed({ since }: { since: string }) {
-  return <>{useTicking(() => span(serverTime.now() - Date.parse(since)))}</>;
+  return <>{useTicking(() => formatDuration(serverTime.now() - Date.parse(since)))}</>;
 }

@@ -1,28 +1,28 @@
 import { Button } from "@mantine/core";
 import { memo } from "react";
 import type { HealthCountOut } from "../api/schema";
-import { Search } from "../components/Search";
+import { SearchInput } from "../components/SearchInput";
 import { Segments } from "../components/Segments";
 import { TagPicker } from "../components/TagPicker";
 import type { useUrlState } from "../lib/useUrlState";
-import { type Chosen, isFiltered } from "./filter";
+import { isFiltered, type MonitorListFilter } from "./filter";
 import { HealthBadge } from "./HealthBadge";
-import { HEALTHS } from "./words";
+import { HEALTHS } from "./labels";
 
 /** What the list of monitors is narrowed by. */
 export const MonitorToolbar = memo(function MonitorToolbar({
-  chosen,
+  filter,
   counts,
   change,
 }: {
-  chosen: Chosen;
+  filter: MonitorListFilter;
   counts: HealthCountOut | undefined;
   change: ReturnType<typeof useUrlState>[1];
 }) {
-  const { text, healths, tags, byName } = chosen;
+  const { text, healths, tags, byName } = filter;
   return (
     <div className="toolbar">
-      <Search
+      <SearchInput
         label="Search monitors"
         placeholder="Name or description"
         value={text}
@@ -59,7 +59,7 @@ export const MonitorToolbar = memo(function MonitorToolbar({
         onChange={(value) => change({ sort: value === "name" ? value : null })}
       />
       <TagPicker kind="monitor" tags={tags} onChange={(tag) => change({ tag })} />
-      {isFiltered(chosen) && (
+      {isFiltered(filter) && (
         <Button
           variant="subtle"
           color="gray"

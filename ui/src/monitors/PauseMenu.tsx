@@ -3,7 +3,7 @@ import { IconChevronDown, IconPlayerPause } from "@tabler/icons-react";
 import { askForPauseEnd } from "../components/askForPauseEnd";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { pausesFrom } from "./pauses";
+import { pausePresets } from "./pauses";
 
 /** Pauses a monitor until a time, or until somebody resumes it. */
 export function PauseMenu({
@@ -30,7 +30,7 @@ export function PauseMenu({
         </Button>
       </Menu.Target>
       <Menu.Dropdown>
-        {pausesFrom(serverTime.now(), zone).map((one) => (
+        {pausePresets(serverTime.now(), zone).map((one) => (
           <Menu.Item key={one.label} onClick={() => onPause(one.until)}>
             {one.label}
           </Menu.Item>

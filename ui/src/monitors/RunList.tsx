@@ -6,23 +6,23 @@ import { bandsQuery } from "../api/queries";
 import type { BandOut } from "../api/schema";
 import { BandsAbove, BandsBelow } from "../components/Bands";
 import { Code } from "../components/Code";
+import { ErrorNote } from "../components/ErrorNote";
 import { Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
 import { ClockTime, RelTime } from "../components/Time";
-import { beganBetween, NONE } from "../lib/bands";
+import { beganBetween, NO_BANDS } from "../lib/bands";
 import { serverTime } from "../lib/clock";
+import type { Tone } from "../lib/labels";
 import { count } from "../lib/text";
-import { DAY, millis } from "../lib/time";
-import type { Tone } from "../lib/words";
+import { DAY, formatMillis } from "../lib/time";
 import { outputQuery } from "./queries";
-import type { Told } from "./runs";
+import type { MonitorRun } from "./runs";
 
-const SHOWN = 10;
+const INITIAL_ROWS = 10;
 const YEAR = 366 * DAY;
 
 const size = { size: 14, stroke: 2.25, "aria-hidden": true } as const;
 
-const STATES: Record<Told["status"], { label: string; tone: Tone; icon: ReactNode }> = {
+const STATES: Record<MonitorRun["status"], { label: string; tone: Tone; icon: ReactNode }> = {
   succeeded: { label: "Succeeded", tone: "good", icon: <IconCheck {...size} /> },
   failed: { label: "Failed", tone: "bad", icon: <IconX {...size} /> },
   running: { label: "Running", tone: "busy", icon: <IconLoader2 {...size} className="turning" /> },
@@ -39,18 +39,18 @@ export function RunList({
 }: {
   monitor: string;
   createdAt: string;
-  runs: readonly Told[];
+  runs: readonly MonitorRun[];
   /** Reads older ones; `null` where there are none. */
   more: { read: () => void; pending: boolean } | null;
 }) {
-  const [shown, setShown] = useState(SHOWN);
+  const [shown, setShown] = useState(INITIAL_ROWS);
   const hidden = runs.length > shown;
-  const oldest = began(runs.slice(0, shown).at(-1));
+  const oldest = startTime(runs.slice(0, shown).at(-1));
   const from = hidden || more ? oldest : Math.min(oldest, Date.parse(createdAt));
   // By whole days, so that not each new run asks anew.
   const day = Math.floor(Math.max(from, serverTime.now() - YEAR) / DAY) * DAY;
   const found = useQuery(bandsQuery({ monitor, since: new Date(day).toISOString() }));
-  const bands = (found.data?.items ?? NONE).filter(
+  const bands = (found.data?.items ?? NO_BANDS).filter(
     ({ until }) => !until || Date.parse(until) > from,
   );
   return (
@@ -61,7 +61,7 @@ export function RunList({
         <ul className="rows runs">
           {runs.slice(0, shown).map((run, index) => (
             <Fragment key={run.id}>
-              <Between bands={beganBetween(bands, began(runs[index - 1]), began(run))} />
+              <BandRow bands={beganBetween(bands, startTime(runs[index - 1]), startTime(run))} />
               <Run
                 monitor={monitor}
                 run={run}
@@ -91,13 +91,13 @@ export function RunList({
   );
 }
 
-function began(run: Told | undefined): number {
+function startTime(run: MonitorRun | undefined): number {
   const at = run?.startedAt ?? run?.endedAt;
   return at ? new Date(at).getTime() : Number.POSITIVE_INFINITY;
 }
 
 /** What began between two runs. */
-function Between({ bands }: { bands: readonly BandOut[] }) {
+function BandRow({ bands }: { bands: readonly BandOut[] }) {
   if (bands.length === 0) return null;
   return (
     <li style={{ display: "block", padding: 0, minHeight: 0 }}>
@@ -106,13 +106,21 @@ function Between({ bands }: { bands: readonly BandOut[] }) {
   );
 }
 
-function Run({ monitor, run, source }: { monitor: string; run: Told; source: string | null }) {
+function Run({
+  monitor,
+  run,
+  source,
+}: {
+  monitor: string;
+  run: MonitorRun;
+  source: string | null;
+}) {
   const [open, setOpen] = useState(false);
   const id = useId();
   const state = STATES[run.status];
   const at = run.startedAt ?? run.endedAt;
   const bytes = run.outputs.reduce((sum, one) => sum + one.size, 0);
-  const beside = [
+  const details = [
     run.run && `run ${run.run}`,
     run.exitStatus ? `exit status ${run.exitStatus}` : "",
     run.heartbeats ? count(run.heartbeats, "heartbeat") : "",
@@ -126,11 +134,11 @@ function Run({ monitor, run, source }: { monitor: string; run: Told; source: str
       </span>
       <span className="when num">{at ? <ClockTime at={at} /> : "–"}</span>
       <span className="took num">
-        {run.status === "running" ? <RelTime at={run.startedAt} /> : millis(run.durationMs)}
+        {run.status === "running" ? <RelTime at={run.startedAt} /> : formatMillis(run.durationMs)}
       </span>
       <div className="run-text">
         {run.error && <div>{run.error}</div>}
-        <span className="dim small">{beside.join(" · ")}</span>
+        <span className="dim small">{details.join(" · ")}</span>
         {run.outputs.length > 0 && (
           <button
             type="button"
@@ -139,7 +147,7 @@ function Run({ monitor, run, source }: { monitor: string; run: Told; source: str
             aria-controls={id}
             onClick={() => setOpen(!open)}
           >
-            {open ? "Hide" : "Show"} output, {sizeWords(bytes)}
+            {open ? "Hide" : "Show"} output, {formatBytes(bytes)}
           </button>
         )}
       </div>
@@ -153,12 +161,12 @@ function Run({ monitor, run, source }: { monitor: string; run: Told; source: str
 
 function Output({ monitor, report }: { monitor: string; report: string }) {
   const output = useQuery(outputQuery(monitor, report));
-  if (output.error) return <Problem error={output.error} retry={() => void output.refetch()} />;
+  if (output.error) return <ErrorNote error={output.error} retry={() => void output.refetch()} />;
   if (output.data === undefined) return <Loader size="xs" aria-label="Loading output" />;
   return <Code wrap text={output.data} label="Output" />;
 }
 
 /** `130 B`, `12 kB`. */
-function sizeWords(bytes: number): string {
+function formatBytes(bytes: number): string {
   return bytes < 1_000 ? `${bytes} B` : `${Math.round(bytes / 1_000)} kB`;
 }

@@ -1,6 +1,6 @@
 import { useState } from "react";
 import type { MonitorOut } from "../api/schema";
-import { useDoor } from "../api/session";
+import { useConnection } from "../api/session";
 import { Code } from "../components/Code";
 import { Panel } from "../components/Panel";
 import { Segments } from "../components/Segments";
@@ -8,7 +8,7 @@ import { crontabOf, snippetsFor } from "./snippets";
 
 /** How its program reports, to be copied and pasted. */
 export function Snippets({ monitor }: { monitor: MonitorOut }) {
-  const { origin } = useDoor();
+  const { origin } = useConnection();
   const snippets = snippetsFor({
     name: monitor.name,
     ping: monitor.ping_url,

@@ -1,10 +1,10 @@
 import type { Health } from "../api/schema";
 import { someOf } from "../lib/useUrlState";
+import { HEALTHS } from "./labels";
 import type { MonitorQuery } from "./queries";
-import { HEALTHS } from "./words";
 
 /** What the address says about the list of monitors. */
-export interface Chosen {
+export interface MonitorListFilter {
   text: string;
   healths: Health[];
   tags: string[];
@@ -12,7 +12,7 @@ export interface Chosen {
   byName: boolean;
 }
 
-export function chosenIn(params: URLSearchParams): Chosen {
+export function parseFilter(params: URLSearchParams): MonitorListFilter {
   return {
     text: params.get("text") ?? "",
     healths: someOf(params.getAll("health"), HEALTHS),
@@ -21,11 +21,11 @@ export function chosenIn(params: URLSearchParams): Chosen {
   };
 }
 
-export function isFiltered({ text, healths, tags }: Chosen): boolean {
+export function isFiltered({ text, healths, tags }: MonitorListFilter): boolean {
   return Boolean(text || healths.length || tags.length);
 }
 
-export function queryOf({ text, healths, tags, byName }: Chosen): MonitorQuery {
+export function toQuery({ text, healths, tags, byName }: MonitorListFilter): MonitorQuery {
   return {
     ...(text ? { text } : {}),
     ...(healths.length ? { health: healths } : {}),

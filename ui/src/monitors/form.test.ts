@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { linkRow } from "../alerts/contact";
 import type { MonitorOut } from "../api/schema";
 import { applyEdits } from "../forms/resource";
-import { definitionOf, formOf, NEW_MONITOR, MONITOR as RESOURCE } from "./form";
+import { definitionOf, monitorToForm, NEW_MONITOR, MONITOR as RESOURCE } from "./form";
 
 const MONITOR = {
   name: "nightly-import",
@@ -30,7 +30,7 @@ const MONITOR = {
 } as unknown as MonitorOut;
 
 it("changes only the edited fields, and removes those that were emptied", () => {
-  const form = formOf(MONITOR);
+  const form = monitorToForm(MONITOR);
   const stored = { schedule: MONITOR.schedule, grace: "10m", failures: 1, later: true };
   const typed = { ...form, grace: " ", failures: "3", scheduled: false };
   expect(applyEdits(RESOURCE, stored, form, form)).toEqual(stored);

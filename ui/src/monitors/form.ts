@@ -2,11 +2,11 @@ import { type ContactForm, contactForm, linksOf } from "../alerts/contact";
 import type { MonitorIn, MonitorOut } from "../api/schema";
 import type { Editor, Resource } from "../forms";
 import { fromCron } from "../lib/cron";
-import { EMPTY, type Form, scheduleForm, scheduleFrom } from "../lib/form";
-import type { UNMATCHED } from "./filters";
+import { type JobForm, NEW_JOB, scheduleForm, scheduleFrom } from "../lib/form";
+import { type AdvancedSetting, mapAdvancedSettings } from "./advancedSettings";
 import { monitorPath } from "./paths";
 import { MONITORS } from "./queries";
-import { eachTuned, type Tuned } from "./tuning";
+import type { UNMATCHED } from "./successCriteria";
 
 const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true> = {
   id: true,
@@ -30,7 +30,7 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
 };
 
 /** What is typed about a monitor: text as it is typed. */
-export interface MonitorForm extends Record<Tuned, string> {
+export interface MonitorForm extends Record<AdvancedSetting, string> {
   name: string;
   /** Empty: the same as the name. */
   slug: string;
@@ -39,7 +39,7 @@ export interface MonitorForm extends Record<Tuned, string> {
   tags: string[];
   /** Whether it runs at times that are known. */
   scheduled: boolean;
-  schedule: Form["schedule"];
+  schedule: JobForm["schedule"];
   grace: string;
   longest_run: string;
   stale_after: string;
@@ -68,7 +68,7 @@ export const NEW_MONITOR: MonitorForm = {
   description: "",
   tags: [],
   scheduled: true,
-  schedule: { ...EMPTY.schedule, cron: "0 2 * * *" },
+  schedule: { ...NEW_JOB.schedule, cron: "0 2 * * *" },
   grace: "",
   longest_run: "",
   stale_after: "",
@@ -79,7 +79,7 @@ export const NEW_MONITOR: MonitorForm = {
   channels: [],
   parent: "",
   links: [],
-  ...eachTuned(() => ""),
+  ...mapAdvancedSettings(() => ""),
   success_codes: "",
   shortest_run: "",
   failure_keywords: [],
@@ -92,7 +92,7 @@ export const NEW_MONITOR: MonitorForm = {
 };
 
 /** The form for a monitor as it is. */
-export function formOf(monitor: MonitorOut): MonitorForm {
+export function monitorToForm(monitor: MonitorOut): MonitorForm {
   const { schedule } = monitor;
   return {
     name: monitor.name,
@@ -113,7 +113,7 @@ export function formOf(monitor: MonitorOut): MonitorForm {
     mention: monitor.mention ?? "",
     channels: [...(monitor.channels ?? [])],
     parent: monitor.parent ?? "",
-    ...eachTuned((field) => String(monitor[field] ?? "")),
+    ...mapAdvancedSettings((field) => String(monitor[field] ?? "")),
     success_codes: monitor.success_codes.join(", "),
     shortest_run: monitor.shortest_run ?? "",
     failure_keywords: monitor.failure_keywords,
@@ -145,7 +145,7 @@ export function definitionOf(form: MonitorForm): MonitorIn {
     channels: form.channels.length ? form.channels : null,
     parent: text(form.parent),
     links: linksOf(form),
-    ...eachTuned((field) => text(form[field])),
+    ...mapAdvancedSettings((field) => text(form[field])),
     max_reports: number(form.max_reports),
     success_codes: form.success_codes.split(/[\s,]+/).flatMap((code) => number(code) ?? []),
     shortest_run: text(form.shortest_run),
@@ -174,7 +174,7 @@ export const MONITOR: Resource<MonitorForm, MonitorOut> = {
   path: "/monitors",
   queryKey: MONITORS,
   readOnly: Object.keys(MONITOR_READ_ONLY),
-  toForm: formOf,
+  toForm: monitorToForm,
   toBody: definitionOf,
   page: monitorPath,
 };

@@ -1,6 +1,6 @@
-import { DAY, dateOf, dayOf, fromWall } from "../lib/time";
+import { DAY, dateOf, formatDay, fromWallTime } from "../lib/time";
 
-export interface Pause {
+export interface PausePreset {
   label: string;
   /** `null`: until somebody resumes it. */
   until: string | null;
@@ -9,10 +9,10 @@ export interface Pause {
 const HOUR = DAY / 24;
 
 /** How long somebody may want to hear nothing of a monitor: until a morning, mostly. */
-export function pausesFrom(now: number, zone: string): Pause[] {
-  const morning = (days: number) => fromWall(`${dateOf(now + days * DAY, zone)}T08:00`, zone);
+export function pausePresets(now: number, zone: string): PausePreset[] {
+  const morning = (days: number) => fromWallTime(`${dateOf(now + days * DAY, zone)}T08:00`, zone);
   const monday = [1, 2, 3, 4, 5, 6, 7].find((days) =>
-    dayOf(now + days * DAY, zone).startsWith("Mon"),
+    formatDay(now + days * DAY, zone).startsWith("Mon"),
   );
   const at = (instant: number) => new Date(instant).toISOString();
   return [

@@ -1,11 +1,11 @@
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { ChunkSource } from "../api/chunks";
-import { api, ask, take, takeWhole } from "../api/client";
-import { PAGE } from "../api/queries";
+import { api, fetchJson, unwrap, unwrapResponse } from "../api/client";
+import { PAGE_SIZE } from "../api/queries";
 import type { MonitorOut, operations } from "../api/schema";
 
 /** Monitors send no events: what is shown is asked for again and again while somebody looks. */
-const OFTEN = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 
 /** The first part of each key that a change of a monitor makes old. */
 export const MONITORS = "monitors";
@@ -15,22 +15,22 @@ export type MonitorQuery = NonNullable<operations["listMonitors"]["parameters"][
 export function monitorChunks(query: MonitorQuery): ChunkSource<MonitorOut> {
   return {
     key: [MONITORS, "chunks", query],
-    size: PAGE,
-    every: OFTEN,
+    size: PAGE_SIZE,
+    pollIntervalMs: POLL_INTERVAL_MS,
     read: (cursor, signal) =>
-      take(
+      unwrap(
         api.GET("/api/v1/monitors", {
-          params: { query: { ...query, limit: PAGE, cursor: cursor ?? undefined } },
+          params: { query: { ...query, limit: PAGE_SIZE, cursor: cursor ?? undefined } },
           signal,
         }),
       ),
   };
 }
 
-export function someMonitorsQuery(query: MonitorQuery) {
+export function monitorPageQuery(query: MonitorQuery) {
   return queryOptions({
     queryKey: [MONITORS, "some", query],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/monitors", { params: { query }, signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/monitors", { params: { query }, signal })),
     placeholderData: keepPreviousData,
   });
 }
@@ -39,8 +39,8 @@ export function someMonitorsQuery(query: MonitorQuery) {
 export function monitorCountQuery() {
   return queryOptions({
     queryKey: [MONITORS, "count"],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/monitors:count", { signal })),
-    refetchInterval: OFTEN,
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/monitors:count", { signal })),
+    refetchInterval: POLL_INTERVAL_MS,
     retry: false,
   });
 }
@@ -49,8 +49,8 @@ export function monitorQuery(ref: string) {
   return queryOptions({
     queryKey: [MONITORS, "one", ref],
     queryFn: ({ signal }) =>
-      take(api.GET("/api/v1/monitors/{ref}", { params: { path: { ref } }, signal })),
-    refetchInterval: OFTEN,
+      unwrap(api.GET("/api/v1/monitors/{ref}", { params: { path: { ref } }, signal })),
+    refetchInterval: POLL_INTERVAL_MS,
   });
 }
 
@@ -59,7 +59,7 @@ export function reportsQuery(ref: string) {
   return infiniteQueryOptions({
     queryKey: [MONITORS, "reports", ref],
     queryFn: ({ pageParam, signal }) =>
-      take(
+      unwrap(
         api.GET("/api/v1/monitors/{ref}/reports", {
           params: { path: { ref }, query: { limit: 200, cursor: pageParam } },
           signal,
@@ -74,7 +74,7 @@ export function transitionsQuery(ref: string) {
   return infiniteQueryOptions({
     queryKey: [MONITORS, "transitions", ref],
     queryFn: ({ pageParam, signal }) =>
-      take(
+      unwrap(
         api.GET("/api/v1/monitors/{ref}/transitions", {
           params: { path: { ref }, query: { limit: 20, cursor: pageParam } },
           signal,
@@ -90,7 +90,7 @@ export function outputQuery(monitor: string, report: string) {
   return queryOptions({
     queryKey: ["output", monitor, report],
     queryFn: () =>
-      ask<string | undefined>(
+      fetchJson<string | undefined>(
         "GET",
         `/api/v1/monitors/${monitor}/reports/${report}/body`,
         undefined,
@@ -100,19 +100,21 @@ export function outputQuery(monitor: string, report: string) {
   });
 }
 
-export const monitorChanges = {
+export const monitorMutations = {
   pause: (ref: string, until?: string, note: string | null = null) =>
-    take(
+    unwrap(
       api.POST("/api/v1/monitors/{ref}/pause", {
         params: { path: { ref } },
         body: until ? { until, note } : { note },
       }),
     ),
   resume: (ref: string) =>
-    take(api.POST("/api/v1/monitors/{ref}/resume", { params: { path: { ref } } })),
+    unwrap(api.POST("/api/v1/monitors/{ref}/resume", { params: { path: { ref } } })),
   cancel: (ref: string, note: string | null) =>
-    take(api.POST("/api/v1/monitors/{ref}/cancel", { params: { path: { ref } }, body: { note } })),
+    unwrap(
+      api.POST("/api/v1/monitors/{ref}/cancel", { params: { path: { ref } }, body: { note } }),
+    ),
   remove: async (ref: string) => {
-    await takeWhole(api.DELETE("/api/v1/monitors/{ref}", { params: { path: { ref } } }));
+    await unwrapResponse(api.DELETE("/api/v1/monitors/{ref}", { params: { path: { ref } } }));
   },
 };

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { ReportOut } from "../api/schema";
-import { runsOf } from "./runs";
+import { groupIntoRuns } from "./runs";
 
 let number = 0;
 
@@ -26,7 +26,7 @@ const live = (run: string) => ({
 });
 
 it("makes one of a start, its heartbeats and its end", () => {
-  const runs = runsOf(
+  const runs = groupIntoRuns(
     [
       said("succeeded", 9, { size: 5 }),
       said("heartbeat", 7),
@@ -44,7 +44,7 @@ it("makes one of a start, its heartbeats and its end", () => {
 });
 
 it("keeps runs apart that overlap", () => {
-  const runs = runsOf(
+  const runs = groupIntoRuns(
     [
       said("succeeded", 9, { run: "a" }),
       said("succeeded", 8, { run: "b" }),
@@ -61,12 +61,12 @@ it("keeps runs apart that overlap", () => {
 
 it("knows runs that last from those whose end was never heard", () => {
   const reports = [said("started", 9), said("started", 5)];
-  expect(runsOf(reports, [live("")]).map((one) => one.status)).toEqual(["running", "lost"]);
-  expect(runsOf(reports, []).map((one) => one.status)).toEqual(["lost", "lost"]);
+  expect(groupIntoRuns(reports, [live("")]).map((one) => one.status)).toEqual(["running", "lost"]);
+  expect(groupIntoRuns(reports, []).map((one) => one.status)).toEqual(["lost", "lost"]);
 });
 
 it("takes an end without a start as a run, and a log entry as none", () => {
-  const runs = runsOf([said("log", 9), said("succeeded", 8), said("succeeded", 7)], []);
+  const runs = groupIntoRuns([said("log", 9), said("succeeded", 8), said("succeeded", 7)], []);
   expect(runs.map((one) => [one.status, one.startedAt])).toEqual([
     ["log", null],
     ["succeeded", null],

@@ -1,7 +1,7 @@
 import type { MonitorOut, ReportOut } from "../api/schema";
 
 /** A run as its reports tell of it, or a log entry, which belongs to none. */
-export interface Told {
+export interface MonitorRun {
   /** That of its newest report. */
   id: string;
   status: "succeeded" | "failed" | "running" | "lost" | "log";
@@ -22,21 +22,24 @@ export interface Told {
  * Runs from reports, newest first: a start, its heartbeats and its end are one. A start that
  * nothing followed is `running` while the monitor says that it lives, and `lost` after that.
  */
-export function runsOf(reports: readonly ReportOut[], live: MonitorOut["runs"]): Told[] {
-  const found: Told[] = [];
+export function groupIntoRuns(
+  reports: readonly ReportOut[],
+  live: MonitorOut["runs"],
+): MonitorRun[] {
+  const runs: MonitorRun[] = [];
   // The run of each name that has not shown its start yet, from the newest report backwards.
-  const waiting = new Map<string, Told>();
+  const awaitingStart = new Map<string, MonitorRun>();
   for (const report of reports) {
     const at = report.told_at ?? report.at;
     const ends = report.status === "succeeded" || report.status === "failed";
-    let told = ends || report.status === "log" ? undefined : waiting.get(report.run);
-    if (!told) {
+    let run = ends || report.status === "log" ? undefined : awaitingStart.get(report.run);
+    if (!run) {
       const alive = live.some((one) => one.run === report.run);
-      told = {
+      run = {
         id: report.id,
         status:
           report.status === "started" || report.status === "heartbeat"
-            ? alive && !found.some((one) => one.run === report.run && one.status !== "log")
+            ? alive && !runs.some((one) => one.run === report.run && one.status !== "log")
               ? "running"
               : "lost"
             : report.status,
@@ -50,16 +53,16 @@ export function runsOf(reports: readonly ReportOut[], live: MonitorOut["runs"]):
         source: report.source,
         outputs: [],
       };
-      found.push(told);
-      if (report.status !== "log") waiting.set(report.run, told);
+      runs.push(run);
+      if (report.status !== "log") awaitingStart.set(report.run, run);
     }
-    if (report.status === "heartbeat") told.heartbeats += 1;
+    if (report.status === "heartbeat") run.heartbeats += 1;
     if (report.status === "started") {
-      told.startedAt = at;
-      if (told.endedAt) told.durationMs ??= Date.parse(told.endedAt) - Date.parse(at);
-      waiting.delete(report.run);
+      run.startedAt = at;
+      if (run.endedAt) run.durationMs ??= Date.parse(run.endedAt) - Date.parse(at);
+      awaitingStart.delete(report.run);
     }
-    if (report.size > 0) told.outputs.unshift({ id: report.id, size: report.size });
+    if (report.size > 0) run.outputs.unshift({ id: report.id, size: report.size });
   }
-  return found;
+  return runs;
 }

@@ -1,7 +1,7 @@
 import { parseDuration } from "../lib/time";
 
 /** What a snippet is filled in with. */
-export interface Reported {
+export interface SnippetContext {
   name: string;
   /** Its address for pings; `null` for those who may not know it. */
   ping: string | null;
@@ -24,9 +24,11 @@ const CURL = 'curl -fsS -m 10 --retry 5 -d "" -o /dev/null';
 const COMMAND = "/path/to/command";
 const HIDDEN = "https://…/ping/…";
 
-type Writer = (of: Reported & { ping: string; cron: string }) => Omit<Snippet, "label">;
+type Template = (
+  context: SnippetContext & { ping: string; cron: string },
+) => Omit<Snippet, "label">;
 
-const WRITERS: Record<string, Writer> = {
+const TEMPLATES: Record<string, Template> = {
   crontab: ({ ping, cron, timezone }) => ({
     hint: `Put your command between the two pings. Cron uses its machine's time zone; this monitor uses ${timezone}.`,
     text: `${cron} ${CURL} ${ping}/start; ${COMMAND}; ${CURL} ${ping}/$?`,
@@ -54,7 +56,7 @@ ExecStopPost=-/bin/sh -c '[ "$$SERVICE_RESULT" = success ] && end=0 || end=fail;
     text: `apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: ${hostName(name)}
+  name: ${cronJobName(name)}
 spec:
   schedule: "${cron}"
   timeZone: ${timezone}
@@ -191,11 +193,11 @@ Send-Ping`,
 };
 
 /** How a program reports to a monitor, for each place where such programs run. */
-export function snippetsFor(of: Reported): Snippet[] {
-  const filled = { ...of, ping: of.ping ?? HIDDEN, cron: of.cron ?? "0 2 * * *" };
-  return Object.entries(WRITERS).map(([label, write]) => {
+export function snippetsFor(context: SnippetContext): Snippet[] {
+  const filled = { ...context, ping: context.ping ?? HIDDEN, cron: context.cron ?? "0 2 * * *" };
+  return Object.entries(TEMPLATES).map(([label, write]) => {
     const { hint, text } = write(filled);
-    const example = of.cron === null && text.includes(filled.cron);
+    const example = context.cron === null && text.includes(filled.cron);
     return {
       label,
       text,
@@ -219,14 +221,14 @@ const FIELD = new RegExp(`^${PART}(,${PART})*$`, "i");
 
 /** A schedule as each cron understands it: five fields, and nothing that only some know. */
 export function crontabOf(schedule: { cron?: string; every?: string } | null): string | null {
-  if (schedule?.every) return intervalOf(parseDuration(schedule.every) / 60_000);
+  if (schedule?.every) return intervalAsCron(parseDuration(schedule.every) / 60_000);
   const cron = schedule?.cron?.trim() ?? "";
   const fields = (MACROS[cron.toLowerCase()] ?? cron).split(/\s+/);
   return fields.length === 5 && fields.every((one) => FIELD.test(one)) ? fields.join(" ") : null;
 }
 
 /** An interval that divides an hour or a day evenly. */
-function intervalOf(minutes: number): string | null {
+function intervalAsCron(minutes: number): string | null {
   const hours = minutes / 60;
   if (minutes === 1) return "* * * * *";
   if (minutes === 60) return "0 * * * *";
@@ -236,7 +238,7 @@ function intervalOf(minutes: number): string | null {
 }
 
 /** A name as Kubernetes takes it for a CronJob. */
-function hostName(name: string): string {
+function cronJobName(name: string): string {
   return name
     .replaceAll(/[^a-z0-9-]/g, "-")
     .slice(0, 52)

@@ -5,47 +5,47 @@ import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { messageOf } from "../api/problem";
 import type { MonitorOut } from "../api/schema";
 import { askForNote } from "../components/askForNote";
-import { MONITORS, monitorChanges, monitorQuery } from "./queries";
+import { MONITORS, monitorMutations, monitorQuery } from "./queries";
 
 /** What can be done with a monitor. */
 export function useMonitorActions(monitor: MonitorOut, onRemoved: () => void) {
   const client = useQueryClient();
-  const complain = (error: unknown) =>
+  const showError = (error: unknown) =>
     notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
-  const learn = async (after: MonitorOut) => {
+  const updateCache = async (after: MonitorOut) => {
     client.setQueryData(monitorQuery(after.name).queryKey, after);
     await client.invalidateQueries({ queryKey: [MONITORS] });
   };
   const pause = useMutation({
-    mutationFn: (until: string | null) => monitorChanges.pause(monitor.id, until ?? undefined),
-    onSuccess: learn,
-    onError: complain,
+    mutationFn: (until: string | null) => monitorMutations.pause(monitor.id, until ?? undefined),
+    onSuccess: updateCache,
+    onError: showError,
   });
   const explainPause = useMutation({
     mutationFn: (note: string) =>
-      monitorChanges.pause(monitor.id, monitor.paused_until ?? undefined, note),
-    onSuccess: learn,
-    onError: complain,
+      monitorMutations.pause(monitor.id, monitor.paused_until ?? undefined, note),
+    onSuccess: updateCache,
+    onError: showError,
   });
   const resume = useMutation({
-    mutationFn: () => monitorChanges.resume(monitor.id),
-    onSuccess: learn,
-    onError: complain,
+    mutationFn: () => monitorMutations.resume(monitor.id),
+    onSuccess: updateCache,
+    onError: showError,
   });
   const cancel = useMutation({
-    mutationFn: (note: string | null) => monitorChanges.cancel(monitor.id, note),
-    onSuccess: learn,
-    onError: complain,
+    mutationFn: (note: string | null) => monitorMutations.cancel(monitor.id, note),
+    onSuccess: updateCache,
+    onError: showError,
   });
   const remove = useMutation({
-    mutationFn: () => monitorChanges.remove(monitor.id),
+    mutationFn: () => monitorMutations.remove(monitor.id),
     onSuccess: () => {
       notifications.show({ message: `${monitor.name} deleted` });
       onRemoved();
       client.removeQueries({ queryKey: monitorQuery(monitor.name).queryKey });
       void client.invalidateQueries({ queryKey: [MONITORS] });
     },
-    onError: complain,
+    onError: showError,
   });
   return {
     pause,

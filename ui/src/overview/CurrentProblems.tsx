@@ -9,7 +9,7 @@ import type { ActiveSilenceOut, IncidentOut, JobOut } from "../api/schema";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { capital, count } from "../lib/text";
+import { capitalize, count } from "../lib/text";
 
 const MAX_ROWS = 10;
 
@@ -76,7 +76,7 @@ function FailingJob({ job, silence }: { job: JobOut; silence: ActiveSilenceOut |
           {job.name}
         </Link>{" "}
         <SilenceMark silence={silence} />
-        <div>{capital(condition)}</div>
+        <div>{capitalize(condition)}</div>
         {last?.error && <div className="dim cut">{last.error}</div>}
       </div>
       <div className="entry-actions">

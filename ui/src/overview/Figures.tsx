@@ -1,10 +1,10 @@
 import { Skeleton } from "@mantine/core";
 import type { ReactNode } from "react";
 import type { StatsOut } from "../api/schema";
+import { ErrorNote } from "../components/ErrorNote";
 import { Figure } from "../components/Panel";
-import { Problem } from "../components/Problem";
 import { percent, rate } from "../lib/text";
-import { millis } from "../lib/time";
+import { formatMillis } from "../lib/time";
 
 /** The overview's execution statistics for a time window. */
 export function Figures({
@@ -28,7 +28,7 @@ export function Figures({
       </div>
       {error && !data ? (
         <div className="panel-body">
-          <Problem error={error} retry={retry} />
+          <ErrorNote error={error} retry={retry} />
         </div>
       ) : (
         <div className="figures">
@@ -69,8 +69,8 @@ function LoadedFigures({ data, window }: { data: StatsOut; window: string }) {
       />
       <Figure
         label="Start delay p50"
-        value={millis(data.lateness_ms.p50)}
-        note={`p99 ${millis(data.lateness_ms.p99)}`}
+        value={formatMillis(data.lateness_ms.p50)}
+        note={`p99 ${formatMillis(data.lateness_ms.p99)}`}
       />
       <Figure
         label="In progress"

@@ -1,9 +1,9 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { Lines, Panel } from "../components/Panel";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { HealthBadge } from "../monitors/HealthBadge";
+import { HEALTHS } from "../monitors/labels";
 import { monitorCountQuery } from "../monitors/queries";
-import { HEALTHS } from "../monitors/words";
 
 /** The number of monitors in each health state. */
 export function MonitorCounts() {
@@ -22,7 +22,7 @@ export function MonitorCounts() {
       {counts.error ? (
         <div className="blank">Not available for keys limited to tags.</div>
       ) : !counts.data ? (
-        <Lines count={4} />
+        <SkeletonLines count={4} />
       ) : presentHealths.length === 0 ? (
         <div className="blank">
           No monitors yet.{" "}

@@ -1,11 +1,11 @@
 import { useMemo } from "react";
 import type { MinuteOut } from "../api/schema";
-import { Lines as LineChart } from "../charts/Lines";
+import { LineChart } from "../charts/LineChart";
 import { describeCounts, describeValues } from "../charts/scale";
 import { TimeBars } from "../charts/TimeBars";
 import { useNow } from "../components/Time";
 import { useZone } from "../lib/prefs";
-import { clockTime, dayOf, millis, span } from "../lib/time";
+import { clockTime, formatDay, formatDuration, formatMillis } from "../lib/time";
 
 /**
  * The time range of a chart. It ends on a step boundary, so that bars do not move while hovered.
@@ -45,7 +45,7 @@ export function ResultsChart({ minutes, windowMs, step }: ChartProps) {
       since={since}
       until={until}
       step={step}
-      label={`Finished executions: ${describeCounts(bars, RESULTS, (at) => `${dayOf(at, zone)}, ${clockTime(at, zone, false)}`)}`}
+      label={`Finished executions: ${describeCounts(bars, RESULTS, (at) => `${formatDay(at, zone)}, ${clockTime(at, zone, false)}`)}`}
       series={[
         { label: RESULTS[0], fill: "var(--good-fill)" },
         { label: RESULTS[1], fill: "var(--bad-fill)" },
@@ -53,8 +53,8 @@ export function ResultsChart({ minutes, windowMs, step }: ChartProps) {
       ]}
       tip={(bar) => (
         <>
-          {dayOf(bar.at, zone)}, {clockTime(bar.at, zone, false)}
-          {step > 60_000 && ` + ${span(step)}`}
+          {formatDay(bar.at, zone)}, {clockTime(bar.at, zone, false)}
+          {step > 60_000 && ` + ${formatDuration(step)}`}
           <br />
           {bar.values[0]?.toLocaleString("en")} succeeded
           <br />
@@ -89,18 +89,18 @@ export function StartDelayChart({ minutes, windowMs, step }: ChartProps) {
       until={until}
       height={132}
       log
-      label={`Start delay: ${describeValues(points, ["p50", "p99"], millis)}`}
+      label={`Start delay: ${describeValues(points, ["p50", "p99"], formatMillis)}`}
       series={[
         { label: "p50", stroke: "var(--busy-fill)" },
         { label: "p99", stroke: "var(--warn-fill)" },
       ]}
       tip={(point) => (
         <>
-          {dayOf(point.at, zone)}, {clockTime(point.at, zone, false)}
+          {formatDay(point.at, zone)}, {clockTime(point.at, zone, false)}
           <br />
-          p50 {millis(point.values[0])}
+          p50 {formatMillis(point.values[0])}
           <br />
-          p99 {millis(point.values[1])}
+          p99 {formatMillis(point.values[1])}
         </>
       )}
     />
@@ -108,5 +108,9 @@ export function StartDelayChart({ minutes, windowMs, step }: ChartProps) {
 }
 
 function EmptyChart({ windowMs }: { windowMs: number }) {
-  return <div className="chart-empty">No executions finished in the last {span(windowMs)}.</div>;
+  return (
+    <div className="chart-empty">
+      No executions finished in the last {formatDuration(windowMs)}.
+    </div>
+  );
 }

@@ -1,14 +1,14 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { clusterQuery, someExecutionsQuery } from "../api/queries";
+import { clusterQuery, executionPageQuery } from "../api/queries";
 import type { ExecutionOut, NextFire } from "../api/schema";
 import { NodeList } from "../components/Nodes";
-import { Lines, Panel } from "../components/Panel";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { StateMark } from "../components/State";
 import { RelTime, useNow } from "../components/Time";
+import { describeReason, reasonLabel, stateDisplay } from "../lib/labels";
 import { count } from "../lib/text";
-import { span } from "../lib/time";
-import { reasonLabel, reasonWords, stateWords } from "../lib/words";
+import { formatDuration } from "../lib/time";
 
 export const LIST_LENGTH = 8;
 
@@ -34,7 +34,7 @@ export function NextRuns({ fires }: { fires: readonly NextFire[] }) {
 function Countdown({ at }: { at: string }) {
   const now = useNow();
   const left = Date.parse(at) - now;
-  const text = left < 1_000 ? "now" : `in ${span(left)}`;
+  const text = left < 1_000 ? "now" : `in ${formatDuration(left)}`;
   return (
     <time dateTime={at} data-at={Date.parse(at)} className={left < 10_000 ? "tone-busy" : ""}>
       {text}
@@ -45,9 +45,9 @@ function Countdown({ at }: { at: string }) {
 /** Recent skipped and cancelled executions, with their reasons. */
 export function Missed() {
   const missed = useQuery(
-    someExecutionsQuery({ state: ["skipped", "cancelled"], limit: LIST_LENGTH }),
+    executionPageQuery({ state: ["skipped", "cancelled"], limit: LIST_LENGTH }),
   );
-  if (!missed.data) return <Lines count={4} />;
+  if (!missed.data) return <SkeletonLines count={4} />;
   if (missed.data.items.length === 0) {
     return <div className="blank">No missed runs.</div>;
   }
@@ -61,10 +61,10 @@ export function Missed() {
           </Link>
           <span
             className="dim cut beside"
-            data-tip={`${one.skipped_count && one.skipped_count > 1 ? `${count(one.skipped_count, "run")}: ` : ""}${reasonWords(one.reason)}`}
+            data-tip={`${one.skipped_count && one.skipped_count > 1 ? `${count(one.skipped_count, "run")}: ` : ""}${describeReason(one.reason)}`}
           >
             {one.skipped_count && one.skipped_count > 1 ? `${one.skipped_count}× ` : ""}
-            {one.reason ? reasonLabel(one.reason) : stateWords(one.state).label}
+            {one.reason ? reasonLabel(one.reason) : stateDisplay(one.state).label}
           </span>
           <span className="end">
             <RelTime at={one.fire_time} />
@@ -89,7 +89,7 @@ export function Nodes() {
         </Link>
       }
     >
-      {data ? <NodeList cluster={data} /> : <Lines count={1} />}
+      {data ? <NodeList cluster={data} /> : <SkeletonLines count={1} />}
     </Panel>
   );
 }

@@ -1,11 +1,11 @@
 import { Button } from "@mantine/core";
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { type AuditOut, auditQuery } from "../api/audit";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
+import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { ClockTime } from "../components/Time";
-import { actionWords, changeLines, subjectWords } from "../lib/audit";
+import { actionLabel, changeLines, subjectLabel } from "../lib/audit";
 import { useTitle } from "../lib/useTitle";
 
 export default function Audit() {
@@ -18,11 +18,11 @@ export default function Audit() {
         <h1>Audit log</h1>
       </div>
       {audit.error ? (
-        <Problem error={audit.error} retry={() => void audit.refetch()} />
+        <ErrorNote error={audit.error} retry={() => void audit.refetch()} />
       ) : (
         <ScrollX panel label="Audit log">
           {!audit.data ? (
-            <Lines />
+            <SkeletonLines />
           ) : items.length === 0 ? (
             <div className="blank">No audit entries yet.</div>
           ) : (
@@ -45,14 +45,14 @@ export default function Audit() {
                       {one.actor.name}
                     </td>
                     <td data-label="Action" className="nowrap" data-tip={one.action}>
-                      {actionWords(one.action)}
+                      {actionLabel(one.action)}
                     </td>
                     <td
                       data-label="Resource"
                       className="audit-on"
                       title={one.subject.id ?? undefined}
                     >
-                      <span className="dim">{subjectWords(one.subject.type)}</span>{" "}
+                      <span className="dim">{subjectLabel(one.subject.type)}</span>{" "}
                       {one.subject.name}
                     </td>
                     <td data-label="Source" className="dim nowrap">

@@ -10,7 +10,7 @@ import { ZoneSelect } from "../editor/ZoneSelect";
 import { Chips, EditResource, FormPage, NameInput, Section } from "../forms";
 import { errorsAt } from "../lib/fields";
 import { useZone } from "../lib/prefs";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 
 export default function Board() {
   const { ref } = useParams();
@@ -78,7 +78,7 @@ export default function Board() {
             <Chips
               label="Days"
               required
-              options={BOARD_DAYS.map((day) => [day, capital(day)] as const)}
+              options={BOARD_DAYS.map((day) => [day, capitalize(day)] as const)}
               value={editor.form.days}
               onChange={(days) => editor.set({ days })}
             />

@@ -8,7 +8,7 @@ import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { Loading } from "../components/Loading";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 
 export default function Boards() {
@@ -56,7 +56,7 @@ export default function Boards() {
 }
 
 function Row({ board }: { board: BoardOut }) {
-  const days = board.days.length === 7 ? "daily" : board.days.map(capital).join(", ");
+  const days = board.days.length === 7 ? "daily" : board.days.map(capitalize).join(", ");
   return (
     <li className="entry" data-board={board.name} data-off={!board.enabled || undefined}>
       <div className="entry-text">

@@ -5,10 +5,10 @@ import { channelKindsQuery, channelsQuery } from "../alerts/queries";
 import { TestButton } from "../alerts/TestButton";
 import type { ChannelOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
 import { useTitle } from "../lib/useTitle";
 
@@ -43,11 +43,11 @@ export default function Channels() {
         </div>
       </div>
       {channels.error && !channels.data ? (
-        <Problem error={channels.error} retry={() => void channels.refetch()} />
+        <ErrorNote error={channels.error} retry={() => void channels.refetch()} />
       ) : (
         <section className="panel" aria-label="Channels">
           {!channels.data ? (
-            <Lines />
+            <SkeletonLines />
           ) : channels.data.items.length === 0 ? (
             <div className="blank">
               No channels yet, so alerts are not delivered. Add Slack, email, PagerDuty or another

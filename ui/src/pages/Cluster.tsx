@@ -1,10 +1,10 @@
 import { useQuery } from "@tanstack/react-query";
 import { clusterQuery } from "../api/queries";
-import { CopyTable, isHealthy } from "../components/Copies";
+import { ErrorNote } from "../components/ErrorNote";
 import { ClusterProblems, NodeTable } from "../components/Nodes";
-import { Figure, Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
-import { coordinationWords, leads } from "../lib/nodes";
+import { Figure, Panel, SkeletonLines } from "../components/Panel";
+import { isHealthy, ReplicaTable } from "../components/Replicas";
+import { describeCoordination, isLeader } from "../lib/nodes";
 import { useTitle } from "../lib/useTitle";
 
 export default function Cluster() {
@@ -15,10 +15,10 @@ export default function Cluster() {
   const hasNoLeader = replication?.leader === null;
   // In a replicated cluster only the leader makes calls, so only its capacity counts.
   const capacity = replication
-    ? data.nodes.find((one) => leads(data, one))?.load
+    ? data.nodes.find((one) => isLeader(data, one))?.load
     : data?.totals.load;
   if (cluster.error && !data) {
-    return <Problem error={cluster.error} retry={() => void cluster.refetch()} />;
+    return <ErrorNote error={cluster.error} retry={() => void cluster.refetch()} />;
   }
   return (
     <>
@@ -26,7 +26,7 @@ export default function Cluster() {
         <h1>Cluster</h1>
       </div>
       <div className="grid">
-        {cluster.error && <Problem error={cluster.error} retry={() => void cluster.refetch()} />}
+        {cluster.error && <ErrorNote error={cluster.error} retry={() => void cluster.refetch()} />}
         <ClusterProblems problems={replication?.problems} tone={hasNoLeader ? "bad" : "warn"} />
         <section className="panel" aria-label="Summary">
           <div className="figures" style={{ borderTop: 0 }}>
@@ -83,16 +83,16 @@ export default function Cluster() {
             flush
             aside={`Log: ${mebibytes(replication.log_bytes)} of ${mebibytes(replication.quota_bytes)} MiB`}
           >
-            <CopyTable copies={replication.copies} here={data.this.name} />
+            <ReplicaTable replicas={replication.copies} currentNode={data.this.name} />
           </Panel>
         )}
         <Panel title="Nodes" flush>
-          {data ? <NodeTable cluster={data} /> : <Lines count={3} />}
+          {data ? <NodeTable cluster={data} /> : <SkeletonLines count={3} />}
         </Panel>
         {data && (
           <p className="dim" style={{ margin: 0, maxWidth: 640 }}>
-            {coordinationWords(data)} A node that cannot renew its lease stops making calls, and the
-            other nodes take over its work.
+            {describeCoordination(data)} A node that cannot renew its lease stops making calls, and
+            the other nodes take over its work.
           </p>
         )}
       </div>

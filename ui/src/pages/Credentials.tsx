@@ -3,12 +3,12 @@ import { modals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
 import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import { messageOf } from "../api/problem";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
 import { CredentialForm } from "../credentials/CredentialForm";
@@ -28,7 +28,7 @@ export default function Credentials() {
   const editing = params.get("edit") ?? undefined;
   const close = () => change({ edit: null, new: null });
   const remove = useMutation({
-    mutationFn: (name: string) => ask("DELETE", `${CREDENTIALS}/${name}`),
+    mutationFn: (name: string) => fetchJson("DELETE", `${CREDENTIALS}/${name}`),
     onError: (failure) =>
       notifications.show({ color: "red", title: "Could not delete", message: messageOf(failure) }),
     onSettled: () => refetch(),
@@ -65,11 +65,11 @@ export default function Credentials() {
         </div>
       </div>
       {error ? (
-        <Problem error={error} retry={() => void refetch()} />
+        <ErrorNote error={error} retry={() => void refetch()} />
       ) : (
         <ScrollX panel label="Credentials">
           {!data ? (
-            <Lines />
+            <SkeletonLines />
           ) : data.items.length === 0 ? (
             <div className="blank">
               No credentials yet. Add one for OAuth2, Google, AWS, a client certificate or a private

@@ -3,10 +3,10 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { DigestOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
 import { useTitle } from "../lib/useTitle";
 import { digestsQuery } from "../reliability/queries";
@@ -43,11 +43,11 @@ export default function Digests() {
         </div>
       </div>
       {digests.error && !digests.data ? (
-        <Problem error={digests.error} retry={() => void digests.refetch()} />
+        <ErrorNote error={digests.error} retry={() => void digests.refetch()} />
       ) : (
         <section className="panel" aria-label="Digests">
           {!digests.data ? (
-            <Lines />
+            <SkeletonLines />
           ) : digests.data.items.length === 0 ? (
             <div className="blank">No digests yet.</div>
           ) : (

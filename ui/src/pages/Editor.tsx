@@ -7,8 +7,8 @@ import { ContactFields } from "../alerts/ContactFields";
 import { channelsQuery } from "../alerts/queries";
 import { tryJob } from "../api/jobs";
 import type { JobOut } from "../api/schema";
-import { AttemptView, Explained, RequestView } from "../components/AttemptView";
-import { askBefore } from "../components/askBefore";
+import { AttemptView, ErrorExplanation, RequestView } from "../components/AttemptView";
+import { confirmIfAtMostOnce } from "../components/confirmIfAtMostOnce";
 import { Guarded } from "../components/Guarded";
 import { Panel } from "../components/Panel";
 import { PolicyFields, policySummary, RetryFields, retrySummary } from "../editor/PolicyFields";
@@ -17,8 +17,8 @@ import { JOB } from "../editor/resource";
 import { ScheduleFields } from "../editor/ScheduleFields";
 import { TargetFields } from "../editor/TargetFields";
 import { Advanced, type Editor, EditResource, FormPage, NameInput, Section } from "../forms";
-import { same } from "../lib/definition";
-import { EMPTY, type Form, scheduleFrom } from "../lib/form";
+import { jsonEqual } from "../lib/definition";
+import { type JobForm, NEW_JOB, scheduleFrom } from "../lib/form";
 import { JobRehearsal } from "../rehearsal/JobRehearsal";
 import { TARGETS } from "../targets";
 
@@ -27,21 +27,21 @@ export default function EditorPage() {
   const [params] = useSearchParams();
   const original = ref ? undefined : (params.get("from") ?? undefined);
   return (
-    <EditResource resource={JOB} name={ref ?? original} blank={EMPTY} copy={!!original}>
-      {(editor) => <JobForm editor={editor} title={original && `Duplicate ${original}`} />}
+    <EditResource resource={JOB} name={ref ?? original} blank={NEW_JOB} copy={!!original}>
+      {(editor) => <JobEditor editor={editor} title={original && `Duplicate ${original}`} />}
     </EditResource>
   );
 }
 
-function JobForm({ editor, title }: { editor: Editor<Form, JobOut>; title?: string }) {
+function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?: string }) {
   const { form, set, stored } = editor;
   const schedule = scheduleFrom(form);
   const preview = useSchedulePreview(schedule);
-  const allowUnsavable = stored !== null && same(schedule, scheduleFrom(editor.initial));
+  const allowUnsavable = stored !== null && jsonEqual(schedule, scheduleFrom(editor.initial));
   const errors = withPreviewErrors(editor.errors, preview, allowUnsavable);
   const channels = useQuery({ ...channelsQuery(), refetchInterval: false, retry: false });
-  const { noTrial } = TARGETS[form.target.kind];
-  const trial = useMutation({
+  const { testCallUnavailable } = TARGETS[form.target.kind];
+  const testCall = useMutation({
     mutationFn: async () => tryJob(editor.validated()),
     onMutate: () => editor.setProblem(null),
     onError: (error) => editor.setProblem({ title: "Could not send the test", error }),
@@ -51,16 +51,18 @@ function JobForm({ editor, title }: { editor: Editor<Form, JobOut>; title?: stri
       editor={editor}
       title={title}
       actions={
-        <Guarded reason={editor.refused ?? noTrial ?? null}>
+        <Guarded reason={editor.refusal ?? testCallUnavailable ?? null}>
           {(disabled) => (
             <Button
               variant="default"
               size="sm"
               leftSection={<IconSend size={15} aria-hidden="true" />}
-              loading={trial.isPending}
+              loading={testCall.isPending}
               disabled={disabled}
               onClick={() =>
-                askBefore("Send a test call?", "Send", form.delivery, () => trial.mutate())
+                confirmIfAtMostOnce("Send a test call?", "Send", form.delivery, () =>
+                  testCall.mutate(),
+                )
               }
             >
               Send test call
@@ -71,9 +73,9 @@ function JobForm({ editor, title }: { editor: Editor<Form, JobOut>; title?: stri
       aside={
         <>
           <SchedulePreview preview={preview} allowUnsavable={allowUnsavable} />
-          {trial.data && <TestResult trial={trial.data} />}
+          {testCall.data && <TestResult testCall={testCall.data} />}
           <JobRehearsal definition={editor.definition} saved={stored?.name ?? null} />
-          {!trial.data && !noTrial && <TestResult trial={undefined} />}
+          {!testCall.data && !testCallUnavailable && <TestResult testCall={undefined} />}
         </>
       }
     >
@@ -126,13 +128,13 @@ function JobForm({ editor, title }: { editor: Editor<Form, JobOut>; title?: stri
   );
 }
 
-function TestResult({ trial }: { trial: Awaited<ReturnType<typeof tryJob>> | undefined }) {
+function TestResult({ testCall }: { testCall: Awaited<ReturnType<typeof tryJob>> | undefined }) {
   const panel = useRef<HTMLDivElement>(null);
   useEffect(() => {
-    if (trial) panel.current?.scrollIntoView({ block: "nearest", behavior: "smooth" });
-  }, [trial]);
-  const attempt = trial?.attempt;
-  if (!trial || !attempt) {
+    if (testCall) panel.current?.scrollIntoView({ block: "nearest", behavior: "smooth" });
+  }, [testCall]);
+  const attempt = testCall?.attempt;
+  if (!testCall || !attempt) {
     return (
       <Panel title="Test call">
         <span className="dim">
@@ -147,16 +149,16 @@ function TestResult({ trial }: { trial: Awaited<ReturnType<typeof tryJob>> | und
       <Panel title="Test call" flush>
         {attempt.error_kind && (
           <div style={{ padding: "0 14px 10px" }}>
-            <Explained kind={attempt.error_kind} status={attempt.http_status} />
+            <ErrorExplanation kind={attempt.error_kind} status={attempt.http_status} />
           </div>
         )}
         <AttemptView attempt={attempt} />
-        {trial.request && (
+        {testCall.request && (
           <div style={{ padding: "0 14px 14px" }}>
             <div className="dim" style={{ marginBottom: 4 }}>
               Request
             </div>
-            <RequestView request={trial.request} />
+            <RequestView request={testCall.request} />
           </div>
         )}
       </Panel>

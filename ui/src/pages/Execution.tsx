@@ -4,14 +4,14 @@ import { IconArrowBack, IconBan, IconNote, IconRefresh } from "@tabler/icons-rea
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "react-router";
 import { ApiError, messageOf } from "../api/problem";
-import { changes, executionQuery, keys, sentQuery } from "../api/queries";
+import { executionQuery, jobMutations, queryKeys, sentRequestQuery } from "../api/queries";
 import type { ExecutionOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { AttemptView, RequestView } from "../components/AttemptView";
 import { askForNote } from "../components/askForNote";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { StateBadge } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
 import { useRetry } from "../components/useRetry";
@@ -19,11 +19,11 @@ import { Failure } from "../execution/Failure";
 import { OpenAttempt } from "../execution/OpenAttempt";
 import { Output } from "../execution/Output";
 import { Statistics } from "../execution/Statistics";
+import { describeReason, shownState, stateDisplay } from "../lib/labels";
 import { useZone } from "../lib/prefs";
-import { capital, count } from "../lib/text";
+import { capitalize, count } from "../lib/text";
 import { exactTime } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
-import { reasonWords, shownState, stateWords } from "../lib/words";
 import { PoolWait } from "../pools/PoolWait";
 import { NotFound } from "./NotFound";
 import "../execution/execution.css";
@@ -40,18 +40,20 @@ export default function Execution() {
   });
   const execution = result.data;
   useTitle(
-    execution ? `${execution.job_name} · ${stateWords(shownState(execution)).label}` : "Execution",
+    execution
+      ? `${execution.job_name} · ${stateDisplay(shownState(execution)).label}`
+      : "Execution",
   );
   if (result.error && !execution) {
     if (result.error instanceof ApiError && result.error.status === 404) {
       return <NotFound what="execution" why={result.error.message} />;
     }
-    return <Problem error={result.error} retry={() => void result.refetch()} />;
+    return <ErrorNote error={result.error} retry={() => void result.refetch()} />;
   }
   if (!execution) {
     return (
       <section className="panel">
-        <Lines count={8} />
+        <SkeletonLines count={8} />
       </section>
     );
   }
@@ -60,7 +62,7 @@ export default function Execution() {
 
 function ExecutionView({ execution }: { execution: ExecutionOut }) {
   const zone = useZone();
-  const sent = useQuery(sentQuery(execution.id, execution.attempts.length));
+  const sentRequest = useQuery(sentRequestQuery(execution.id, execution.attempts.length));
   const latest = execution.latest_attempt;
   const longest = Math.max(1, ...execution.attempts.map((attempt) => attempt.duration_ms));
   const live = execution.finished_at === null;
@@ -87,15 +89,15 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
       <div className="grid">
         <Failure execution={execution} />
         {latest?.waiting_for && <div className="note warn">Waiting for {latest.waiting_for}.</div>}
-        {latest?.warning && <div className="note warn">{capital(latest.warning)}</div>}
+        {latest?.warning && <div className="note warn">{capitalize(latest.warning)}</div>}
         <Statistics execution={execution} />
 
         {execution.pool_wait && <PoolWait wait={execution.pool_wait} />}
         {execution.reason && live && (
           <div className="note warn">
             <div>
-              <strong>Cancelling: {reasonWords(execution.reason)}.</strong> The execution ends when
-              the target confirms that it has stopped, or when it times out.
+              <strong>Cancelling: {describeReason(execution.reason)}.</strong> The execution ends
+              when the target confirms that it has stopped, or when it times out.
             </div>
           </div>
         )}
@@ -108,7 +110,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                   : execution.state === "cancelled"
                     ? "Cancelled"
                     : "Ended"}
-                : {reasonWords(execution.reason)}.
+                : {describeReason(execution.reason)}.
               </strong>{" "}
               <span className="dim mono">{execution.reason}</span>
               {execution.skipped_count !== null &&
@@ -216,7 +218,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                 )}
               </dl>
             </Panel>
-            {sent.data?.request && (live || execution.attempts.length > 0) && (
+            {sentRequest.data?.request && (live || execution.attempts.length > 0) && (
               <Panel
                 title={
                   execution.attempts.length > 0 || execution.open_attempt
@@ -224,12 +226,12 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                     : "Request preview"
                 }
               >
-                {!sent.data.current && (
+                {!sentRequest.data.current && (
                   <p className="dim" style={{ margin: "0 0 8px" }}>
                     The job has changed since. This is its current request.
                   </p>
                 )}
-                <RequestView request={sent.data.request} />
+                <RequestView request={sentRequest.data.request} />
               </Panel>
             )}
           </div>
@@ -249,11 +251,11 @@ function Actions({ execution }: { execution: ExecutionOut }) {
   const retry = useRetry(execution, (created) => void navigate(`/executions/${created.id}`));
   const cancel = useMutation({
     mutationFn: ({ force, note }: { force?: true; note?: string | null }) =>
-      changes.cancel(execution.id, force, note),
+      jobMutations.cancel(execution.id, force, note),
     onSuccess: (after) =>
       after.finished_at && client.setQueryData(executionQuery(execution.id).queryKey, after),
     onError: showError,
-    onSettled: () => client.invalidateQueries({ queryKey: [keys.execution] }),
+    onSettled: () => client.invalidateQueries({ queryKey: [queryKeys.execution] }),
   });
   const askToCancel = () =>
     askForNote({

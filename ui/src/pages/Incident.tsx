@@ -12,10 +12,10 @@ import { useIncident } from "../alerts/useIncident";
 import { isMissing } from "../api/problem";
 import type { IncidentOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
-import { useKeys } from "../components/shortcuts";
+import { Panel, SkeletonLines } from "../components/Panel";
+import { usePageShortcuts } from "../components/shortcuts";
 import { ClockTime, RelTime, useTicking } from "../components/Time";
 import { CausePanel } from "../incident/CausePanel";
 import { NotifiedPanel } from "../incident/NotifiedPanel";
@@ -36,13 +36,13 @@ export default function Incident() {
     return isMissing(incident.error) ? (
       <NotFound what="incident" why="It may have been deleted, or you may not have access." />
     ) : (
-      <Problem error={incident.error} retry={() => void incident.refetch()} />
+      <ErrorNote error={incident.error} retry={() => void incident.refetch()} />
     );
   }
   if (!incident.data) {
     return (
       <section className="panel">
-        <Lines count={8} />
+        <SkeletonLines count={8} />
       </section>
     );
   }
@@ -88,7 +88,7 @@ function Head({ incident }: { incident: IncidentOut }) {
   const open = incident.closed_at === null;
   const down = incident.subjects.filter((one) => one.recovered_at === null);
   const downtime = useTicking(() => formatDowntime(incident, serverTime.now()));
-  useKeys({ a: () => open && !refused && acknowledge.mutate() });
+  usePageShortcuts({ a: () => open && !refused && acknowledge.mutate() });
   return (
     <div className="page-head">
       <div className="grow" style={{ minWidth: 240 }}>

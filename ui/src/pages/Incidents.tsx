@@ -14,9 +14,9 @@ import { IncidentRow } from "../alerts/IncidentRow";
 import { closedIncidentsQuery, type IncidentQuery, incidentsQuery } from "../alerts/queries";
 import { SeverityBadge } from "../alerts/Severity";
 import type { IncidentOut, IncidentPage } from "../api/schema";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
-import { useKeys } from "../components/shortcuts";
+import { ErrorNote } from "../components/ErrorNote";
+import { Panel, SkeletonLines } from "../components/Panel";
+import { usePageShortcuts } from "../components/shortcuts";
 import { useTitle } from "../lib/useTitle";
 import { someOf, useUrlState } from "../lib/useUrlState";
 
@@ -74,9 +74,9 @@ export default function Incidents() {
         <DeliveryWarning />
         <Panel title="Open" flush aside={open.data && `${open.data.items.length}`}>
           {open.error && !open.data ? (
-            <Problem error={open.error} retry={() => void open.refetch()} />
+            <ErrorNote error={open.error} retry={() => void open.refetch()} />
           ) : !open.data ? (
-            <Lines />
+            <SkeletonLines />
           ) : open.data.items.length === 0 ? (
             <div className="blank">
               {filtered ? "No open incidents match." : "No open incidents."}
@@ -111,7 +111,7 @@ function useKeyboardSelection(rows: readonly IncidentOut[]): string | undefined 
       .querySelector(`[data-incident="${next.number}"]`)
       ?.scrollIntoView({ block: "nearest" });
   };
-  useKeys({
+  usePageShortcuts({
     j: () => move(1),
     k: () => move(-1),
     Enter: () => index >= 0 && void navigate(`/incidents/${rows[index]?.number}`),
@@ -131,9 +131,9 @@ function ClosedIncidents({
   return (
     <Panel title="Closed" flush>
       {closed.error && !closed.data ? (
-        <Problem error={closed.error} retry={() => void closed.refetch()} />
+        <ErrorNote error={closed.error} retry={() => void closed.refetch()} />
       ) : !closed.data ? (
-        <Lines />
+        <SkeletonLines />
       ) : items.length === 0 ? (
         <div className="blank">No closed incidents.</div>
       ) : (

@@ -4,14 +4,14 @@ import { useParams } from "react-router";
 import { SubjectSilences } from "../alerts/Silenced";
 import { jobQuery } from "../api/jobs";
 import { ApiError } from "../api/problem";
+import { ErrorNote } from "../components/ErrorNote";
 import { History } from "../components/History";
-import { Lines } from "../components/Panel";
+import { SkeletonLines } from "../components/Panel";
 import { PauseNote } from "../components/PauseNote";
-import { Problem } from "../components/Problem";
 import { useJobActions } from "../components/useJobActions";
 import { JobBlockers } from "../job/JobBlockers";
 import { JobDefinition } from "../job/JobDefinition";
-import { JobHead } from "../job/JobHead";
+import { JobHeader } from "../job/JobHeader";
 import { JobOverview } from "../job/JobOverview";
 import { JobProblem } from "../job/JobProblem";
 import type { Job as JobRead } from "../lib/definition";
@@ -29,12 +29,12 @@ export default function Job() {
     if (job.error instanceof ApiError && job.error.status === 404) {
       return <NotFound what="job" why={job.error.message} />;
     }
-    return <Problem error={job.error} retry={() => void job.refetch()} />;
+    return <ErrorNote error={job.error} retry={() => void job.refetch()} />;
   }
   if (!job.data) {
     return (
       <section className="panel">
-        <Lines count={8} />
+        <SkeletonLines count={8} />
       </section>
     );
   }
@@ -47,7 +47,7 @@ function JobView({ job }: { job: JobRead }) {
   const tab = oneOf(params.get("tab"), TABS);
   return (
     <>
-      <JobHead job={job} />
+      <JobHeader job={job} />
       {job.status === "paused" && (
         <PauseNote
           path={`/api/v1/jobs/${job.id}`}

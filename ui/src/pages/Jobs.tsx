@@ -6,16 +6,16 @@ import { useChunks } from "../api/chunks";
 import { jobChunks, statsQuery } from "../api/queries";
 import type { JobOut } from "../api/schema";
 import { useSession } from "../api/session";
-import { FirstStep } from "../components/FirstStep";
+import { ErrorNote } from "../components/ErrorNote";
+import { FirstJob } from "../components/FirstJob";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
-import { Problem } from "../components/Problem";
 import { useJobActions } from "../components/useJobActions";
 import { BulkBar } from "../jobs/BulkBar";
 import { JobRows } from "../jobs/JobRows";
 import { JobToolbar } from "../jobs/JobToolbar";
 import { OrderSelect } from "../jobs/OrderSelect";
-import { chosenIn, isFiltered, queryOf, type Sort } from "../jobs/query";
+import { isFiltered, parseFilter, type Sort, toQuery } from "../jobs/query";
 import { count } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
@@ -27,43 +27,45 @@ import { APPLY_MUTATION_KEY } from "../plan/Plan";
 export default function Jobs() {
   useTitle("Jobs");
   const [params, change] = useUrlState();
-  const chosen = useMemo(() => chosenIn(params), [params]);
+  const filter = useMemo(() => parseFilter(params), [params]);
   const { refusal } = useSession();
-  const filtered = isFiltered(chosen);
-  const list = useChunks(jobChunks(queryOf(chosen)));
+  const filtered = isFiltered(filter);
+  const list = useChunks(jobChunks(toQuery(filter)));
   const totals = useQuery(statsQuery("1h", "1m"));
   const [selected, setSelected] = useState<ReadonlyMap<string, JobOut>>(new Map());
   // What could not be done to stays selected.
   const { ask } = useJobActions((_, done) =>
     setSelected((before) => {
-      const gone = new Set(done.map((job) => job.id));
-      return new Map([...before].filter(([id]) => !gone.has(id)));
+      const doneIds = new Set(done.map((job) => job.id));
+      return new Map([...before].filter(([id]) => !doneIds.has(id)));
     }),
   );
 
   const [dialog, setDialog] = useState<{ title: string; content: ReactNode }>();
   const applying = useIsMutating({ mutationKey: APPLY_MUTATION_KEY }) > 0;
   const names = [...selected.values()].map((job) => job.name);
-  const these = count(names.length, "job");
+  const selectionLabel = count(names.length, "job");
 
   const onSort = (sort: Sort) => change({ sort: sort === "name" ? null : sort });
-  const known = totals.data?.jobs;
-  const all = known ? known.active + known.paused + known.completed + known.cancelled : undefined;
-  const none = !list.pending && !list.old && !list.error && list.count === 0;
+  const counts = totals.data?.jobs;
+  const total = counts
+    ? counts.active + counts.paused + counts.completed + counts.cancelled
+    : undefined;
+  const empty = !list.pending && !list.stale && !list.error && list.count === 0;
 
   return (
     <>
       <div className="page-head">
         <h1>Jobs</h1>
         <span className="dim" style={{ alignSelf: "center" }} role="status">
-          {all === undefined
+          {total === undefined
             ? ""
             : filtered
-              ? `Filtered from ${count(all, "job")}`
-              : count(all, "job")}
+              ? `Filtered from ${count(total, "job")}`
+              : count(total, "job")}
         </span>
         <div className="actions">
-          <OrderSelect sort={chosen.sort} onSort={onSort} />
+          <OrderSelect sort={filter.sort} onSort={onSort} />
           <Button
             variant="default"
             onClick={() =>
@@ -85,30 +87,32 @@ export default function Jobs() {
           </Guarded>
         </div>
       </div>
-      <JobToolbar chosen={chosen} counts={known} change={change} />
+      <JobToolbar filter={filter} counts={counts} change={change} />
       {list.error && list.count === 0 ? (
-        <Problem error={list.error} retry={list.retry} />
-      ) : none && !filtered ? (
-        <FirstStep />
+        <ErrorNote error={list.error} retry={list.retry} />
+      ) : empty && !filtered ? (
+        <FirstJob />
       ) : (
         <JobRows
           list={list}
-          sort={chosen.sort}
+          sort={filter.sort}
           onSort={onSort}
           selected={selected}
           onSelect={setSelected}
-          onTag={(tag) => change({ tag: [...new Set([...chosen.tags, tag])] })}
-          onVerb={(verb, job) => ask(verb, [job])}
+          onTag={(tag) => change({ tag: [...new Set([...filter.tags, tag])] })}
+          onAction={(action, job) => ask(action, [job])}
         />
       )}
       {selected.size > 0 && (
         <BulkBar
-          chosen={[...selected.values()]}
-          onVerb={ask}
+          selected={[...selected.values()]}
+          onAction={ask}
           onChange={() =>
-            setDialog({ title: `Change ${these}`, content: <BulkEdit names={names} /> })
+            setDialog({ title: `Change ${selectionLabel}`, content: <BulkEdit names={names} /> })
           }
-          onCopy={() => setDialog({ title: `Copy ${these}`, content: <Copy names={names} /> })}
+          onCopy={() =>
+            setDialog({ title: `Copy ${selectionLabel}`, content: <Copy names={names} /> })
+          }
           onClear={() => setSelected(new Map())}
         />
       )}

@@ -7,14 +7,14 @@ import { useState } from "react";
 import { type CreatedKey, KeyForm } from "../access/KeyForm";
 import { OneTimeSecretDialog } from "../access/OneTimeSecretDialog";
 import { UserSessions } from "../access/UserSessions";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import { messageOf } from "../api/problem";
 import { keysQuery } from "../api/queries";
 import type { KeyOut } from "../api/schema";
 import { features, useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
 import { useTitle } from "../lib/useTitle";
@@ -32,13 +32,13 @@ export default function Keys() {
     notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
 
   const rotate = useMutation({
-    mutationFn: (key: KeyOut) => ask<CreatedKey>("POST", `/api/v1/keys/${key.id}/rotate`, {}),
+    mutationFn: (key: KeyOut) => fetchJson<CreatedKey>("POST", `/api/v1/keys/${key.id}/rotate`, {}),
     onSuccess: setCreatedKey,
     onError: showError,
     onSettled: refresh,
   });
   const revoke = useMutation({
-    mutationFn: (key: KeyOut) => ask("DELETE", `/api/v1/keys/${key.id}`),
+    mutationFn: (key: KeyOut) => fetchJson("DELETE", `/api/v1/keys/${key.id}`),
     onError: showError,
     onSettled: refresh,
   });
@@ -70,11 +70,11 @@ export default function Keys() {
         </div>
       </div>
       {keys.error ? (
-        <Problem error={keys.error} retry={() => void keys.refetch()} />
+        <ErrorNote error={keys.error} retry={() => void keys.refetch()} />
       ) : (
         <ScrollX panel label="API keys">
           {!keys.data ? (
-            <Lines />
+            <SkeletonLines />
           ) : (
             <table className="table stacked">
               <thead>

@@ -2,12 +2,12 @@ import { Button, Modal } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { LimitForm } from "../access/LimitForm";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import type { LimitList, LimitOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
@@ -16,7 +16,7 @@ export default function Limits() {
   useTitle("Limits");
   const limits = useQuery({
     queryKey: ["limits"],
-    queryFn: () => ask<LimitList>("GET", "/api/v1/limits"),
+    queryFn: () => fetchJson<LimitList>("GET", "/api/v1/limits"),
   });
   const session = useSession();
   const refused = session.allNamespaces
@@ -48,11 +48,11 @@ export default function Limits() {
         </div>
       </div>
       {limits.error ? (
-        <Problem error={limits.error} retry={() => void limits.refetch()} />
+        <ErrorNote error={limits.error} retry={() => void limits.refetch()} />
       ) : (
         <ScrollX panel label="Limits">
           {!limits.data ? (
-            <Lines />
+            <SkeletonLines />
           ) : limits.data.items.length === 0 ? (
             <div className="blank">
               No limits yet. They keep one namespace from using up the installation.

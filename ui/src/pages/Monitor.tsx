@@ -5,17 +5,17 @@ import { SubjectSilences } from "../alerts/Silenced";
 import { ApiError } from "../api/problem";
 import { bandsQuery } from "../api/queries";
 import type { MonitorOut } from "../api/schema";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
+import { SkeletonLines } from "../components/Panel";
 import { useTitle } from "../lib/useTitle";
 import { Durations } from "../monitors/Durations";
-import { Expectation } from "../monitors/Expectation";
 import { HealthLog } from "../monitors/HealthLog";
-import { MonitorHead } from "../monitors/MonitorHead";
+import { MonitorHeader } from "../monitors/MonitorHeader";
+import { MonitorSettings } from "../monitors/MonitorSettings";
 import { MonitorState } from "../monitors/MonitorState";
 import { monitorQuery, reportsQuery, transitionsQuery } from "../monitors/queries";
 import { RunList } from "../monitors/RunList";
-import { runsOf } from "../monitors/runs";
+import { groupIntoRuns } from "../monitors/runs";
 import { Snippets } from "../monitors/Snippets";
 import "../monitors/monitors.css";
 import { MonitorUptime } from "../reliability/MonitorUptime";
@@ -30,13 +30,13 @@ export default function Monitor() {
     return monitor.error instanceof ApiError && monitor.error.status === 404 ? (
       <NotFound what="monitor" why={monitor.error.message} />
     ) : (
-      <Problem error={monitor.error} retry={() => void monitor.refetch()} />
+      <ErrorNote error={monitor.error} retry={() => void monitor.refetch()} />
     );
   }
   if (!monitor.data) {
     return (
       <section className="panel">
-        <Lines count={8} />
+        <SkeletonLines count={8} />
       </section>
     );
   }
@@ -47,7 +47,7 @@ function Found({ monitor }: { monitor: MonitorOut }) {
   const client = useQueryClient();
   const reports = useInfiniteQuery(reportsQuery(monitor.id));
   const runs = useMemo(
-    () => runsOf(reports.data?.pages.flatMap((page) => page.items) ?? [], monitor.runs),
+    () => groupIntoRuns(reports.data?.pages.flatMap((page) => page.items) ?? [], monitor.runs),
     [reports.data, monitor.runs],
   );
   // What is read often is the monitor alone; its history when that says that something happened.
@@ -62,7 +62,7 @@ function Found({ monitor }: { monitor: MonitorOut }) {
   const first = monitor.last_report_at === null;
   return (
     <>
-      <MonitorHead monitor={monitor} />
+      <MonitorHeader monitor={monitor} />
       <SubjectSilences kind="monitor" id={monitor.id} />
       <div className="grid">
         <MonitorState monitor={monitor} />
@@ -72,7 +72,7 @@ function Found({ monitor }: { monitor: MonitorOut }) {
             {monitor.health !== "new" && <MonitorUptime monitor={monitor} />}
             <Durations runs={runs} />
             {reports.error && !reports.data ? (
-              <Problem error={reports.error} retry={() => void reports.refetch()} />
+              <ErrorNote error={reports.error} retry={() => void reports.refetch()} />
             ) : (
               <RunList
                 monitor={monitor.id}
@@ -91,7 +91,7 @@ function Found({ monitor }: { monitor: MonitorOut }) {
             {!first && <Snippets monitor={monitor} />}
           </div>
           <div className="grid">
-            <Expectation monitor={monitor} />
+            <MonitorSettings monitor={monitor} />
             {monitor.health !== "new" && <HealthLog monitor={monitor} />}
           </div>
         </div>

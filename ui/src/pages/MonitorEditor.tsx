@@ -6,11 +6,11 @@ import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../edito
 import { ScheduleFields } from "../editor/ScheduleFields";
 import { EditResource, FormPage, NameInput, Section } from "../forms";
 import { scheduleFrom } from "../lib/form";
-import { CareFields } from "../monitors/CareFields";
-import { ExpectationFields } from "../monitors/ExpectationFields";
-import { FilterFields } from "../monitors/FilterFields";
+import { AdvancedFields } from "../monitors/AdvancedFields";
+import { AlertConditionFields } from "../monitors/AlertConditionFields";
 import { MONITOR, type MonitorEditor, NEW_MONITOR } from "../monitors/form";
-import { TuningFields } from "../monitors/TuningFields";
+import { NotificationFields } from "../monitors/NotificationFields";
+import { SuccessCriteriaFields } from "../monitors/SuccessCriteriaFields";
 import "../monitors/monitors.css";
 
 export default function MonitorEditorPage() {
@@ -62,7 +62,7 @@ function MonitorForm({ editor }: { editor: MonitorEditor }) {
         </div>
         {form.scheduled ? (
           <ScheduleFields
-            of="monitor"
+            subject="monitor"
             value={form.schedule}
             onChange={(change) => set({ schedule: { ...form.schedule, ...change } })}
             errors={withPreviewErrors(editor.errors, preview, true)}
@@ -71,12 +71,12 @@ function MonitorForm({ editor }: { editor: MonitorEditor }) {
           <span className="dim">Only failures and runs that take too long trigger an alert.</span>
         )}
       </Section>
-      <ExpectationFields editor={editor} />
+      <AlertConditionFields editor={editor} />
       <Section title="Notifications" plain>
-        <CareFields form={form} set={set} errors={editor.errors} />
+        <NotificationFields form={form} set={set} errors={editor.errors} />
       </Section>
-      <FilterFields editor={editor} />
-      <TuningFields editor={editor} />
+      <SuccessCriteriaFields editor={editor} />
+      <AdvancedFields editor={editor} />
     </FormPage>
   );
 }

@@ -3,14 +3,14 @@ import { useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
 import { useChunks } from "../api/chunks";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
-import { Problem } from "../components/Problem";
 import { count } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
 import { FirstMonitor } from "../monitors/FirstMonitor";
-import { chosenIn, isFiltered, queryOf } from "../monitors/filter";
+import { isFiltered, parseFilter, toQuery } from "../monitors/filter";
 import { MonitorRows } from "../monitors/MonitorRows";
 import { MonitorToolbar } from "../monitors/MonitorToolbar";
 import "../monitors/monitors.css";
@@ -20,14 +20,14 @@ import { monitorChunks, monitorCountQuery } from "../monitors/queries";
 export default function Monitors() {
   useTitle("Monitors");
   const [params, change] = useUrlState();
-  const chosen = useMemo(() => chosenIn(params), [params]);
+  const filter = useMemo(() => parseFilter(params), [params]);
   const { refusal } = useSession();
-  const filtered = isFiltered(chosen);
-  const list = useChunks(monitorChunks(queryOf(chosen)));
+  const filtered = isFiltered(filter);
+  const list = useChunks(monitorChunks(toQuery(filter)));
   const counts = useQuery(monitorCountQuery());
   const all =
     counts.data && Object.values(counts.data).reduce((sum: number, one: number) => sum + one, 0);
-  const none = !list.pending && !list.old && !list.error && list.count === 0;
+  const none = !list.pending && !list.stale && !list.error && list.count === 0;
   return (
     <>
       <div className="page-head">
@@ -53,13 +53,13 @@ export default function Monitors() {
         <FirstMonitor />
       ) : (
         <>
-          <MonitorToolbar chosen={chosen} counts={counts.data} change={change} />
+          <MonitorToolbar filter={filter} counts={counts.data} change={change} />
           {list.error && list.count === 0 ? (
-            <Problem error={list.error} retry={list.retry} />
+            <ErrorNote error={list.error} retry={list.retry} />
           ) : (
             <MonitorRows
               list={list}
-              onTag={(tag) => change({ tag: [...new Set([...chosen.tags, tag])] })}
+              onTag={(tag) => change({ tag: [...new Set([...filter.tags, tag])] })}
             />
           )}
         </>

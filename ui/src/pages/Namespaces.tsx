@@ -3,15 +3,15 @@ import { useQuery } from "@tanstack/react-query";
 import { byUrgency, describeCondition, incidentTitle } from "../alerts/format";
 import { IncidentMark } from "../alerts/Severity";
 import { SilenceMark } from "../alerts/Silenced";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 import type { NamespaceSummaryOut, SubjectOut } from "../api/schema";
-import { Figure, Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
+import { Figure, SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { hrefOf } from "../lib/namespace";
 import { useZone } from "../lib/prefs";
-import { capital, count, percent } from "../lib/text";
+import { capitalize, count, percent } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 
 /** The state of every namespace that the key can access, those with incidents first. */
@@ -19,7 +19,7 @@ export default function Namespaces() {
   useTitle("All namespaces");
   const summary = useQuery({
     queryKey: ["namespaces"],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/namespaces:summary", { signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/namespaces:summary", { signal })),
     refetchInterval: 15_000,
   });
   const items = summary.data?.items.toSorted((a, b) => b.open_incidents - a.open_incidents);
@@ -35,8 +35,8 @@ export default function Namespaces() {
         </div>
       </div>
       <div className="grid">
-        {summary.error && <Problem error={summary.error} retry={() => void summary.refetch()} />}
-        {summary.isPending && <Lines count={6} />}
+        {summary.error && <ErrorNote error={summary.error} retry={() => void summary.refetch()} />}
+        {summary.isPending && <SkeletonLines count={6} />}
         {items?.map((one) => (
           <Summary key={one.name} summary={one} />
         ))}
@@ -120,7 +120,7 @@ function Cause({ subject }: { subject: SubjectOut | undefined }) {
   if (!subject) return null;
   return (
     <div className="dim cut">
-      {subject.error ?? capital(describeCondition(subject, zone, serverTime.now()))}
+      {subject.error ?? capitalize(describeCondition(subject, zone, serverTime.now()))}
     </div>
   );
 }

@@ -4,9 +4,9 @@ import { useEffect } from "react";
 import { Link, useLocation, useParams } from "react-router";
 import { searchQuery } from "../api/search";
 import { useSession } from "../api/session";
-import { Lines } from "../components/Panel";
+import { SkeletonLines } from "../components/Panel";
 import { hrefOf, namespaceWasGuessed } from "../lib/namespace";
-import { capital } from "../lib/text";
+import { capitalize } from "../lib/text";
 
 /** The not-found page. It links to the resource if that exists in another namespace. */
 export function NotFound({ what = "page", why }: { what?: string; why?: string }) {
@@ -26,10 +26,10 @@ export function NotFound({ what = "page", why }: { what?: string; why?: string }
   useEffect(() => {
     if (target) window.location.replace(target);
   }, [target]);
-  if (hits.isLoading || target) return <Lines />;
+  if (hits.isLoading || target) return <SkeletonLines />;
   return (
     <div style={{ padding: "48px 0", maxWidth: 460 }}>
-      <h1 style={{ fontSize: "1.25rem", margin: "0 0 6px" }}>{capital(what)} not found</h1>
+      <h1 style={{ fontSize: "1.25rem", margin: "0 0 6px" }}>{capitalize(what)} not found</h1>
       <p className="dim">
         {elsewhere.length > 0
           ? `It is not in ${namespace}, but it exists in another namespace.`

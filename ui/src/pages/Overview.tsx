@@ -13,17 +13,17 @@ import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { openIncidentsQuery } from "../alerts/queries";
 import { SilenceCount } from "../alerts/Silenced";
 import { ApiError } from "../api/problem";
-import { clusterQuery, healthQuery, readyQuery, someJobsQuery, statsQuery } from "../api/queries";
+import { clusterQuery, healthQuery, jobPageQuery, readyQuery, statsQuery } from "../api/queries";
 import type { JobOut, NextFire } from "../api/schema";
 import { asDuration, stepFor } from "../charts/scale";
 import { ClusterProblems } from "../components/Nodes";
-import { Lines, Panel } from "../components/Panel";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { FAILING } from "../jobs/query";
+import { summarizeStatus } from "../lib/statusSummary";
 import { parseDuration } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
 import { oneOf, useUrlState } from "../lib/useUrlState";
-import { verdict } from "../lib/verdict";
 import { monitorCountQuery } from "../monitors/queries";
 import { CurrentProblems } from "../overview/CurrentProblems";
 import { ResultsChart, StartDelayChart } from "../overview/charts";
@@ -47,12 +47,12 @@ export default function Overview() {
   const health = useQuery(healthQuery());
   const ready = useQuery(readyQuery());
   const cluster = useQuery(clusterQuery());
-  const failing = useQuery(someJobsQuery({ ...FAILING, limit: LIST_LENGTH, sort: "name" }));
+  const failing = useQuery(jobPageQuery({ ...FAILING, limit: LIST_LENGTH, sort: "name" }));
 
   // Statistics cover all jobs, so the server denies them to a key that is limited to tags.
   const limited = stats.error instanceof ApiError && stats.error.status === 403;
   const upcomingJobs = useQuery({
-    ...someJobsQuery({ status: ["active"], sort: "next_fire_at", limit: LIST_LENGTH }),
+    ...jobPageQuery({ status: ["active"], sort: "next_fire_at", limit: LIST_LENGTH }),
     enabled: limited,
   });
 
@@ -67,7 +67,7 @@ export default function Overview() {
     incidents && failing.data ? collectProblems(incidents, failing.data.items) : undefined;
   const monitorCount = monitors.data && Object.values(monitors.data).reduce((a, b) => a + b, 0);
   const replication = cluster.data?.replication ?? null;
-  const headline = verdict({
+  const headline = summarizeStatus({
     reachable: !(isUnreachable(stats.error) && isUnreachable(health.error)),
     ready: ready.data?.ready,
     readyProblems: (ready.data?.checks ?? []).filter((one) => !one.ok).map((one) => one.detail),
@@ -189,7 +189,7 @@ export default function Overview() {
                 </Link>
               }
             >
-              {fires ? <NextRuns fires={fires} /> : <Lines count={6} />}
+              {fires ? <NextRuns fires={fires} /> : <SkeletonLines count={6} />}
             </Panel>
             <MonitorCounts />
             <Panel

@@ -3,14 +3,14 @@ import { Link, useParams } from "react-router";
 import { ApiError } from "../api/problem";
 import type { PoolEntryOut, PoolOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
 import { useTitle } from "../lib/useTitle";
 import { PoolActions, PoolPauseNote } from "../pools/PoolActions";
-import { limitsOf, poolPage, poolUsageQuery } from "../pools/query";
+import { describeLimits, poolPage, poolUsageQuery } from "../pools/query";
 import { NotFound } from "./NotFound";
 
 export default function Pool() {
@@ -21,7 +21,8 @@ export default function Pool() {
   if (error instanceof ApiError && error.status === 404) {
     return <NotFound what="pool" why={error.message} />;
   }
-  if (!data) return error ? <Problem error={error} retry={() => void refetch()} /> : <Lines />;
+  if (!data)
+    return error ? <ErrorNote error={error} retry={() => void refetch()} /> : <SkeletonLines />;
   const { pool, queue } = data;
   return (
     <>
@@ -30,7 +31,7 @@ export default function Pool() {
           <h1>{pool.name}</h1>
           {pool.description && <div>{pool.description}</div>}
           <div className="dim">
-            {limitsOf(pool)}. A wait of {pool.max_wait} opens an incident.
+            {describeLimits(pool)}. A wait of {pool.max_wait} opens an incident.
             {pool.expire_after && ` Executions expire after waiting ${pool.expire_after}.`}
           </div>
         </div>

@@ -2,7 +2,7 @@ import { TextInput } from "@mantine/core";
 import { useParams } from "react-router";
 import type { PoolOut } from "../api/schema";
 import { EditResource, FormPage, NameInput, type Resource, Section } from "../forms";
-import { number, text } from "../lib/fields";
+import { optionalNumber, optionalText } from "../lib/fields";
 import { poolPage } from "../pools/query";
 
 const NEW_POOL = {
@@ -33,11 +33,11 @@ const POOL: Resource<typeof NEW_POOL, PoolOut> = {
   toBody: (form) => ({
     name: form.name.trim(),
     description: form.description,
-    concurrency: number(form.concurrency),
-    rate: text(form.rate),
-    burst: number(form.burst),
-    max_wait: text(form.max_wait),
-    expire_after: text(form.expire_after),
+    concurrency: optionalNumber(form.concurrency),
+    rate: optionalText(form.rate),
+    burst: optionalNumber(form.burst),
+    max_wait: optionalText(form.max_wait),
+    expire_after: optionalText(form.expire_after),
   }),
   deletion: "A pool can be deleted only if no job uses it.",
 };

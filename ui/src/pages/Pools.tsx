@@ -2,14 +2,20 @@ import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
 import { useTitle } from "../lib/useTitle";
-import { limitsOf, POLL_INTERVAL_MS, poolPage, poolsQuery, stateOf } from "../pools/query";
+import {
+  describeLimits,
+  POLL_INTERVAL_MS,
+  poolPage,
+  poolStateLabel,
+  poolsQuery,
+} from "../pools/query";
 
 export default function Pools() {
   useTitle("Pools");
@@ -37,11 +43,11 @@ export default function Pools() {
         </div>
       </div>
       {error && !data ? (
-        <Problem error={error} retry={() => void refetch()} />
+        <ErrorNote error={error} retry={() => void refetch()} />
       ) : (
         <ScrollX panel label="Pools">
           {!data ? (
-            <Lines />
+            <SkeletonLines />
           ) : data.items.length === 0 ? (
             <div className="blank">
               No pools yet. Create one to run one job at a time on a database, or to keep calls
@@ -68,8 +74,8 @@ export default function Pools() {
                       </Link>
                       {one.description && <div className="dim">{one.description}</div>}
                     </td>
-                    <td data-label="State">{stateOf(one)}</td>
-                    <td data-label="Limits">{limitsOf(one)}</td>
+                    <td data-label="State">{poolStateLabel(one)}</td>
+                    <td data-label="Limits">{describeLimits(one)}</td>
                     <td data-label="Running" className="right num">
                       {one.running.toLocaleString("en")}
                     </td>

@@ -4,9 +4,9 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
 import type { ReliabilityOut } from "../api/schema";
+import { ErrorNote } from "../components/ErrorNote";
 import { LinkButton } from "../components/LinkButton";
-import { Figure, Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { Figure, Panel, SkeletonLines } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { download } from "../lib/download";
 import { count } from "../lib/text";
@@ -99,11 +99,11 @@ export default function Reliability() {
       </div>
       <Filters />
       <div className={query.isPlaceholderData ? "grid reliability-stale" : "grid"}>
-        {csv.error && <Problem error={csv.error} />}
-        {query.error && <Problem error={query.error} retry={() => void query.refetch()} />}
+        {csv.error && <ErrorNote error={csv.error} />}
+        {query.error && <ErrorNote error={query.error} retry={() => void query.refetch()} />}
         {query.isPending && (
           <section className="panel">
-            <Lines count={8} />
+            <SkeletonLines count={8} />
           </section>
         )}
         {report && <Summary report={report} />}

@@ -16,10 +16,10 @@ import { abbreviateList, scopeTitle } from "../alerts/scope";
 import { messageOf } from "../api/problem";
 import type { RuleOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { SkeletonLines } from "../components/Panel";
 import { saveMerged } from "../forms/merge";
 import { load } from "../forms/resource";
 import { useTitle } from "../lib/useTitle";
@@ -67,13 +67,13 @@ export default function Rules() {
         </div>
       </div>
       {rules.error && !rules.data ? (
-        <Problem error={rules.error} retry={() => void rules.refetch()} />
+        <ErrorNote error={rules.error} retry={() => void rules.refetch()} />
       ) : (
         <div className="grid">
           <DeliveryWarning />
           <section className="panel" aria-label="Rules">
             {!rules.data ? (
-              <Lines />
+              <SkeletonLines />
             ) : (
               <ol className="entries">
                 {order.map((rule, index) => (

@@ -5,14 +5,14 @@ import { IconPlus } from "@tabler/icons-react";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import { messageOf } from "../api/problem";
 import type { RunnerKeyOut, RunnerOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { Code } from "../components/Code";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
 import { useTitle } from "../lib/useTitle";
@@ -46,17 +46,17 @@ export default function Runners() {
     onSettled: () => refetch(),
   };
   const rotate = useMutation({
-    mutationFn: (name: string) => ask<RunnerKeyOut>("POST", `${RUNNERS}/${name}/rotate`),
+    mutationFn: (name: string) => fetchJson<RunnerKeyOut>("POST", `${RUNNERS}/${name}/rotate`),
     onSuccess: setNewKey,
     ...mutationHandlers,
   });
   const remove = useMutation({
-    mutationFn: (name: string) => ask("DELETE", `${RUNNERS}/${name}`),
+    mutationFn: (name: string) => fetchJson("DELETE", `${RUNNERS}/${name}`),
     ...mutationHandlers,
   });
   const drain = useMutation({
     mutationFn: ({ name, drained }: RunnerOut) =>
-      ask("POST", `${RUNNERS}/${name}/${drained ? "resume" : "drain"}`),
+      fetchJson("POST", `${RUNNERS}/${name}/${drained ? "resume" : "drain"}`),
     ...mutationHandlers,
   });
   const actions = (runner: RunnerOut) => ({
@@ -122,10 +122,10 @@ export default function Runners() {
           </Guarded>
         </div>
       </div>
-      {error && <Problem error={error} retry={() => void refetch()} />}
+      {error && <ErrorNote error={error} retry={() => void refetch()} />}
       <ScrollX panel label="Runners">
         {!data ? (
-          !error && <Lines />
+          !error && <SkeletonLines />
         ) : data.items.length === 0 ? (
           <div className="blank">No runners yet. Set up each host that runs commands.</div>
         ) : (

@@ -5,13 +5,13 @@ import { IconPlus, IconTrash } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { SecretForm } from "../access/SecretForm";
 import { SigningKey } from "../access/SigningKey";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import { messageOf } from "../api/problem";
 import { type SecretOut, secretsQuery } from "../api/queries";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
-import { Lines } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
 import { count } from "../lib/text";
@@ -29,7 +29,7 @@ export default function Secrets() {
   const refresh = () => client.invalidateQueries({ queryKey: ["secrets"] });
   const remove = useMutation({
     mutationFn: (secret: SecretOut) =>
-      ask("DELETE", `/api/v1/secrets/${encodeURIComponent(secret.name)}`),
+      fetchJson("DELETE", `/api/v1/secrets/${encodeURIComponent(secret.name)}`),
     onError: (error) =>
       notifications.show({ color: "red", title: "Could not delete", message: messageOf(error) }),
     onSettled: refresh,
@@ -58,11 +58,11 @@ export default function Secrets() {
         </div>
       </div>
       {secrets.error ? (
-        <Problem error={secrets.error} retry={() => void secrets.refetch()} />
+        <ErrorNote error={secrets.error} retry={() => void secrets.refetch()} />
       ) : (
         <ScrollX panel label="Secrets">
           {!secrets.data ? (
-            <Lines />
+            <SkeletonLines />
           ) : secrets.data.items.length === 0 ? (
             <div className="blank">
               No secrets yet. Add a token, then reference it in a job's headers.

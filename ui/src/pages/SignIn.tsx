@@ -2,10 +2,10 @@ import { Button, PasswordInput } from "@mantine/core";
 import { useQueryClient } from "@tanstack/react-query";
 import { type FormEvent, useEffect, useRef, useState } from "react";
 import { useNavigate } from "react-router";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import { ApiError, messageOf } from "../api/problem";
 import { features } from "../api/session";
-import { Bell } from "../components/Bell";
+import { Logo } from "../components/Logo";
 import { SingleSignOn } from "../components/SingleSignOn";
 import { hasDraft } from "../forms/drafts";
 import { SIGN_IN_PATH } from "../lib/base";
@@ -26,7 +26,7 @@ export default function SignIn() {
     setBusy(true);
     setError(null);
     try {
-      await ask("POST", "/api/v1/session", { key: given.trim() });
+      await fetchJson("POST", "/api/v1/session", { key: given.trim() });
       await client.resetQueries();
       // Other URLs already point to the page that the user wanted.
       if (window.location.pathname === SIGN_IN_PATH) void navigate("/", { replace: true });
@@ -59,7 +59,7 @@ export default function SignIn() {
   return (
     <main className="sign-in">
       <div style={{ display: "flex", alignItems: "center", gap: 12, marginBottom: 20 }}>
-        <Bell size={34} />
+        <Logo size={34} />
         <h1 style={{ margin: 0, fontSize: "1.375rem", letterSpacing: "-0.02em" }}>Tocsin</h1>
       </div>
       {(ended || hasDraft()) && (

@@ -17,7 +17,7 @@ import { useSchedulePreview } from "../editor/Preview";
 import { EditResource, FormPage } from "../forms";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { clockTime, dayOf } from "../lib/time";
+import { clockTime, formatDay } from "../lib/time";
 import { someOf } from "../lib/useUrlState";
 
 export default function Silence() {
@@ -59,7 +59,7 @@ function Summary({ form }: { form: SilenceForm }) {
     .map(({ fire_time }) => Date.parse(fire_time))
     .map((at) => [Math.max(at, from || 0), Math.min(at + durationMs, until || Infinity)] as const)
     .filter(([begins, ends]) => begins < ends);
-  const formatDateTime = (at: number) => `${dayOf(at, zone)} ${clockTime(at, zone, false)}`;
+  const formatDateTime = (at: number) => `${formatDay(at, zone)} ${clockTime(at, zone, false)}`;
   return (
     <Panel title="Summary">
       <div role="status" data-testid="words">

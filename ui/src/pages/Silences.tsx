@@ -14,15 +14,15 @@ import {
 import { messageOf } from "../api/problem";
 import type { SilenceOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { capital } from "../lib/text";
-import { moment } from "../lib/time";
+import { capitalize } from "../lib/text";
+import { compactTime } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
 
 export default function Silences() {
@@ -57,10 +57,10 @@ export default function Silences() {
         </div>
       </div>
       {silences.error && !silences.data ? (
-        <Problem error={silences.error} retry={() => void silences.refetch()} />
+        <ErrorNote error={silences.error} retry={() => void silences.refetch()} />
       ) : !silences.data ? (
         <section className="panel">
-          <Lines />
+          <SkeletonLines />
         </section>
       ) : all.length === 0 ? (
         <section className="panel">
@@ -93,9 +93,9 @@ function Row({ silence }: { silence: SilenceOut }) {
   const form = silenceFormOf(silence, zone);
   const description = useTicking(() => {
     const now = serverTime.now();
-    const times = capital(describeSilenceTimes(form, zone, now));
+    const times = capitalize(describeSilenceTimes(form, zone, now));
     const until = silence.recurring && silence.until ? Date.parse(silence.until) : Number.NaN;
-    return Number.isNaN(until) ? times : `${times} · now until ${moment(until, zone, now)}`;
+    return Number.isNaN(until) ? times : `${times} · now until ${compactTime(until, zone, now)}`;
   });
   return (
     <li className="entry" data-silence={silence.name} data-off={!silence.enabled || undefined}>

@@ -6,16 +6,16 @@ import { bandsQuery, lanesQuery, statsQuery, timelineQuery } from "../api/querie
 import type { BandOut, LanesOut } from "../api/schema";
 import { asDuration } from "../charts/scale";
 import { BandLabel } from "../components/Bands";
-import { Problem } from "../components/Problem";
-import { Search } from "../components/Search";
+import { ErrorNote } from "../components/ErrorNote";
+import { SearchInput } from "../components/SearchInput";
 import { Segments } from "../components/Segments";
-import { useKeys } from "../components/shortcuts";
+import { usePageShortcuts } from "../components/shortcuts";
 import { useTicking } from "../components/Time";
-import { NONE } from "../lib/bands";
+import { NO_BANDS } from "../lib/bands";
 import { serverTime } from "../lib/clock";
 import { count } from "../lib/text";
 import { parseDuration } from "../lib/time";
-import { LONGEST, SHORTEST, viewOf } from "../lib/timeline";
+import { MAX_RANGE_MS, MIN_RANGE_MS, viewOf } from "../lib/timeline";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
 import { NamespaceRehearsal } from "../rehearsal/NamespaceRehearsal";
@@ -75,7 +75,7 @@ export default function Timeline() {
     });
   const pan = (part: number) => setView(center + range * part, range);
   const zoom = (factor: number) => setView(following ? null : center, range * factor);
-  useKeys({
+  usePageShortcuts({
     ArrowLeft: () => pan(-0.25),
     ArrowRight: () => pan(0.25),
     "+": () => zoom(0.5),
@@ -114,28 +114,28 @@ export default function Timeline() {
               label="Zoom out (-)"
               icon={<IconMinus size={15} aria-hidden="true" />}
               onClick={() => zoom(2)}
-              disabled={range >= LONGEST}
+              disabled={range >= MAX_RANGE_MS}
             />
             <ToolButton
               label="Zoom in (+)"
               icon={<IconPlus size={15} aria-hidden="true" />}
               onClick={() => zoom(0.5)}
-              disabled={range <= SHORTEST}
+              disabled={range <= MIN_RANGE_MS}
             />
           </Button.Group>
         </div>
       </div>
       {timeline.error && !timeline.data ? (
-        <Problem error={timeline.error} retry={() => void timeline.refetch()} />
+        <ErrorNote error={timeline.error} retry={() => void timeline.refetch()} />
       ) : (
         <div className="panel" style={{ overflow: "hidden" }}>
           <Axis
             data={timeline.data}
             lanes={lanes.data}
-            bands={bands.data?.items ?? NONE}
+            bands={bands.data?.items ?? NO_BANDS}
             search={
               <>
-                <Search
+                <SearchInput
                   label="Search timeline"
                   value={text}
                   onChange={(value) => change({ text: value })}
@@ -148,9 +148,9 @@ export default function Timeline() {
             now={now}
             onSelect={(from, to) => setView(from + ((to - from) * 2) / 3, to - from)}
           />
-          <BandList bands={bands.data?.items ?? NONE} />
+          <BandList bands={bands.data?.items ?? NO_BANDS} />
           <Footnotes data={timeline.data} view={view} now={now} />
-          {lanes.error && <Problem error={lanes.error} retry={() => void lanes.refetch()} />}
+          {lanes.error && <ErrorNote error={lanes.error} retry={() => void lanes.refetch()} />}
         </div>
       )}
       <div style={{ marginTop: 14 }}>
@@ -248,7 +248,7 @@ function ToolButton({
 
 function clamp(range: number): number {
   if (Number.isNaN(range)) return 3_600_000;
-  return Math.min(LONGEST, Math.max(SHORTEST, range));
+  return Math.min(MAX_RANGE_MS, Math.max(MIN_RANGE_MS, range));
 }
 
 function formatRange(range: number): string {

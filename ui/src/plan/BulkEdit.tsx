@@ -3,7 +3,7 @@ import { useIsMutating, useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import type { StepOut } from "../api/schema";
 import { useSession } from "../api/session";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
 import { EDITS } from "./edits";
 import { APPLY_MUTATION_KEY, Plan } from "./Plan";
 import { hasEnded, readJobs } from "./reading";
@@ -75,7 +75,7 @@ export function BulkEdit({ names }: { names: readonly string[] }) {
           </Button>
         </div>
       </form>
-      {plan.error && <Problem error={plan.error} />}
+      {plan.error && <ErrorNote error={plan.error} />}
       {plan.data && <Plan proposal={plan.data} />}
     </div>
   );

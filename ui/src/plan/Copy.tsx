@@ -2,7 +2,7 @@ import { Button, Switch, TextInput } from "@mantine/core";
 import { useIsMutating, useMutation } from "@tanstack/react-query";
 import { useId, useState } from "react";
 import { useSession } from "../api/session";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
 import { Segments } from "../components/Segments";
 import { download } from "../lib/download";
 import { yamlOf } from "../lib/export";
@@ -112,7 +112,7 @@ export function Copy({ names }: { names?: readonly string[] }) {
           {direction === "To a file" ? "Download" : "Preview changes"}
         </Button>
       </form>
-      {plan.error && <Problem error={plan.error} />}
+      {plan.error && <ErrorNote error={plan.error} />}
       {plan.data && <Plan proposal={plan.data} />}
     </div>
   );

@@ -2,12 +2,12 @@ import { Button } from "@mantine/core";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { stringify } from "lossless-json";
 import { useMemo } from "react";
-import { keys } from "../api/queries";
+import { queryKeys } from "../api/queries";
 import type { StepOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { READ_ONLY } from "../lib/definition";
 import { count } from "../lib/text";
 import { Findings } from "../rehearsal/Findings";
@@ -34,7 +34,7 @@ export function Plan({ proposal }: { proposal: Proposal }) {
     mutationKey: APPLY_MUTATION_KEY,
     mutationFn: () => applyPlan(proposal),
     onSettled: () => {
-      for (const key of [keys.jobs, keys.job, keys.stats]) {
+      for (const key of [queryKeys.jobs, queryKeys.job, queryKeys.stats]) {
         void client.invalidateQueries({ queryKey: [key] });
       }
     },
@@ -47,7 +47,7 @@ export function Plan({ proposal }: { proposal: Proposal }) {
       <PlanRehearsal proposal={proposal} />
       {apply.error ? (
         <>
-          <Problem error={apply.error} />
+          <ErrorNote error={apply.error} />
           <span>Preview again to see which changes remain.</span>
         </>
       ) : (
@@ -158,9 +158,9 @@ function PlanRehearsal({ proposal }: { proposal: Proposal }) {
       {data ? (
         <Findings rehearsal={data} />
       ) : error ? (
-        <Problem error={error} />
+        <ErrorNote error={error} />
       ) : (
-        <Lines count={2} />
+        <SkeletonLines count={2} />
       )}
     </Panel>
   );

@@ -1,5 +1,5 @@
 import { parse, stringify } from "lossless-json";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { send } from "../api/exact";
 import { isMissing } from "../api/problem";
 import { type Job, readJob } from "../lib/definition";
@@ -11,7 +11,7 @@ const MAX_LOOKUPS = 300;
 
 /** The sections that a file can have. */
 export async function readSections(): Promise<string[]> {
-  return (await take(api.GET("/api/v1/resource-kinds"))).items.map((kind) => kind.section);
+  return (await unwrap(api.GET("/api/v1/resource-kinds"))).items.map((kind) => kind.section);
 }
 
 /** All definitions of a namespace. */

@@ -1,7 +1,7 @@
 import { Button } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import { messageOf } from "../api/problem";
 import type { PoolOut, PoolPurgeOut } from "../api/schema";
 import { useSession } from "../api/session";
@@ -20,7 +20,7 @@ export function PoolPauseNote({ pool }: { pool: PoolOut }) {
   return (
     <PauseNote
       path={path}
-      onNote={(note, done) => void ask("POST", `${path}/pause`, { note }).then(done, onError)}
+      onNote={(note, done) => void fetchJson("POST", `${path}/pause`, { note }).then(done, onError)}
     />
   );
 }
@@ -34,12 +34,13 @@ export function PoolActions({ pool }: { pool: PoolOut }) {
     onSettled: () => client.invalidateQueries({ queryKey: ["pools"] }),
   };
   const change = useMutation({
-    mutationFn: (action: "pause" | "resume") => ask("POST", `${poolPath(pool.name)}/${action}`),
+    mutationFn: (action: "pause" | "resume") =>
+      fetchJson("POST", `${poolPath(pool.name)}/${action}`),
     ...handlers,
   });
   const purge = useMutation({
     mutationFn: (note: string | null) =>
-      ask<PoolPurgeOut>("POST", `${poolPath(pool.name)}/purge`, { note }),
+      fetchJson<PoolPurgeOut>("POST", `${poolPath(pool.name)}/purge`, { note }),
     onSuccess: ({ purged }) =>
       notifications.show({
         message: `Purged ${pool.name}: ${purged.toLocaleString("en")} cancelled`,

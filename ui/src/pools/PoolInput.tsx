@@ -1,7 +1,7 @@
 import { TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useId, useState } from "react";
-import { limitsOf, poolsQuery } from "./query";
+import { describeLimits, poolsQuery } from "./query";
 
 interface Props {
   value: string;
@@ -31,7 +31,7 @@ export function PoolInput({ value, error, onChange }: Props) {
       />
       <datalist id={list}>
         {data?.items.map((one) => (
-          <option key={one.name} value={one.name} label={limitsOf(one)} />
+          <option key={one.name} value={one.name} label={describeLimits(one)} />
         ))}
       </datalist>
     </>

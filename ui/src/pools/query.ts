@@ -1,5 +1,5 @@
 import { queryOptions } from "@tanstack/react-query";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import type { PoolList, PoolOut, PoolQueueOut } from "../api/schema";
 
 const POOLS = "/api/v1/pools";
@@ -13,7 +13,7 @@ export const poolPath = (name: string) => `${POOLS}/${encodeURIComponent(name)}`
 
 export const poolsQuery = queryOptions({
   queryKey: ["pools"],
-  queryFn: () => ask<PoolList>("GET", POOLS),
+  queryFn: () => fetchJson<PoolList>("GET", POOLS),
 });
 
 export const poolUsageQuery = (name: string) =>
@@ -21,20 +21,20 @@ export const poolUsageQuery = (name: string) =>
     queryKey: ["pools", name, "use"],
     queryFn: async () => {
       const path = poolPath(name);
-      const pool = await ask<PoolOut>("GET", path);
-      return { pool, queue: await ask<PoolQueueOut>("GET", `${path}/queue`) };
+      const pool = await fetchJson<PoolOut>("GET", path);
+      return { pool, queue: await fetchJson<PoolQueueOut>("GET", `${path}/queue`) };
     },
     refetchInterval: POLL_INTERVAL_MS,
   });
 
 /** The label for a pool's state. */
-export function stateOf({ paused, concurrency, held_until }: PoolOut): string {
+export function poolStateLabel({ paused, concurrency, held_until }: PoolOut): string {
   if (paused || concurrency === 0) return "Paused";
   return held_until ? "Held back" : "Active";
 }
 
 /** A pool's limits in words: `2 at a time, 10/second`. */
-export function limitsOf({ concurrency, rate, burst }: PoolOut): string {
+export function describeLimits({ concurrency, rate, burst }: PoolOut): string {
   const slots = concurrency !== null && `${concurrency} at a time`;
   return [slots, rate, burst && `burst ${burst}`].filter(Boolean).join(", ");
 }

@@ -2,8 +2,8 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { FindingOut } from "../api/schema";
-import { Lines, Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
+import { Panel, SkeletonLines } from "../components/Panel";
 import { count } from "../lib/text";
 import { Findings } from "./Findings";
 import { yearQuery } from "./queries";
@@ -44,9 +44,9 @@ export function NamespaceRehearsal({
       }
     >
       {isFetching ? (
-        <Lines count={2} />
+        <SkeletonLines count={2} />
       ) : error ? (
-        <Problem error={error} />
+        <ErrorNote error={error} />
       ) : data ? (
         <>
           <Findings rehearsal={data} renderActions={renderActions} />

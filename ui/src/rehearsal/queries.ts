@@ -1,6 +1,6 @@
 import { keepPreviousData, queryOptions } from "@tanstack/react-query";
 import { stringify } from "lossless-json";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 import { send } from "../api/exact";
 import type { RehearsalOut } from "../api/schema";
 import type { Definition } from "../lib/definition";
@@ -28,7 +28,7 @@ export function rehearsalQuery(jobs: readonly Definition[], namespace?: string) 
  */
 export const yearQuery = queryOptions({
   queryKey: ["year"],
-  queryFn: ({ signal }) => take(api.GET("/api/v1/timeline/year", { signal })),
+  queryFn: ({ signal }) => unwrap(api.GET("/api/v1/timeline/year", { signal })),
   staleTime: Number.POSITIVE_INFINITY,
   gcTime: 0,
 });

@@ -1,5 +1,5 @@
 import type { ReliabilityFigures, ReliabilityOut } from "../api/schema";
-import { millis } from "../lib/time";
+import { formatMillis } from "../lib/time";
 import { DayChart, type Series } from "./DayChart";
 import { formatRate, METRICS } from "./format";
 
@@ -28,7 +28,12 @@ const INCIDENTS: Series[] = [
   { label: "Opened", fill: "var(--bad-fill)", value: (day) => day.incidents, format: formatCount },
 ];
 const DURATION: Series[] = [
-  { label: "Mean", fill: "var(--busy-fill)", value: (day) => day.mean_duration_ms, format: millis },
+  {
+    label: "Mean",
+    fill: "var(--busy-fill)",
+    value: (day) => day.mean_duration_ms,
+    format: formatMillis,
+  },
 ];
 
 /** The charts for which a report has data. Durations only make sense for a single job. */

@@ -2,8 +2,8 @@ import { Skeleton } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { MonitorOut } from "../api/schema";
+import { ErrorNote } from "../components/ErrorNote";
 import { Panel } from "../components/Panel";
-import { Problem } from "../components/Problem";
 import { serverTime } from "../lib/clock";
 import { addDays, formatRate, isoDate, shortDate } from "./format";
 import { HistoryLegend, HistoryStrip } from "./HistoryStrip";
@@ -36,7 +36,7 @@ export function MonitorUptime({ monitor }: { monitor: MonitorOut }) {
           from={from}
         />
       ) : report.error ? (
-        <Problem error={report.error} retry={() => void report.refetch()} />
+        <ErrorNote error={report.error} retry={() => void report.refetch()} />
       ) : (
         <Skeleton height={22} aria-busy="true" />
       )}

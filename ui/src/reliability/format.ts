@@ -1,5 +1,5 @@
 import type { ReliabilityChange, ReliabilityRow } from "../api/schema";
-import { DAY, dayOf, millis, span } from "../lib/time";
+import { DAY, formatDay, formatDuration, formatMillis } from "../lib/time";
 
 export type Metric = keyof ReliabilityChange;
 
@@ -25,7 +25,7 @@ export function formatMetric(metric: Metric, value: number | null | undefined): 
   if (value === null || value === undefined) return "–";
   if (isRate(metric)) return formatRate(value);
   if (metric === "incidents") return value.toLocaleString("en");
-  return metric === "mean_duration_ms" ? millis(value) : span(value);
+  return metric === "mean_duration_ms" ? formatMillis(value) : formatDuration(value);
 }
 
 /** A change with its sign, such as `−0.42 pp`; `null` if it is unknown or too small to show. */
@@ -56,7 +56,7 @@ export function addDays(date: string, days: number): string {
 
 /** `27 Nov`. */
 export function shortDate(date: string): string {
-  return dayOf(Date.parse(date), "UTC").replace(/^\w+ /, "");
+  return formatDay(Date.parse(date), "UTC").replace(/^\w+ /, "");
 }
 
 /** `1 Nov – 30 Nov 2026`. */

@@ -1,5 +1,5 @@
 import { keepPreviousData, queryOptions } from "@tanstack/react-query";
-import { api, take } from "../api/client";
+import { api, unwrap } from "../api/client";
 import type { operations } from "../api/schema";
 
 export type ReportQuery = NonNullable<operations["getReliability"]["parameters"]["query"]>;
@@ -8,7 +8,7 @@ export type CsvQuery = NonNullable<operations["getReliabilityCsv"]["parameters"]
 export function reliabilityQuery(query: ReportQuery) {
   return queryOptions({
     queryKey: ["reliability", query],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/reliability", { params: { query }, signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/reliability", { params: { query }, signal })),
     placeholderData: keepPreviousData,
     staleTime: 30_000,
   });
@@ -17,11 +17,11 @@ export function reliabilityQuery(query: ReportQuery) {
 export function digestsQuery() {
   return queryOptions({
     queryKey: ["digests"],
-    queryFn: ({ signal }) => take(api.GET("/api/v1/digests", { signal })),
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/digests", { signal })),
   });
 }
 
 /** A blob keeps the byte order mark, which decoding the response as text would drop. */
 export function fetchCsv(query: CsvQuery): Promise<Blob> {
-  return take(api.GET("/api/v1/reliability.csv", { params: { query }, parseAs: "blob" }));
+  return unwrap(api.GET("/api/v1/reliability.csv", { params: { query }, parseAs: "blob" }));
 }

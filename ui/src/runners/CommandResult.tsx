@@ -1,6 +1,6 @@
 import { ScrollX } from "../components/ScrollX";
-import { millis } from "../lib/time";
-import { reasonWords } from "../lib/words";
+import { describeReason } from "../lib/labels";
+import { formatMillis } from "../lib/time";
 
 interface Outcome {
   status?: string;
@@ -49,7 +49,9 @@ export function CommandResult({ details }: { details: Record<string, unknown> })
                 {name} {one.host !== name && <span className="dim">{one.host}</span>}
               </td>
               <td className={one.status === "failed" ? "tone-bad" : undefined}>{describe(one)}</td>
-              <td className="right num">{one.cpu_ms === undefined ? "" : millis(one.cpu_ms)}</td>
+              <td className="right num">
+                {one.cpu_ms === undefined ? "" : formatMillis(one.cpu_ms)}
+              </td>
               <td className="right num nowrap">
                 {one.peak_memory_bytes !== undefined &&
                   `${(one.peak_memory_bytes / 2 ** 20).toFixed(1)} MiB`}
@@ -63,7 +65,7 @@ export function CommandResult({ details }: { details: Record<string, unknown> })
 }
 
 function describe({ error, signal, exit_code, status, reason }: Outcome): string {
-  if (reason) return `${status}: ${reasonWords(reason)}`;
+  if (reason) return `${status}: ${describeReason(reason)}`;
   if (error) return error;
   if (signal) return `killed by ${signal}`;
   return exit_code === undefined ? (status ?? "no exit status") : `exit status ${exit_code}`;

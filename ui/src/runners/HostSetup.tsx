@@ -1,10 +1,10 @@
 import { Button, Select, Stack, Switch, TagsInput, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import type { EnrolmentSecretOut } from "../api/schema";
 import { Code } from "../components/Code";
-import { Problem } from "../components/Problem";
+import { ErrorNote } from "../components/ErrorNote";
 import { RelTime } from "../components/Time";
 import { SERVER_URL } from "../lib/base";
 
@@ -27,7 +27,7 @@ export function HostSetup({ onDone }: { onDone: () => void }) {
   const [lifetime, setLifetime] = useState("1h");
   const create = useMutation({
     mutationFn: () =>
-      ask<EnrolmentSecretOut>("POST", "/api/v1/enrolment-tokens", {
+      fetchJson<EnrolmentSecretOut>("POST", "/api/v1/enrolment-tokens", {
         labels,
         allow_schedules: allowed,
         expires_in: lifetime,
@@ -75,7 +75,7 @@ export function HostSetup({ onDone }: { onDone: () => void }) {
           allowDeselect={false}
           onChange={(value) => setLifetime(value ?? lifetime)}
         />
-        {create.error && <Problem error={create.error} />}
+        {create.error && <ErrorNote error={create.error} />}
         <Button type="submit" loading={create.isPending}>
           Create token
         </Button>

@@ -1,12 +1,12 @@
 import { queryOptions } from "@tanstack/react-query";
-import { ask } from "../api/client";
+import { fetchJson } from "../api/client";
 import type { RunnerList, RunnerOut } from "../api/schema";
 
 export const RUNNERS = "/api/v1/runners";
 
 export const runnersQuery = queryOptions({
   queryKey: ["runners"],
-  queryFn: () => ask<RunnerList>("GET", RUNNERS),
+  queryFn: () => fetchJson<RunnerList>("GET", RUNNERS),
   refetchInterval: 5_000,
 });
 

@@ -1,6 +1,6 @@
 import { NativeSelect, Switch, TextInput } from "@mantine/core";
 import type { TargetDeferred } from "../api/schema";
-import { errorsAt, present, text } from "../lib/fields";
+import { errorsAt, omitUndefined, optionalText } from "../lib/fields";
 import type { FieldsProps } from "./kind";
 
 export interface DeferredForm {
@@ -21,9 +21,9 @@ export function deferredForm(deferred: TargetDeferred | undefined): DeferredForm
 
 export function deferredOf(form: DeferredForm) {
   if (!form.enabled) return undefined;
-  return present({
-    deadline: text(form.deadline),
-    heartbeat_timeout: text(form.heartbeatTimeout),
+  return omitUndefined({
+    deadline: optionalText(form.deadline),
+    heartbeat_timeout: optionalText(form.heartbeatTimeout),
     on_silence: form.onSilence,
   });
 }

@@ -3,8 +3,8 @@ import { IconPlus, IconX } from "@tabler/icons-react";
 import type { TargetOut } from "../api/schema";
 import { Segments } from "../components/Segments";
 import type { Definition } from "../lib/definition";
-import { errorsAt, json, type Typo, text, written } from "../lib/fields";
-import { jsonProblem, pretty } from "../lib/json";
+import { errorsAt, type FieldError, formatJson, optionalJson, optionalText } from "../lib/fields";
+import { jsonProblem, prettyJson } from "../lib/json";
 import { randomUuid } from "../lib/uuid";
 import type { FieldsProps } from "./kind";
 
@@ -35,22 +35,22 @@ export function messageForm(target: TargetOut, exact: Definition): MessageForm {
   };
 }
 
-export function messageDefinition(target: MessageForm, typos: Typo[]): Definition {
+export function messageDefinition(target: MessageForm, errors: FieldError[]): Definition {
   const { bodyKind, body } = target;
   const headers = target.headers
     .map((one) => [one.name.trim(), one.value])
     .filter(([name, value]) => name || value);
   for (const [index, [name]] of headers.entries()) {
     if (headers.findIndex(([other]) => other === name) < index) {
-      typos.push({ field: `target.headers.${name}`, message: "is duplicated" });
+      errors.push({ field: `target.headers.${name}`, message: "is duplicated" });
     }
   }
   return {
     headers: headers.length ? Object.fromEntries(headers) : undefined,
-    body: bodyKind === "json" ? json(body, "target.body", typos) : undefined,
+    body: bodyKind === "json" ? optionalJson(body, "target.body", errors) : undefined,
     body_text: bodyKind === "text" ? body : undefined,
     body_base64: bodyKind === "base64" ? body.trim() : undefined,
-    timeout: text(target.timeout),
+    timeout: optionalText(target.timeout),
   };
 }
 
@@ -59,7 +59,7 @@ export function headerRow(name = "", value = ""): Header {
 }
 
 function bodyOf({ body, body_text, body_base64 }: Definition): [BodyKind, string] {
-  if (body !== undefined && body !== null) return ["json", written(body)];
+  if (body !== undefined && body !== null) return ["json", formatJson(body)];
   if (body_text !== undefined) return ["text", String(body_text)];
   if (body_base64 !== undefined) return ["base64", String(body_base64)];
   return ["none", ""];
@@ -153,7 +153,7 @@ export function BodyFields({
             ml="auto"
             px={8}
             disabled={!value.body.trim() || jsonProblem(value.body) !== null}
-            onClick={() => onChange({ body: pretty(value.body) })}
+            onClick={() => onChange({ body: prettyJson(value.body) })}
           >
             Format
           </Button>

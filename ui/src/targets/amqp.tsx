@@ -1,4 +1,4 @@
-import { present, text } from "../lib/fields";
+import { omitUndefined, optionalText } from "../lib/fields";
 import type { HttpForm } from "./http";
 import type { TargetKind } from "./kind";
 import {
@@ -27,13 +27,13 @@ export const amqp: TargetKind<AmqpForm> = {
     routing_key: target.routing_key ?? "",
     auth: { type: "", username: "", password: "", token: "", ...target.auth },
   }),
-  toTarget: (form, typos) =>
-    present({
+  toTarget: (form, errors) =>
+    omitUndefined({
       amqp: form.amqp.trim(),
-      exchange: text(form.exchange),
-      routing_key: text(form.routing_key),
+      exchange: optionalText(form.exchange),
+      routing_key: optionalText(form.routing_key),
       auth: { type: "basic", username: form.auth.username, password: form.auth.password },
-      ...messageDefinition(form, typos),
+      ...messageDefinition(form, errors),
     }),
   Fields(form) {
     const auth = {

@@ -3,7 +3,13 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { RunnerOut } from "../api/schema";
 import { Segments } from "../components/Segments";
-import { errorsAt, number, present, type Typo, text } from "../lib/fields";
+import {
+  errorsAt,
+  type FieldError,
+  omitUndefined,
+  optionalNumber,
+  optionalText,
+} from "../lib/fields";
 import { labelsOf, runnersQuery } from "../runners/query";
 import { KeywordFields, type KeywordForm, keywordForm, keywordsOf } from "./KeywordFields";
 import type { FieldsProps, TargetKind } from "./kind";
@@ -45,13 +51,13 @@ function lines(value: string): string[] {
   return value.split("\n").filter(Boolean).map(fromLine);
 }
 
-function variables(value: string, typos: Typo[]): Record<string, string> {
+function variables(value: string, errors: FieldError[]): Record<string, string> {
   const pairs = new Map<string, string>();
   for (const line of lines(value)) {
     const at = line.indexOf("=");
     const name = line.slice(0, Math.max(0, at)).trim();
-    if (!name) typos.push({ field: "target.env", message: `write ${line} as NAME=value` });
-    else if (pairs.has(name)) typos.push({ field: "target.env", message: `${name} is set twice` });
+    if (!name) errors.push({ field: "target.env", message: `write ${line} as NAME=value` });
+    else if (pairs.has(name)) errors.push({ field: "target.env", message: `${name} is set twice` });
     else pairs.set(name, line.slice(at + 1));
   }
   return Object.fromEntries(pairs);
@@ -59,7 +65,7 @@ function variables(value: string, typos: Typo[]): Record<string, string> {
 
 export const command: TargetKind<CommandForm> = {
   label: "Command",
-  noTrial: "To test a command, save the job and trigger it.",
+  testCallUnavailable: "To test a command, save the job and trigger it.",
   ignoresStatusCodes: true,
   retryNote: (on) => (on?.includes("exit") ? "" : " (failed commands are not retried)"),
   summary: (target) =>
@@ -87,27 +93,27 @@ export const command: TargetKind<CommandForm> = {
     on_silence: target.on_silence ?? "wait",
     ...keywordForm(target),
   }),
-  toTarget: (form, typos) =>
-    present({
+  toTarget: (form, errors) =>
+    omitUndefined({
       command: form.freeForm ? form.command : form.command.trim(),
       runner: form.runner,
       all_runners: form.all_runners,
       ...(form.freeForm && {
         shell: form.shell.trim(),
-        user: text(form.user),
-        directory: text(form.directory),
+        user: optionalText(form.user),
+        directory: optionalText(form.directory),
       }),
-      args: text(form.args) && lines(form.args),
-      env: text(form.env) && variables(form.env, typos),
+      args: optionalText(form.args) && lines(form.args),
+      env: optionalText(form.env) && variables(form.env, errors),
       stdin: form.stdin || undefined,
-      timeout: text(form.commandTimeout),
-      kill_after: text(form.kill_after),
-      exit_codes: text(form.exit_codes)
+      timeout: optionalText(form.commandTimeout),
+      kill_after: optionalText(form.kill_after),
+      exit_codes: optionalText(form.exit_codes)
         ?.split(/[\s,]+/)
         .filter(Boolean)
-        .map(number),
-      start_timeout: text(form.start_timeout),
-      heartbeat_timeout: text(form.heartbeat_timeout),
+        .map(optionalNumber),
+      start_timeout: optionalText(form.start_timeout),
+      heartbeat_timeout: optionalText(form.heartbeat_timeout),
       on_silence: form.on_silence,
       ...keywordsOf(form),
     }),

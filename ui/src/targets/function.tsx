@@ -1,5 +1,5 @@
 import { TextInput } from "@mantine/core";
-import { errorsAt, present, text } from "../lib/fields";
+import { errorsAt, omitUndefined, optionalText } from "../lib/fields";
 import { KeywordFields, type KeywordForm, keywordForm, keywordsOf } from "./KeywordFields";
 import type { TargetKind } from "./kind";
 
@@ -13,7 +13,11 @@ export const pythonFunction: TargetKind<{ function: string; timeout: string } & 
     ...keywordForm(target),
   }),
   toTarget: (form) =>
-    present({ function: form.function.trim(), timeout: text(form.timeout), ...keywordsOf(form) }),
+    omitUndefined({
+      function: form.function.trim(),
+      timeout: optionalText(form.timeout),
+      ...keywordsOf(form),
+    }),
   Fields: ({ value, onChange, errors }) => (
     <div className="fields">
       <TextInput

@@ -1,7 +1,7 @@
 import { NativeSelect, TextInput } from "@mantine/core";
 import { withCurrentValue } from "../editor/choices";
 import { Advanced } from "../forms/inputs";
-import { errorsAt, number, present, text } from "../lib/fields";
+import { errorsAt, omitUndefined, optionalNumber, optionalText } from "../lib/fields";
 import { AccessFields, type AccessForm, accessSummary } from "./AccessFields";
 import { DeferredFields, type DeferredForm, deferredForm, deferredOf } from "./DeferredFields";
 import { KeywordFields, type KeywordForm, keywordForm, keywordsOf } from "./KeywordFields";
@@ -39,22 +39,22 @@ export const http: TargetKind<HttpForm> = {
       ...keywordForm(target),
     };
   },
-  toTarget(target, typos) {
+  toTarget(target, errors) {
     const { auth } = target;
-    return present({
+    return omitUndefined({
       url: target.url.trim(),
       method: target.method,
-      ...messageDefinition(target, typos),
+      ...messageDefinition(target, errors),
       auth: auth.type
-        ? present({
+        ? omitUndefined({
             type: auth.type,
             ...(auth.type === "basic" ? { username: auth.username, password: auth.password } : {}),
             ...(auth.type === "bearer" ? { token: auth.token } : {}),
           })
         : undefined,
       signing: target.signing.trim() ? { secret: target.signing.trim() } : undefined,
-      credential: text(target.credential),
-      redirects: number(target.redirects),
+      credential: optionalText(target.credential),
+      redirects: optionalNumber(target.redirects),
       deferred: deferredOf(target.deferred),
       ...keywordsOf(target),
     });

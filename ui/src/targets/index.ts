@@ -17,7 +17,7 @@ export const KINDS = Object.keys(TARGETS) as Kind[];
 /** The inputs of all kinds together, so that switching the kind loses nothing. */
 export type TargetForm = { kind: Kind } & ((typeof TARGETS)[Kind]["toTarget"] extends (
   form: infer F,
-  typos: never,
+  errors: never,
 ) => unknown
   ? F
   : never);

@@ -1,12 +1,12 @@
 import type { ReactNode } from "react";
 import type { TargetOut } from "../api/schema";
 import type { Definition } from "../lib/definition";
-import type { Typo } from "../lib/fields";
+import type { FieldError } from "../lib/fields";
 
 export interface FieldsProps<F> {
   value: F;
   onChange: (change: Partial<F>) => void;
-  errors: readonly Typo[];
+  errors: readonly FieldError[];
 }
 
 /** The UI of one target kind. `F` is its part of the editor's state. */
@@ -15,7 +15,7 @@ export interface TargetKind<F> {
   /** Whether its inputs accept placeholders. */
   placeholders?: boolean;
   /** Why the target cannot be tested before the job is saved, if it cannot. */
-  noTrial?: string;
+  testCallUnavailable?: string;
   /** Whether the job's success status codes do not apply. */
   ignoresStatusCodes?: boolean;
   /** A remark to append to the number of attempts, depending on the job's `retry.on`. */
@@ -24,6 +24,6 @@ export interface TargetKind<F> {
   /** Missing fields become empty inputs. `exact` is the same target with lossless numbers. */
   toForm: (target: TargetOut, exact: Definition) => F;
   /** Fields that this omits keep their stored values. */
-  toTarget: (form: F, typos: Typo[]) => Definition;
+  toTarget: (form: F, errors: FieldError[]) => Definition;
   Fields: (props: FieldsProps<F>) => ReactNode;
 }

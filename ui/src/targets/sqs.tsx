@@ -1,4 +1,4 @@
-import { present, text } from "../lib/fields";
+import { omitUndefined, optionalText } from "../lib/fields";
 import { CredentialSelect } from "./CredentialSelect";
 import type { TargetKind } from "./kind";
 import {
@@ -31,12 +31,12 @@ export const sqs: TargetKind<SqsForm> = {
     credential: target.credential ?? "",
     message_group: target.message_group ?? "",
   }),
-  toTarget: (form, typos) =>
-    present({
+  toTarget: (form, errors) =>
+    omitUndefined({
       sqs: form.sqs.trim(),
-      credential: text(form.credential),
-      message_group: text(form.message_group),
-      ...messageDefinition(withBody(form), typos),
+      credential: optionalText(form.credential),
+      message_group: optionalText(form.message_group),
+      ...messageDefinition(withBody(form), errors),
     }),
   Fields: (form) => (
     <div className="fields">

@@ -1,6 +1,6 @@
 import { Textarea } from "@mantine/core";
 import type { Definition } from "../lib/definition";
-import { errorsAt, json, written } from "../lib/fields";
+import { errorsAt, formatJson, optionalJson } from "../lib/fields";
 import type { TargetKind } from "./kind";
 
 /** The fallback for kinds without a component: read-only, and saved unchanged. */
@@ -10,8 +10,8 @@ export const unknown: TargetKind<{ unknown: string }> = {
     const [kind, value] = Object.entries(target)[0] ?? [];
     return `${kind}: ${typeof value === "string" ? value : JSON.stringify(value)}`;
   },
-  toForm: (_, exact) => ({ unknown: written(exact) }),
-  toTarget: (form, typos) => json(form.unknown, "target", typos) as Definition,
+  toForm: (_, exact) => ({ unknown: formatJson(exact) }),
+  toTarget: (form, errors) => optionalJson(form.unknown, "target", errors) as Definition,
   Fields: ({ value, errors }) => (
     <Textarea
       label="Target"

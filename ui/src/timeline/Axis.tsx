@@ -5,7 +5,7 @@ import { linear } from "../charts/scale";
 import { timeTicks } from "../charts/TimeBars";
 import { useWidth } from "../charts/useWidth";
 import { useZone } from "../lib/prefs";
-import { span } from "../lib/time";
+import { formatDuration } from "../lib/time";
 import type { View } from "../lib/timeline";
 import { bandExtent, HATCHED, Hatching } from "./bands";
 import { Density, STRIP_HEIGHT } from "./Density";
@@ -57,7 +57,7 @@ export function Axis({
         }}
       >
         <div className="lane-name dim" style={{ alignSelf: "start", paddingTop: phone ? 4 : 10 }}>
-          Runs <div className="per">per {span(view.step)}</div>
+          Runs <div className="per">per {formatDuration(view.step)}</div>
         </div>
         {data ? (
           <Density data={data} view={view} width={width} x={x} onSelect={onSelect} />

@@ -5,7 +5,7 @@ import { tickLabel, timeTicks } from "../charts/TimeBars";
 import { useHover } from "../charts/useHover";
 import { useZone } from "../lib/prefs";
 import { count } from "../lib/text";
-import { exactTime, span } from "../lib/time";
+import { exactTime, formatDuration } from "../lib/time";
 import type { View } from "../lib/timeline";
 
 export const STRIP_HEIGHT = 74;
@@ -65,7 +65,7 @@ export function Density({
       x: offsetX,
       words: (
         <>
-          {exactTime(start, zone)} + {span(view.step)}
+          {exactTime(start, zone)} + {formatDuration(view.step)}
           {one && (
             <>
               <br />

@@ -3,7 +3,7 @@ import { Link, useNavigate } from "react-router";
 import type { BandOut, LaneOut } from "../api/schema";
 import { useZone } from "../lib/prefs";
 import { exactTime } from "../lib/time";
-import { laneInWords, linesOf, type Mark, marksOf } from "../lib/timeline";
+import { describeLane, type Mark, marksOf, wrapName } from "../lib/timeline";
 import { bandExtent, HATCHED } from "./bands";
 
 /** A generous estimate of the average character width of a job's name, in pixels. */
@@ -31,7 +31,7 @@ export function LaneRow({
   const [hover, setHover] = useState<Mark | null>(null);
   const marks = marksOf(lane, x);
   const name = lane.job_name;
-  const lines = linesOf(name, Math.floor((stacked ? width : left - 24) / CHARACTER_WIDTH));
+  const lines = wrapName(name, Math.floor((stacked ? width : left - 24) / CHARACTER_WIDTH));
   const fitsFully = lines.join("") === name;
   const failed = lane.past.some((span) => span.failed > 0);
   return (
@@ -51,7 +51,7 @@ export function LaneRow({
         ))}
       </Link>
       <div style={{ position: "relative" }}>
-        <svg width={width} height={HEIGHT} role="img" aria-label={laneInWords(lane)}>
+        <svg width={width} height={HEIGHT} role="img" aria-label={describeLane(lane)}>
           {pauses.map((pause) => (
             <rect
               key={pause.since}

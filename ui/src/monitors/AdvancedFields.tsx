@@ -1,20 +1,21 @@
 import { Switch, TextInput } from "@mantine/core";
 import { Advanced } from "../forms";
+import { ADVANCED_SETTINGS } from "./advancedSettings";
 import type { MonitorEditor } from "./form";
-import { TUNING } from "./tuning";
 
 /** The settings that few monitors need; collapsed unless one is set. */
-export function TuningFields({ editor }: { editor: MonitorEditor }) {
+export function AdvancedFields({ editor }: { editor: MonitorEditor }) {
   const { form } = editor;
-  const used = form.post_only || form.resume_on_report || TUNING.some(([field]) => form[field]);
+  const used =
+    form.post_only || form.resume_on_report || ADVANCED_SETTINGS.some(([field]) => form[field]);
   return (
     <Advanced title="Advanced" open={used || form.slug !== ""}>
-      {TUNING.map(([field, label, description, usual]) => (
+      {ADVANCED_SETTINGS.map(([field, label, description, defaultValue]) => (
         <TextInput
           key={field}
           label={label}
           description={description}
-          placeholder={usual}
+          placeholder={defaultValue}
           {...editor.input(field)}
         />
       ))}

@@ -1,7 +1,7 @@
 import type { AttemptStep } from "../api/schema";
 
 /** The requests of a redirected call, in order. */
-export function Steps({ steps }: { steps: readonly AttemptStep[] }) {
+export function Redirects({ steps }: { steps: readonly AttemptStep[] }) {
   return (
     <div style={{ marginBottom: 8 }}>
       <div className="dim">The call was redirected:</div>

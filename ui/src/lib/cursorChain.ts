@@ -4,24 +4,24 @@
  * Storing them lets any chunk be refetched without those before it. If a refetched chunk returns a
  * different next cursor, all later cursors are dropped.
  */
-export interface Chain {
+export interface CursorChain {
   /** The cursor of each known chunk. The first is `null`. */
   readonly cursors: readonly (string | null)[];
   /** The number of rows in the final chunk; `null` until the end of the list has been reached. */
   readonly tail: number | null;
 }
 
-export const START: Chain = { cursors: [null], tail: null };
+export const EMPTY_CHAIN: CursorChain = { cursors: [null], tail: null };
 
 /** The number of placeholder rows shown for a chunk that has not been loaded yet. */
-export const COMING = 30;
+export const PLACEHOLDER_ROWS = 30;
 
 /** Returns the chain updated with a fetched chunk, or the same object if nothing changed. */
-export function learn(
-  chain: Chain,
+export function withChunk(
+  chain: CursorChain,
   chunkIndex: number,
   chunk: { items: { length: number }; next_cursor: string | null },
-): Chain {
+): CursorChain {
   if (chunkIndex >= chain.cursors.length) return chain;
   const next = chunk.next_cursor;
   const isLast = chunkIndex === chain.cursors.length - 1;
@@ -34,14 +34,14 @@ export function learn(
 }
 
 /** The number of known rows, including placeholders. */
-export function rowsOf(chain: Chain, size: number): number {
-  return (chain.cursors.length - 1) * size + (chain.tail ?? COMING);
+export function rowCount(chain: CursorChain, size: number): number {
+  return (chain.cursors.length - 1) * size + (chain.tail ?? PLACEHOLDER_ROWS);
 }
 
 /** The indexes of the chunks that cover rows `first` to `last`, plus the next if it is close. */
-export function chunksFor(chain: Chain, size: number, first: number, last: number): number[] {
+export function chunksFor(chain: CursorChain, size: number, first: number, last: number): number[] {
   const lastChunk = chain.cursors.length - 1;
   const from = Math.min(lastChunk, Math.max(0, Math.floor(first / size)));
-  const to = Math.min(lastChunk, Math.max(from, Math.floor((last + COMING) / size)));
+  const to = Math.min(lastChunk, Math.max(from, Math.floor((last + PLACEHOLDER_ROWS) / size)));
   return Array.from({ length: to - from + 1 }, (_, index) => from + index);
 }

@@ -6,8 +6,8 @@ import {
   IconMinus,
 } from "@tabler/icons-react";
 import type { CopyOut } from "../api/schema";
-import { millis } from "../lib/time";
-import type { Tone } from "../lib/words";
+import type { Tone } from "../lib/labels";
+import { formatMillis } from "../lib/time";
 import { ScrollX } from "./ScrollX";
 
 const ROLES: Record<string, [words: string, tone: Tone, icon: typeof IconCheck]> = {
@@ -22,17 +22,23 @@ const ROLES: Record<string, [words: string, tone: Tone, icon: typeof IconCheck]>
 const LAG_WARNING_MS = 1_000;
 
 /** Whether a replica is the leader or a follower, and reports no problem. */
-export function isHealthy(copy: CopyOut): boolean {
-  return isLive(copy) && !copy.problem;
+export function isHealthy(replica: CopyOut): boolean {
+  return isLive(replica) && !replica.problem;
 }
 
 /** Whether a replica is the leader or a follower. The lag of any other is out of date. */
-function isLive(copy: CopyOut): boolean {
-  return copy.role === "leader" || copy.role === "follower";
+function isLive(replica: CopyOut): boolean {
+  return replica.role === "leader" || replica.role === "follower";
 }
 
 /** The state, log position and lag of each database replica. */
-export function CopyTable({ copies, here }: { copies: readonly CopyOut[]; here: string }) {
+export function ReplicaTable({
+  replicas,
+  currentNode,
+}: {
+  replicas: readonly CopyOut[];
+  currentNode: string;
+}) {
   return (
     <ScrollX label="Database replicas">
       <table className="table stacked">
@@ -46,26 +52,26 @@ export function CopyTable({ copies, here }: { copies: readonly CopyOut[]; here: 
           </tr>
         </thead>
         <tbody>
-          {copies.map((copy) => (
-            <tr key={copy.address}>
+          {replicas.map((replica) => (
+            <tr key={replica.address}>
               <td className="nowrap">
-                <span style={{ fontWeight: 550 }}>{copy.name}</span>
-                {copy.name === here && <span className="dim"> this node</span>}
+                <span style={{ fontWeight: 550 }}>{replica.name}</span>
+                {replica.name === currentNode && <span className="dim"> this node</span>}
               </td>
               <td data-label="State">
-                <RoleBadge copy={copy} />
+                <RoleBadge replica={replica} />
               </td>
               <td data-label="Position" className="right num">
-                {copy.position.toLocaleString("en")}
+                {replica.position.toLocaleString("en")}
               </td>
               <td
                 data-label="Lag"
-                className={`right nowrap${copy.lag_ms > LAG_WARNING_MS ? " tone-warn" : ""}`}
+                className={`right nowrap${replica.lag_ms > LAG_WARNING_MS ? " tone-warn" : ""}`}
               >
-                {isLive(copy) ? millis(copy.lag_ms) : "–"}
+                {isLive(replica) ? formatMillis(replica.lag_ms) : "–"}
               </td>
               <td data-label="Cluster address" className="mono">
-                {copy.address}
+                {replica.address}
               </td>
             </tr>
           ))}
@@ -75,11 +81,11 @@ export function CopyTable({ copies, here }: { copies: readonly CopyOut[]; here: 
   );
 }
 
-function RoleBadge({ copy }: { copy: CopyOut }) {
+function RoleBadge({ replica }: { replica: CopyOut }) {
   const [label, tone, Icon] =
-    isLive(copy) && copy.problem
+    isLive(replica) && replica.problem
       ? ["Unhealthy", "bad", IconAlertTriangle]
-      : (ROLES[copy.role] ?? [copy.role, "quiet", IconMinus]);
+      : (ROLES[replica.role] ?? [replica.role, "quiet", IconMinus]);
   return (
     <span className={`state tone-${tone}`}>
       <Icon size={14} stroke={2.25} aria-hidden="true" />

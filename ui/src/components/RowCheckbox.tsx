@@ -1,13 +1,13 @@
 /** A native checkbox with a touch target of 24 px. */
-export function Check({
+export function RowCheckbox({
   checked,
-  some = false,
+  indeterminate = false,
   onChange,
   label,
 }: {
   checked: boolean;
   /** Shows the mixed state: only some of the rows are selected. */
-  some?: boolean;
+  indeterminate?: boolean;
   onChange: () => void;
   label: string;
 }) {
@@ -18,7 +18,7 @@ export function Check({
         aria-label={label}
         checked={checked}
         ref={(box) => {
-          if (box) box.indeterminate = some;
+          if (box) box.indeterminate = indeterminate;
         }}
         onChange={onChange}
       />

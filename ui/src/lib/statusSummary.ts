@@ -1,9 +1,9 @@
 import type { FailureRateOut, ReplicationOut } from "../api/schema";
 import { type Problems, problemsHeadline } from "../overview/problems";
-import { capital, count } from "./text";
-import type { Tone } from "./words";
+import type { Tone } from "./labels";
+import { capitalize, count } from "./text";
 
-export interface Facts {
+export interface StatusInput {
   /** Whether the server responded. */
   reachable: boolean;
   ready: boolean | undefined;
@@ -26,15 +26,15 @@ export interface Facts {
   window: string;
 }
 
-export interface Verdict {
+export interface StatusSummary {
   tone: Tone;
   title: string;
   detail: string;
 }
 
 /** The overview's headline: the most severe current problem, or that there is none. */
-export function verdict(facts: Facts): Verdict {
-  if (!facts.reachable) {
+export function summarizeStatus(status: StatusInput): StatusSummary {
+  if (!status.reachable) {
     return {
       tone: "bad",
       title: "Server unreachable",
@@ -42,42 +42,42 @@ export function verdict(facts: Facts): Verdict {
     };
   }
   // Not capitalised, because most of these messages begin with a node's name.
-  const clusterProblems = facts.replication?.problems.join(" · ") ?? "";
-  if (facts.replication?.leader === null) {
+  const clusterProblems = status.replication?.problems.join(" · ") ?? "";
+  if (status.replication?.leader === null) {
     return { tone: "bad", title: "No cluster leader", detail: clusterProblems };
   }
-  if (facts.ready === false) {
+  if (status.ready === false) {
     return {
       tone: "bad",
       title: "This node is not ready",
       detail:
         clusterProblems ||
-        `${capital(facts.readyProblems.filter(Boolean).join("; ") || "it is not ready")}.`,
+        `${capitalize(status.readyProblems.filter(Boolean).join("; ") || "it is not ready")}.`,
     };
   }
   if (
-    (!facts.jobs && !facts.limited) ||
-    facts.ready === undefined ||
-    facts.down === undefined ||
-    facts.lapsedNodes === undefined
+    (!status.jobs && !status.limited) ||
+    status.ready === undefined ||
+    status.down === undefined ||
+    status.lapsedNodes === undefined
   ) {
     return { tone: "quiet", title: "Loading…", detail: "" };
   }
-  if (facts.recent?.degraded) {
-    const { failed, succeeded } = facts.recent;
+  if (status.recent?.degraded) {
+    const { failed, succeeded } = status.recent;
     return {
       tone: "bad",
       title: "High failure rate",
       detail: `${failed.toLocaleString("en")} of ${count(failed + succeeded, "execution")} failed in the last 10 minutes.`,
     };
   }
-  if (facts.down.subjects.length > 0) {
-    const { incidents, acknowledged, jobsWithoutIncident } = facts.down;
+  if (status.down.subjects.length > 0) {
+    const { incidents, acknowledged, jobsWithoutIncident } = status.down;
     const handled =
-      incidents === acknowledged && jobsWithoutIncident.length === 0 && !facts.downMore;
+      incidents === acknowledged && jobsWithoutIncident.length === 0 && !status.downMore;
     return {
       tone: handled ? "warn" : "bad",
-      title: problemsHeadline(facts.down, facts.downMore),
+      title: problemsHeadline(status.down, status.downMore),
       detail: handled
         ? "Acknowledged."
         : incidents === 0
@@ -91,14 +91,14 @@ export function verdict(facts: Facts): Verdict {
   }
   if (clusterProblems)
     return { tone: "warn", title: "The cluster needs attention", detail: clusterProblems };
-  if (facts.lapsedNodes > 0) {
+  if (status.lapsedNodes > 0) {
     return {
       tone: "warn",
-      title: `${capital(count(facts.lapsedNodes, "node"))} not responding`,
+      title: `${capitalize(count(status.lapsedNodes, "node"))} not responding`,
       detail: "The other nodes are taking over.",
     };
   }
-  if (!facts.jobs) {
+  if (!status.jobs) {
     return {
       tone: "good",
       title: "Nothing is down",
@@ -106,8 +106,8 @@ export function verdict(facts: Facts): Verdict {
     };
   }
   const jobCount =
-    facts.jobs.active + facts.jobs.paused + facts.jobs.completed + facts.jobs.cancelled;
-  const monitors = facts.monitors ?? 0;
+    status.jobs.active + status.jobs.paused + status.jobs.completed + status.jobs.cancelled;
+  const monitors = status.monitors ?? 0;
   if (jobCount + monitors === 0) {
     return {
       tone: "quiet",
@@ -115,24 +115,24 @@ export function verdict(facts: Facts): Verdict {
       detail: "Create a job or a monitor to get started.",
     };
   }
-  if (jobCount > 0 && facts.jobs.active === 0) {
+  if (jobCount > 0 && status.jobs.active === 0) {
     return {
       tone: "warn",
       title: "No active jobs",
-      detail: facts.jobs.paused
-        ? `${capital(count(facts.jobs.paused, "job is", "jobs are"))} paused. No runs are scheduled.`
+      detail: status.jobs.paused
+        ? `${capitalize(count(status.jobs.paused, "job is", "jobs are"))} paused. No runs are scheduled.`
         : "All jobs are completed or cancelled.",
     };
   }
-  if (facts.skipped > 0) {
+  if (status.skipped > 0) {
     return {
       tone: "warn",
       title: "Some runs were missed",
-      detail: `${count(facts.skipped, "run")} missed in the last ${facts.window}. Nothing is down.`,
+      detail: `${count(status.skipped, "run")} missed in the last ${status.window}. Nothing is down.`,
     };
   }
   const counts = [
-    jobCount > 0 && count(facts.jobs.active, "active job"),
+    jobCount > 0 && count(status.jobs.active, "active job"),
     monitors > 0 && count(monitors, "monitor"),
   ];
   return {

@@ -1,11 +1,11 @@
 import { expect, it } from "vitest";
-import { pausesFrom } from "./pauses";
-import { conditionOf, lastedWords } from "./words";
+import { describeHealth, formatLasted } from "./labels";
+import { pausePresets } from "./pauses";
 
 const NOW = Date.parse("2026-12-24T09:00:00Z");
 
-const how = (more: Partial<Parameters<typeof conditionOf>[0]>) =>
-  conditionOf(
+const how = (more: Partial<Parameters<typeof describeHealth>[0]>) =>
+  describeHealth(
     {
       health: "down",
       since: "2026-12-24T00:30:00Z",
@@ -59,16 +59,16 @@ it("shows a health that it does not know as it is", () => {
 
 it("offers pauses that end in a morning", () => {
   // A Thursday.
-  expect(pausesFrom(NOW, "Europe/Berlin")).toEqual([
+  expect(pausePresets(NOW, "Europe/Berlin")).toEqual([
     { label: "For 1 hour", until: "2026-12-24T10:00:00.000Z" },
     { label: "Until tomorrow, 08:00", until: "2026-12-25T07:00:00.000Z" },
     { label: "Until Monday, 08:00", until: "2026-12-28T07:00:00.000Z" },
     { label: "Until resumed", until: null },
   ]);
-  const sunday = pausesFrom(Date.parse("2026-12-27T09:00:00Z"), "UTC");
+  const sunday = pausePresets(Date.parse("2026-12-27T09:00:00Z"), "UTC");
   expect(sunday.map((one) => one.label)).not.toContain("Until Monday, 08:00");
 });
 
 it("gives no duration to a change that was reported late", () => {
-  expect([1, 400, 120_000].map(lastedWords)).toEqual(["", " · for under 1s", " · for 2m"]);
+  expect([1, 400, 120_000].map(formatLasted)).toEqual(["", " · for under 1s", " · for 2m"]);
 });

@@ -1,12 +1,12 @@
 import type { Health, MonitorOut, Trouble } from "../api/schema";
-import { capital } from "../lib/text";
-import { moment, span } from "../lib/time";
-import type { Tone } from "../lib/words";
+import type { Tone } from "../lib/labels";
+import { capitalize } from "../lib/text";
+import { compactTime, formatDuration } from "../lib/time";
 
 export const HEALTHS: readonly Health[] = ["down", "late", "unknown", "new", "paused", "up"];
 
 /** What a health is called, and how it is coloured; one that is not known is shown as it is. */
-export function healthWords(health: string): { label: string; tone: Tone } {
+export function healthDisplay(health: string): { label: string; tone: Tone } {
   const known: Record<Health, { label: string; tone: Tone }> = {
     down: { label: "Down", tone: "bad" },
     late: { label: "Late", tone: "warn" },
@@ -15,10 +15,10 @@ export function healthWords(health: string): { label: string; tone: Tone } {
     paused: { label: "Paused", tone: "quiet" },
     up: { label: "Up", tone: "good" },
   };
-  return known[health as Health] ?? { label: capital(health), tone: "quiet" };
+  return known[health as Health] ?? { label: capitalize(health), tone: "quiet" };
 }
 
-type Facts = Pick<
+type HealthFields = Pick<
   MonitorOut,
   | "health"
   | "since"
@@ -31,12 +31,12 @@ type Facts = Pick<
 >;
 
 /** How a monitor is, and since when, as one says it. */
-export function conditionOf(monitor: Facts, zone: string, now: number): string {
-  const when = (at: string | null) => moment(Date.parse(at ?? monitor.since), zone, now);
+export function describeHealth(monitor: HealthFields, zone: string, now: number): string {
+  const when = (at: string | null) => compactTime(Date.parse(at ?? monitor.since), zone, now);
   const since = when(monitor.since);
   const { deadline_at: deadline } = monitor;
   const known: Record<Health, () => string> = {
-    down: () => troubleOf(monitor, when),
+    down: () => describeDown(monitor, when),
     late: () =>
       `Late: expected ${when(monitor.due_at)}, ${deadline ? `down at ${when(deadline)} without a report` : "no report yet"}`,
     unknown: () =>
@@ -51,10 +51,10 @@ export function conditionOf(monitor: Facts, zone: string, now: number): string {
       monitor.paused_until ? `Paused until ${when(monitor.paused_until)}` : `Paused since ${since}`,
     up: () => `Up since ${since}`,
   };
-  return known[monitor.health as Health]?.() ?? `${capital(monitor.health)} since ${since}`;
+  return known[monitor.health as Health]?.() ?? `${capitalize(monitor.health)} since ${since}`;
 }
 
-function troubleOf(monitor: Facts, when: (at: string | null) => string): string {
+function describeDown(monitor: HealthFields, when: (at: string | null) => string): string {
   const since = when(monitor.since);
   const failures = monitor.failures_in_a_row;
   const known: Partial<Record<Trouble, string>> = {
@@ -71,7 +71,7 @@ function troubleOf(monitor: Facts, when: (at: string | null) => string): string 
 }
 
 /** Why it entered a health, where the server has no sentence of its own. */
-export function reasonOf(health: string, reason: string | null): string {
+export function describeTransition(health: string, reason: string | null): string {
   const known: Partial<Record<Trouble, string>> = {
     failed: "a run failed",
     missed: "a run was missed",
@@ -88,6 +88,6 @@ export function reasonOf(health: string, reason: string | null): string {
  * ` · for 38m`: the time between two changes of health. Empty if it is unknown: the server records
  * a report that is older than the previous change 1 ms after that change.
  */
-export function lastedWords(ms: number): string {
-  return ms <= 1 ? "" : ` · for ${ms < 1_000 ? "under 1s" : span(ms)}`;
+export function formatLasted(ms: number): string {
+  return ms <= 1 ? "" : ` · for ${ms < 1_000 ? "under 1s" : formatDuration(ms)}`;
 }

@@ -1,5 +1,5 @@
 /** The settings that few monitors need: field, label, meaning, default. */
-export const TUNING = [
+export const ADVANCED_SETTINGS = [
   ["early", "Early tolerance", "How early a success may arrive.", "10% of the interval, up to 5m"],
   ["clock_change_grace", "Daylight saving grace", "Extra time when the clocks change.", "1h"],
   ["outage_after", "Outage threshold", "Longer Tocsin outages excuse missed pings.", "30s"],
@@ -10,9 +10,14 @@ export const TUNING = [
   ["retention", "Retention", "For reports and health history.", "Server default (30d)"],
 ] as const;
 
-export type Tuned = (typeof TUNING)[number][0];
+export type AdvancedSetting = (typeof ADVANCED_SETTINGS)[number][0];
 
 /** A value for each of them. */
-export function eachTuned<T>(of: (field: Tuned) => T): Record<Tuned, T> {
-  return Object.fromEntries(TUNING.map(([field]) => [field, of(field)])) as Record<Tuned, T>;
+export function mapAdvancedSettings<T>(
+  getValue: (field: AdvancedSetting) => T,
+): Record<AdvancedSetting, T> {
+  return Object.fromEntries(ADVANCED_SETTINGS.map(([field]) => [field, getValue(field)])) as Record<
+    AdvancedSetting,
+    T
+  >;
 }

@@ -2,14 +2,14 @@ import { type MouseEvent, memo } from "react";
 import { useNavigate } from "react-router";
 import type { GlanceOut } from "../api/schema";
 import { useZone } from "../lib/prefs";
-import { barsOf, HEIGHT, STEP, summaryOf, wordsOf } from "../lib/strip";
+import { barPaths, describeBar, describeResults, HEIGHT, STEP } from "../lib/resultBars";
 
 /**
  * A bar chart of a job's recent executions, oldest on the left. Height shows duration; failures
  * have full height, and skipped runs are hollow. A list shows dozens of these, so bars are not
  * separate elements: tooltips and clicks find the execution from the pointer's position.
  */
-export const Strip = memo(function Strip({
+export const RecentResults = memo(function RecentResults({
   executions,
   slots = 20,
 }: {
@@ -32,18 +32,18 @@ export const Strip = memo(function Strip({
       width={slots * STEP}
       height={HEIGHT}
       role="img"
-      aria-label={summaryOf(shown)}
+      aria-label={describeResults(shown)}
       data-tip=""
       onPointerMove={(event) => {
-        const one = at(event);
-        event.currentTarget.dataset.tip = one ? wordsOf(one, zone) : "";
+        const execution = at(event);
+        event.currentTarget.dataset.tip = execution ? describeBar(execution, zone) : "";
       }}
       onClick={(event) => {
-        const one = at(event);
-        if (one) void navigate(`/executions/${one.id}`);
+        const execution = at(event);
+        if (execution) void navigate(`/executions/${execution.id}`);
       }}
     >
-      {barsOf(shown, slots).map(([tone, path]) => (
+      {barPaths(shown, slots).map(([tone, path]) => (
         <path key={tone} className={`bar-${tone}`} d={path} />
       ))}
     </svg>

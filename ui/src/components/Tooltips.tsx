@@ -1,7 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "react";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
-import { exactTime, relative } from "../lib/time";
+import { exactTime, relativeTime } from "../lib/time";
 
 const OPEN_DELAY_MS = 250;
 const CLOSE_DELAY_MS = 120;
@@ -19,7 +19,7 @@ interface ActiveTooltip {
  *
  * It opens on hover, focus and touch, stays open under the pointer, and closes on Escape.
  */
-export function Tips() {
+export function Tooltips() {
   const zone = useZone();
   const [shown, setShown] = useState<ActiveTooltip | null>(null);
   const box = useRef<HTMLDivElement>(null);
@@ -135,5 +135,5 @@ export function Tips() {
 function tooltipText(anchor: HTMLElement, zone: string): string {
   if (anchor.dataset.at === undefined) return anchor.dataset.tip ?? "";
   const at = Number(anchor.dataset.at);
-  return `${exactTime(at, zone)}\n${relative(at, serverTime.now())}`;
+  return `${exactTime(at, zone)}\n${relativeTime(at, serverTime.now())}`;
 }

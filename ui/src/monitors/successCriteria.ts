@@ -12,7 +12,7 @@ export const UNMATCHED = {
 } as const;
 
 /** The fields that decide what counts as a success. */
-export const FILTERS = [
+export const SUCCESS_CRITERIA = [
   "success_codes",
   "shortest_run",
   "unmatched",

@@ -3,7 +3,7 @@ import { Section } from "../forms";
 import type { MonitorEditor } from "./form";
 
 /** When a monitor counts as down. */
-export function ExpectationFields({ editor }: { editor: MonitorEditor }) {
+export function AlertConditionFields({ editor }: { editor: MonitorEditor }) {
   const { scheduled } = editor.form;
   return (
     <Section title="Alert conditions">

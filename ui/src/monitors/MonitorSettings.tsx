@@ -4,12 +4,12 @@ import type { MonitorOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { count } from "../lib/text";
-import { span } from "../lib/time";
-import { KEYWORDS, UNMATCHED } from "./filters";
-import { TUNING } from "./tuning";
+import { formatDuration } from "../lib/time";
+import { ADVANCED_SETTINGS } from "./advancedSettings";
+import { KEYWORDS, UNMATCHED } from "./successCriteria";
 
 /** What is expected of a monitor, in words. */
-export function Expectation({ monitor }: { monitor: MonitorOut }) {
+export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
   const { failures, misses } = monitor;
   return (
     <Panel title="Settings">
@@ -19,7 +19,7 @@ export function Expectation({ monitor }: { monitor: MonitorOut }) {
         {monitor.schedule && (
           <>
             <dt>Grace period</dt>
-            <dd>{monitor.grace ?? usualGrace(monitor)}</dd>
+            <dd>{monitor.grace ?? defaultGrace(monitor)}</dd>
           </>
         )}
         <dt>Maximum duration</dt>
@@ -42,7 +42,7 @@ export function Expectation({ monitor }: { monitor: MonitorOut }) {
             <dd>{value}</dd>
           </Fragment>
         ))}
-        {TUNING.filter(([field]) => monitor[field]).map(([field, label]) => (
+        {ADVANCED_SETTINGS.filter(([field]) => monitor[field]).map(([field, label]) => (
           <Fragment key={field}>
             <dt>{label}</dt>
             <dd>{monitor[field]}</dd>
@@ -87,7 +87,7 @@ function filtersOf(monitor: MonitorOut) {
 }
 
 /** What the default comes to for the sign that is due next. */
-function usualGrace({ due_at: due, deadline_at: deadline }: MonitorOut): string {
+function defaultGrace({ due_at: due, deadline_at: deadline }: MonitorOut): string {
   if (!due || !deadline) return "10% of the interval (1 minute to 1 hour)";
-  return `${span(Date.parse(deadline) - Date.parse(due))} (default)`;
+  return `${formatDuration(Date.parse(deadline) - Date.parse(due))} (default)`;
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { IncidentOut, JobOut } from "../api/schema";
 import { collectProblems } from "../overview/problems";
-import { type Facts, verdict } from "./verdict";
+import { type StatusInput, summarizeStatus } from "./statusSummary";
 
 const failing = (...names: string[]) =>
   collectProblems(
@@ -9,7 +9,7 @@ const failing = (...names: string[]) =>
     names.map((name) => ({ id: name, name }) as JobOut),
   );
 
-const FINE: Facts = {
+const FINE: StatusInput = {
   reachable: true,
   ready: true,
   limited: false,
@@ -27,11 +27,11 @@ const FINE: Facts = {
 
 describe("the overview's headline", () => {
   it("is positive if nothing is wrong", () => {
-    expect(verdict(FINE)).toMatchObject({ tone: "good", title: "All systems operational" });
+    expect(summarizeStatus(FINE)).toMatchObject({ tone: "good", title: "All systems operational" });
   });
 
   // Each case changes the healthy baseline in one respect.
-  it.each<[string, Partial<Facts>, string, string]>([
+  it.each<[string, Partial<StatusInput>, string, string]>([
     ["no response", { reachable: false }, "bad", "Server unreachable"],
     ["not ready", { ready: false, readyProblems: ["no lease"] }, "bad", "This node is not ready"],
     [
@@ -96,7 +96,7 @@ describe("the overview's headline", () => {
     ],
     ["not known yet", { jobs: undefined }, "quiet", "Loading…"],
   ])("%s", (_, change, tone, title) => {
-    expect(verdict({ ...FINE, ...change })).toMatchObject({ tone, title });
+    expect(summarizeStatus({ ...FINE, ...change })).toMatchObject({ tone, title });
   });
 
   it("drops to a warning once every incident is acknowledged", () => {
@@ -107,12 +107,15 @@ describe("the overview's headline", () => {
       acknowledged_at: "2026-12-24T09:00:00Z",
     };
     const down = collectProblems([incident as unknown as IncidentOut], []);
-    expect(verdict({ ...FINE, down })).toMatchObject({ tone: "warn", title: "a is failing" });
-    expect(verdict({ ...FINE, down, downMore: true }).tone).toBe("bad");
+    expect(summarizeStatus({ ...FINE, down })).toMatchObject({
+      tone: "warn",
+      title: "a is failing",
+    });
+    expect(summarizeStatus({ ...FINE, down, downMore: true }).tone).toBe("bad");
   });
 
   it("names the worst first", () => {
-    const worst = verdict({
+    const worst = summarizeStatus({
       ...FINE,
       ready: false,
       recent: { failed: 5, succeeded: 4, degraded: true },

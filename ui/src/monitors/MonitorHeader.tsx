@@ -7,13 +7,13 @@ import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { PauseNote } from "../components/PauseNote";
-import { useKeys } from "../components/shortcuts";
+import { usePageShortcuts } from "../components/shortcuts";
 import { PauseMenu } from "./PauseMenu";
 import { monitorPath } from "./paths";
 import { useMonitorActions } from "./useMonitorActions";
 
 /** The name of a monitor, and what can be done with it. */
-export function MonitorHead({ monitor }: { monitor: MonitorOut }) {
+export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
   const navigate = useNavigate();
   const { refusal } = useSession();
   const { pause, explainPause, resume, askToCancel, askToRemove } = useMonitorActions(
@@ -21,11 +21,11 @@ export function MonitorHead({ monitor }: { monitor: MonitorOut }) {
     () => void navigate("/monitors"),
   );
   const paused = monitor.status === "paused";
-  const edit = `${monitorPath(monitor)}/edit`;
-  const operate = refusal("operator") === null;
-  useKeys({
-    p: () => operate && (paused ? resume.mutate() : pause.mutate(null)),
-    e: () => refusal("editor") === null && void navigate(edit),
+  const editRoute = `${monitorPath(monitor)}/edit`;
+  const canOperate = refusal("operator") === null;
+  usePageShortcuts({
+    p: () => canOperate && (paused ? resume.mutate() : pause.mutate(null)),
+    e: () => refusal("editor") === null && void navigate(editRoute),
   });
   return (
     <>
@@ -89,7 +89,7 @@ export function MonitorHead({ monitor }: { monitor: MonitorOut }) {
                 variant="default"
                 leftSection={<IconPencil size={15} aria-hidden="true" />}
                 disabled={disabled}
-                to={edit}
+                to={editRoute}
               >
                 Edit
               </LinkButton>

@@ -1,14 +1,14 @@
 import { NativeSelect, Switch, TagsInput, TextInput } from "@mantine/core";
 import { Advanced } from "../forms";
-import { FILTERS, KEYWORDS, UNMATCHED } from "./filters";
 import type { MonitorEditor } from "./form";
+import { KEYWORDS, SUCCESS_CRITERIA, UNMATCHED } from "./successCriteria";
 
 /** Exit codes, keywords and the minimum duration; collapsed unless one is set. */
-export function FilterFields({ editor }: { editor: MonitorEditor }) {
+export function SuccessCriteriaFields({ editor }: { editor: MonitorEditor }) {
   const { form, set } = editor;
-  const usual = form.success_keywords.length ? UNMATCHED.fail : UNMATCHED.succeed;
+  const defaultLabel = form.success_keywords.length ? UNMATCHED.fail : UNMATCHED.succeed;
   return (
-    <Advanced title="Success criteria" open={FILTERS.some((field) => form[field].length)}>
+    <Advanced title="Success criteria" open={SUCCESS_CRITERIA.some((field) => form[field].length)}>
       <TextInput
         label="Success codes"
         description="Exit codes besides 0, such as 1, 24."
@@ -35,7 +35,7 @@ export function FilterFields({ editor }: { editor: MonitorEditor }) {
         label="If no keyword matches"
         description="Keywords are case-sensitive."
         data={[
-          { value: "", label: `${usual} (default)` },
+          { value: "", label: `${defaultLabel} (default)` },
           ...Object.entries(UNMATCHED).map(([value, label]) => ({ value, label })),
         ]}
         {...editor.input("unmatched")}

@@ -3,7 +3,7 @@ import type { ErrorKind, ExecutionOut, JobStatus, Reason, State, TriggerKind } f
 export type Tone = "good" | "bad" | "warn" | "busy" | "quiet";
 
 /** The label and tone of an execution state. An unknown state is shown verbatim. */
-export function stateWords(state: string): { label: string; tone: Tone } {
+export function stateDisplay(state: string): { label: string; tone: Tone } {
   const known: Record<State, { label: string; tone: Tone }> = {
     pending: { label: "Waiting", tone: "quiet" },
     claimed: { label: "Running", tone: "busy" },
@@ -22,7 +22,7 @@ export function shownState(
   return execution.waiting || execution.latest_attempt?.waiting_for ? "pending" : execution.state;
 }
 
-export function statusWords(status: string): { label: string; tone: Tone } {
+export function statusDisplay(status: string): { label: string; tone: Tone } {
   const known: Record<JobStatus, { label: string; tone: Tone }> = {
     active: { label: "Active", tone: "good" },
     paused: { label: "Paused", tone: "warn" },
@@ -34,7 +34,7 @@ export function statusWords(status: string): { label: string; tone: Tone } {
 }
 
 /** Explains why an execution did not run, or ended without a result. */
-export function reasonWords(reason: string | null): string {
+export function describeReason(reason: string | null): string {
   if (reason === null) return "";
   const known: Record<Reason, string> = {
     misfire: "the run was missed",
@@ -95,7 +95,7 @@ export const ERROR_KINDS = (Object.keys(KIND_LABELS) as ErrorKind[]).filter(
 );
 
 /** A short label for an error kind, for use in lists. */
-export function kindLabel(kind: string): string {
+export function errorKindLabel(kind: string): string {
   return KIND_LABELS[kind as ErrorKind] ?? kind;
 }
 
@@ -107,7 +107,7 @@ export function outcomeLabel(execution: {
 }): string {
   if (execution.http_status && (!execution.error_kind || execution.error_kind === "http_status"))
     return `HTTP ${execution.http_status}`;
-  if (execution.error_kind) return kindLabel(execution.error_kind);
+  if (execution.error_kind) return errorKindLabel(execution.error_kind);
   return execution.reason ? reasonLabel(execution.reason) : "";
 }
 
@@ -122,14 +122,14 @@ export function triggerLabel(trigger: string): string {
 }
 
 /** Says whether an execution whose last attempt failed will be retried. */
-export function afterFailure(state: string): string {
+export function describeRetry(state: string): string {
   if (state === "pending") return "A retry is scheduled.";
   if (state === "claimed") return "A retry is in progress.";
   return state === "failed" ? "No more retries are scheduled." : "";
 }
 
 /** The warning shown before a job with at-most-once delivery is run again. */
-export const AT_MOST_ONCE =
+export const AT_MOST_ONCE_WARNING =
   "This job is delivered at most once, so a duplicate may be harmful. This sends another call, even if an earlier one arrived.";
 
 interface Explanation {
@@ -187,7 +187,7 @@ const BY_TARGET: Record<string, Record<string, Explanation>> = {
 };
 
 /** Explains an error kind and suggests a fix. `target` is the kind of the job's target. */
-export function explain(kind: string, status: number | null, target = ""): Explanation {
+export function explainError(kind: string, status: number | null, target = ""): Explanation {
   const special = (status === 202 ? DEFERRED : BY_TARGET[target])?.[kind];
   if (special) return special;
   const known: Record<ErrorKind, Explanation> = {

@@ -5,10 +5,10 @@ import { channelsQuery } from "../alerts/queries";
 import { withCurrentValue } from "../editor/choices";
 import { errorsAt } from "../lib/form";
 import type { MonitorForm } from "./form";
-import { someMonitorsQuery } from "./queries";
+import { monitorPageQuery } from "./queries";
 
 /** Who hears of it, and what helps them. */
-export function CareFields({
+export function NotificationFields({
   form,
   set,
   errors,
@@ -18,7 +18,7 @@ export function CareFields({
   errors: readonly { field: string; message: string }[];
 }) {
   const channels = useQuery({ ...channelsQuery(), refetchInterval: false, retry: false });
-  const monitors = useQuery(someMonitorsQuery({ limit: 200 }));
+  const monitors = useQuery(monitorPageQuery({ limit: 200 }));
   const others = (monitors.data?.items ?? [])
     .map((one) => one.name)
     .filter((name) => name !== form.name);

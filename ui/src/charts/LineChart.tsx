@@ -1,6 +1,6 @@
 import { type PointerEvent, type ReactNode, useId } from "react";
 import { useZone } from "../lib/prefs";
-import { millis } from "../lib/time";
+import { formatMillis } from "../lib/time";
 import { durationTicks, isolatedPoints, linear, logarithmic } from "./scale";
 import { tickLabel, timeTicks } from "./TimeBars";
 import { useHover } from "./useHover";
@@ -20,7 +20,7 @@ export interface LineSeries {
 const PAD = { left: 46, right: 4, top: 8, bottom: 18 };
 
 /** A line chart of durations in milliseconds over time. */
-export function Lines({
+export function LineChart({
   points,
   series,
   since,
@@ -84,7 +84,7 @@ export function Lines({
           <g key={tick}>
             <line className="axis" x1={PAD.left} x2={width - PAD.right} y1={y(tick)} y2={y(tick)} />
             <text x={PAD.left - 6} y={y(tick) + 3.5} textAnchor="end">
-              {tick === 0 ? "0" : millis(tick).replace(/\.0+(?= )/, "")}
+              {tick === 0 ? "0" : formatMillis(tick).replace(/\.0+(?= )/, "")}
             </text>
           </g>
         ))}

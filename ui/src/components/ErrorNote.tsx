@@ -3,7 +3,7 @@ import { IconAlertTriangle } from "@tabler/icons-react";
 import { messageOf } from "../api/problem";
 
 /** An error message, with an optional retry button. */
-export function Problem({ error, retry }: { error: unknown; retry?: () => void }) {
+export function ErrorNote({ error, retry }: { error: unknown; retry?: () => void }) {
   return (
     <div className="note bad" role="alert">
       <IconAlertTriangle size={17} className="tone-bad" aria-hidden="true" />

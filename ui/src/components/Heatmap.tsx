@@ -4,19 +4,19 @@ import { calendarQuery } from "../api/queries";
 import type { CalendarDayOut } from "../api/schema";
 import { hrefOf } from "../lib/namespace";
 import { useZone } from "../lib/prefs";
-import { fromWall } from "../lib/time";
-import { Problem } from "./Problem";
+import { fromWallTime } from "../lib/time";
+import { ErrorNote } from "./ErrorNote";
 import { ScrollX } from "./ScrollX";
 import { useLinks } from "./useLinks";
 
 const DAYS = 84;
 
 /** A job's calendar heatmap: one column per week, each day coloured by its worst result. */
-export function Heat({ job, created }: { job: string; created: string }) {
+export function Heatmap({ job, created }: { job: string; created: string }) {
   const zone = useZone();
   const onLinkClick = useLinks();
   const calendar = useQuery(calendarQuery(job, DAYS, zone));
-  if (calendar.error) return <Problem error={calendar.error} />;
+  if (calendar.error) return <ErrorNote error={calendar.error} />;
   if (!calendar.data) return <Skeleton height={110} />;
   const days = calendar.data.items;
   const historySince = Math.max(Date.parse(calendar.data.history_since), Date.parse(created));
@@ -70,11 +70,11 @@ function DayCell({
   /** The time from which the job's history is complete. */
   historySince: number;
 }) {
-  const since = fromWall(`${day.date}T00:00:00`, zone);
+  const since = fromWallTime(`${day.date}T00:00:00`, zone);
   const next = new Date(Date.parse(`${day.date}T00:00:00Z`) + 86_400_000)
     .toISOString()
     .slice(0, 10);
-  const until = fromWall(`${next}T00:00:00`, zone);
+  const until = fromWallTime(`${next}T00:00:00`, zone);
   const query = new URLSearchParams({
     tab: "history",
     since: new Date(since).toISOString(),

@@ -1,7 +1,7 @@
 import type { GlanceOut } from "../api/schema";
+import { describeReason, shownState, stateDisplay, type Tone } from "./labels";
 import { count } from "./text";
-import { exactTime, millis } from "./time";
-import { reasonWords, shownState, stateWords, type Tone } from "./words";
+import { exactTime, formatMillis } from "./time";
 
 export const HEIGHT = 20;
 /** The distance between the left edges of two bars, in pixels. */
@@ -9,11 +9,11 @@ export const STEP = 6;
 const WIDTH = 5;
 
 /** One SVG path per tone, containing all bars of that tone. The newest bar is in the last slot. */
-export function barsOf(executions: readonly GlanceOut[], slots: number): [Tone, string][] {
+export function barPaths(executions: readonly GlanceOut[], slots: number): [Tone, string][] {
   const longest = Math.max(1, ...executions.map((execution) => execution.duration_ms ?? 0));
   const paths = new Map<Tone, string>();
   executions.forEach((execution, index) => {
-    const { tone } = stateWords(shownState(execution));
+    const { tone } = stateDisplay(shownState(execution));
     const x = (slots - executions.length + index) * STEP;
     const height = barHeight(execution, longest);
     // Hollow bars are stroked; inset them by half the stroke width to keep the same size.
@@ -32,24 +32,24 @@ function barHeight(execution: GlanceOut, longest: number): number {
 }
 
 /** The strip's label for screen readers: the count of each state, and the latest state. */
-export function summaryOf(executions: readonly GlanceOut[]): string {
+export function describeResults(executions: readonly GlanceOut[]): string {
   const last = executions.at(-1);
   if (!last) return "No executions yet";
   const counts = new Map<string, number>();
   for (const state of executions.map(shownState)) counts.set(state, (counts.get(state) ?? 0) + 1);
   const parts = [...counts].map(
-    ([state, number]) => `${number} ${stateWords(state).label.toLowerCase()}`,
+    ([state, number]) => `${number} ${stateDisplay(state).label.toLowerCase()}`,
   );
-  return `Last ${count(executions.length, "execution")}: ${parts.join(", ")}; latest: ${stateWords(shownState(last)).label.toLowerCase()}`;
+  return `Last ${count(executions.length, "execution")}: ${parts.join(", ")}; latest: ${stateDisplay(shownState(last)).label.toLowerCase()}`;
 }
 
 /** The tooltip of one bar. */
-export function wordsOf(execution: GlanceOut, zone: string): string {
+export function describeBar(execution: GlanceOut, zone: string): string {
   const parts = [
-    stateWords(shownState(execution)).label,
+    stateDisplay(shownState(execution)).label,
     execution.http_status ? String(execution.http_status) : "",
-    execution.duration_ms === null ? "" : millis(execution.duration_ms),
-    execution.reason ? reasonWords(execution.reason) : "",
+    execution.duration_ms === null ? "" : formatMillis(execution.duration_ms),
+    execution.reason ? describeReason(execution.reason) : "",
   ];
   return `${parts.filter(Boolean).join(" · ")}\n${exactTime(Date.parse(execution.fire_time), zone)}`;
 }

@@ -4,9 +4,9 @@ import { IconPlus, IconSparkles } from "@tabler/icons-react";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { useNavigate } from "react-router";
 import { messageOf } from "../api/problem";
-import { changes, keys } from "../api/queries";
+import { jobMutations, queryKeys } from "../api/queries";
 import type { JobIn } from "../api/schema";
-import { useDoor, useSession } from "../api/session";
+import { useConnection, useSession } from "../api/session";
 import { curlHeaders } from "../lib/export";
 import { randomUuid } from "../lib/uuid";
 import { Code } from "./Code";
@@ -22,14 +22,14 @@ const SAMPLE: JobIn = {
 };
 
 /** The empty state for a namespace without jobs, with ways to create the first one. */
-export function FirstStep() {
+export function FirstJob() {
   const client = useQueryClient();
   const navigate = useNavigate();
   const { refusal } = useSession();
   const create = useMutation({
-    mutationFn: () => changes.create(SAMPLE, randomUuid()),
+    mutationFn: () => jobMutations.create(SAMPLE, randomUuid()),
     onSuccess: async (job) => {
-      await client.invalidateQueries({ queryKey: [keys.jobs] });
+      await client.invalidateQueries({ queryKey: [queryKeys.jobs] });
       void navigate(`/jobs/${job.name}`);
     },
     onError: (error) =>
@@ -39,10 +39,10 @@ export function FirstStep() {
         message: messageOf(error),
       }),
   });
-  const door = useDoor();
+  const connection = useConnection();
   const curl = [
-    `curl -X PUT '${door.origin}/api/v1/jobs/nightly-report' \\`,
-    ...curlHeaders(door),
+    `curl -X PUT '${connection.origin}/api/v1/jobs/nightly-report' \\`,
+    ...curlHeaders(connection),
     "  -H 'Content-Type: application/json' \\",
     `  -d '{"schedule": {"cron": "0 2 * * *", "timezone": "Europe/Berlin"},`,
     `       "target": {"url": "https://example.com/hook", "body": {"day": "{{ fire_time }}"}}}'`,
@@ -81,7 +81,7 @@ export function FirstStep() {
         </Guarded>
       </div>
       <p className="dim" style={{ margin: "0 0 6px" }}>
-        Or from a terminal{door.key && ", with your key in TOCSIN_KEY"}:
+        Or from a terminal{connection.key && ", with your key in TOCSIN_KEY"}:
       </p>
       <Code text={curl} label="Command to create a job" />
     </section>

@@ -4,7 +4,7 @@ import { IconSearch } from "@tabler/icons-react";
 import { useEffect, useState } from "react";
 
 /** A list's debounced search input. The `/` shortcut focuses it. */
-export function Search({
+export function SearchInput({
   label,
   placeholder = "Name, description or target",
   value,

@@ -3,12 +3,12 @@ import { useDebouncedValue } from "@mantine/hooks";
 import { IconTag, IconX } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { type KeyboardEvent, useEffect, useId, useState } from "react";
-import { someJobsQuery } from "../api/queries";
+import { jobPageQuery } from "../api/queries";
 
 const MAX_SUGGESTIONS = 12;
 
 /** Filters executions by job name or by job tags. */
-export function WhoseFilter({
+export function JobFilter({
   job,
   tags,
   change,
@@ -59,7 +59,7 @@ function JobInput({ value, onChange }: { value: string; onChange: (value: string
   const listId = useId();
   useEffect(() => setDraft(value), [value]);
   const found = useQuery({
-    ...someJobsQuery({ text: debounced, limit: MAX_SUGGESTIONS }),
+    ...jobPageQuery({ text: debounced, limit: MAX_SUGGESTIONS }),
     enabled: debounced !== "" && debounced !== value,
   });
   const names = debounced ? (found.data?.items ?? []).map((job) => job.name) : [];

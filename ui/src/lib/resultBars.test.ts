@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { GlanceOut } from "../api/schema";
-import { barsOf, HEIGHT, STEP, summaryOf, wordsOf } from "./strip";
+import { barPaths, describeBar, describeResults, HEIGHT, STEP } from "./resultBars";
 
 function glance(state: GlanceOut["state"], more: Partial<GlanceOut> = {}): GlanceOut {
   return {
@@ -20,7 +20,7 @@ function glance(state: GlanceOut["state"], more: Partial<GlanceOut> = {}): Glanc
 
 describe("the strip of last results", () => {
   it("draws one path for each tone, the newest at the right", () => {
-    const paths = barsOf([glance("succeeded"), glance("succeeded"), glance("failed")], 5);
+    const paths = barPaths([glance("succeeded"), glance("succeeded"), glance("failed")], 5);
     expect(paths.map(([tone]) => tone)).toEqual(["good", "bad"]);
     const [good, bad] = paths.map(([, path]) => path) as [string, string];
     expect(good.match(/M/g)).toHaveLength(2);
@@ -29,7 +29,7 @@ describe("the strip of last results", () => {
   });
 
   it("draws longer runs higher, and skipped runs low", () => {
-    const paths = barsOf(
+    const paths = barPaths(
       [
         glance("succeeded", { duration_ms: 1 }),
         glance("succeeded", { duration_ms: 900 }),
@@ -46,11 +46,11 @@ describe("the strip of last results", () => {
   });
 
   it("has a summary and tooltips", () => {
-    expect(summaryOf([])).toBe("No executions yet");
-    expect(summaryOf([glance("succeeded"), glance("failed")])).toBe(
+    expect(describeResults([])).toBe("No executions yet");
+    expect(describeResults([glance("succeeded"), glance("failed")])).toBe(
       "Last 2 executions: 1 succeeded, 1 failed; latest: failed",
     );
-    expect(wordsOf(glance("failed", { http_status: 503 }), "UTC")).toBe(
+    expect(describeBar(glance("failed", { http_status: 503 }), "UTC")).toBe(
       "Failed · 503 · 100 ms\n2026-11-27 10:00:00 UTC",
     );
   });

@@ -15,12 +15,12 @@ import {
 import { Link, useNavigate } from "react-router";
 import { Links } from "../alerts/Links";
 import { SilenceMenu } from "../alerts/SilenceMenu";
-import { useDoor, useSession } from "../api/session";
+import { useConnection, useSession } from "../api/session";
 import { askForPauseEnd } from "../components/askForPauseEnd";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { StatusBadge } from "../components/State";
-import { useKeys } from "../components/shortcuts";
+import { usePageShortcuts } from "../components/shortcuts";
 import { useJobActions } from "../components/useJobActions";
 import { copyText } from "../lib/copy";
 import type { Job } from "../lib/definition";
@@ -28,13 +28,13 @@ import { asCurl, asPython, asYaml } from "../lib/export";
 import { useZone } from "../lib/prefs";
 
 /** The header of a job's page, with its name, status and actions. */
-export function JobHead({ job }: { job: Job }) {
+export function JobHeader({ job }: { job: Job }) {
   const navigate = useNavigate();
   const { refusal } = useSession();
-  const door = useDoor();
+  const connection = useConnection();
   const zone = useZone();
-  const { ask, run } = useJobActions((verb) => {
-    if (verb === "remove") void navigate("/jobs");
+  const { ask, run } = useJobActions((action) => {
+    if (action === "remove") void navigate("/jobs");
   });
   const canOperate = refusal("operator") === null;
   const paused = job.status === "paused";
@@ -44,14 +44,14 @@ export function JobHead({ job }: { job: Job }) {
   const toggle = () => pausable && ask(paused ? "resume" : "pause", [job]);
   const managed = job.managed_by && `Edit it in the file of the runner ${job.managed_by}.`;
   const editRefusal = refusal("editor") ?? managed ?? null;
-  useKeys({
+  usePageShortcuts({
     t: () => canOperate && triggerable && ask("trigger", [job]),
     p: () => canOperate && toggle(),
     e: () => editRefusal === null && void navigate(`${path}/edit`),
   });
 
-  const copy = async (what: string, text: string | Promise<string>) => {
-    if (await copyText(await text)) notifications.show({ message: `Copied as ${what}` });
+  const copy = async (format: string, text: string | Promise<string>) => {
+    if (await copyText(await text)) notifications.show({ message: `Copied as ${format}` });
     else {
       notifications.show({
         color: "red",
@@ -171,7 +171,7 @@ export function JobHead({ job }: { job: Job }) {
             <Menu.Label>Copy as</Menu.Label>
             <Menu.Item
               leftSection={<IconCopy size={15} aria-hidden="true" />}
-              onClick={() => void copy("curl", asCurl(job.definition, door))}
+              onClick={() => void copy("curl", asCurl(job.definition, connection))}
             >
               curl
             </Menu.Item>
@@ -183,7 +183,7 @@ export function JobHead({ job }: { job: Job }) {
             </Menu.Item>
             <Menu.Item
               leftSection={<IconCopy size={15} aria-hidden="true" />}
-              onClick={() => void copy("Python", asPython(job.definition, door))}
+              onClick={() => void copy("Python", asPython(job.definition, connection))}
             >
               Python
             </Menu.Item>
