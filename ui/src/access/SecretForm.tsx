@@ -10,7 +10,7 @@ const NEW_SECRET = { name: "", external: false, value: "", source: "", overlap: 
 /** The API has no route for a single secret, so this searches the list. */
 async function find(name: string, signal?: AbortSignal): Promise<SecretOut | undefined> {
   const { items } = JSON.parse(await send("get", "/secrets", { signal })) as SecretPage;
-  return items.find((one) => one.name === name);
+  return items.find((secret) => secret.name === name);
 }
 
 async function fetchSecret(name: string, signal?: AbortSignal): Promise<string> {

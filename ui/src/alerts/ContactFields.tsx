@@ -28,7 +28,7 @@ export function ContactFields({
       <Input.Wrapper
         style={{ gridColumn: "1 / -1" }}
         label="Links"
-        error={errors.find((one) => one.field === "links")?.message}
+        error={errors.find((error) => error.field === "links")?.message}
         labelElement="div"
         description="Included in alerts, such as a runbook."
       >
@@ -56,7 +56,7 @@ export function ContactFields({
               color="gray"
               size={36}
               aria-label={`Remove link ${index + 1}`}
-              onClick={() => set({ links: form.links.filter((one) => one.id !== link.id) })}
+              onClick={() => set({ links: form.links.filter((other) => other.id !== link.id) })}
             >
               <IconX size={15} aria-hidden="true" />
             </ActionIcon>

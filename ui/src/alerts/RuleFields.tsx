@@ -41,7 +41,7 @@ export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
           label="Severity"
           data={[
             { value: "", label: "By alert type" },
-            ...SEVERITIES.map((one) => ({ value: one, label: capitalize(one) })),
+            ...SEVERITIES.map((level) => ({ value: level, label: capitalize(level) })),
           ]}
           {...editor.input("severity")}
         />
@@ -50,7 +50,7 @@ export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
       <Section title="Conditions">
         <Chips
           label="Alert types (all if none is selected)"
-          options={ALERT_TYPES.map((one) => [one, capitalize(alertTypeLabel(one))] as const)}
+          options={ALERT_TYPES.map((type) => [type, capitalize(alertTypeLabel(type))] as const)}
           value={form.on}
           onChange={(on) => set({ on })}
         />
@@ -117,7 +117,7 @@ export function RuleFields({ editor }: { editor: Editor<RuleForm, RuleOut> }) {
 
 function ChannelSelect({ value, ...rest }: MultiSelectProps & { value: string[] }) {
   const channels = useQuery(channelsQuery());
-  const known = (channels.data?.items ?? []).map((one) => one.name);
+  const known = (channels.data?.items ?? []).map((channel) => channel.name);
   return (
     <MultiSelect
       size="sm"

@@ -170,7 +170,7 @@ function HeadersField({
 }) {
   const rows = Array.isArray(value) ? (value as HeaderLine[]) : [];
   const change = (id: number, patch: Partial<HeaderLine>) =>
-    onChange(rows.map((one) => (one.id === id ? { ...one, ...patch } : one)));
+    onChange(rows.map((other) => (other.id === id ? { ...other, ...patch } : other)));
   return (
     <fieldset style={{ border: 0, padding: 0, margin: 0, minWidth: 0 }}>
       <legend style={{ padding: 0 }}>
@@ -181,27 +181,27 @@ function HeadersField({
         {value === MASKED_SECRET && (
           <div className="dim">Saved headers are hidden. New headers replace all of them.</div>
         )}
-        {rows.map((one, index) => (
-          <div key={one.id} style={{ display: "flex", gap: 6, alignItems: "center" }}>
+        {rows.map((header, index) => (
+          <div key={header.id} style={{ display: "flex", gap: 6, alignItems: "center" }}>
             <TextInput
               className="grow"
               aria-label={`Name of header ${index + 1}`}
               placeholder="Authorization"
-              value={one.name}
-              onChange={(event) => change(one.id, { name: event.currentTarget.value })}
+              value={header.name}
+              onChange={(event) => change(header.id, { name: event.currentTarget.value })}
             />
             <PasswordInput
               className="grow"
               aria-label={`Value of header ${index + 1}`}
               autoComplete="off"
-              value={one.value}
-              onChange={(event) => change(one.id, { value: event.currentTarget.value })}
+              value={header.value}
+              onChange={(event) => change(header.id, { value: event.currentTarget.value })}
             />
             <ActionIcon
               variant="subtle"
               color="gray"
               aria-label={`Remove header ${index + 1}`}
-              onClick={() => onChange(rows.filter((other) => other.id !== one.id))}
+              onClick={() => onChange(rows.filter((other) => other.id !== header.id))}
             >
               <IconX size={15} aria-hidden="true" />
             </ActionIcon>

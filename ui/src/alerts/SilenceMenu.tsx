@@ -49,7 +49,7 @@ export function SilenceMenu({ target, subjects }: Props) {
         message: (
           <div style={{ display: "flex", gap: 12 }}>
             <span className="grow">
-              Alerts are silenced for {abbreviateList(items.flatMap((one) => one.when.names))} until{" "}
+              Alerts are silenced for {abbreviateList(items.flatMap((created) => created.when.names))} until{" "}
               {until}.
             </span>
             <button
@@ -58,7 +58,7 @@ export function SilenceMenu({ target, subjects }: Props) {
               style={{ fontWeight: 600, textDecoration: "underline" }}
               onClick={() => {
                 notifications.hide(id);
-                end.mutate(items.map((one) => one.name));
+                end.mutate(items.map((created) => created.name));
               }}
             >
               Undo
@@ -87,7 +87,7 @@ export function SilenceMenu({ target, subjects }: Props) {
       labels: { confirm: "Silence" },
       onConfirm: (note, form) => start(String(form.get("choice")), note),
     });
-  const kinds = [...new Set(subjects.map((one) => one.kind))];
+  const kinds = [...new Set(subjects.map((subject) => subject.kind))];
   const custom = new URLSearchParams([
     ...(kinds.length === 1 ? [["kind", kinds[0] as string]] : []),
     ...subjects.map(({ name }) => ["name", name]),

@@ -42,12 +42,12 @@ function Mark({ silence }: { silence: ActiveSilenceOut }) {
 
 /** The silences of a job or monitor, at the top of its page. */
 export function SubjectSilences({ kind, id }: { kind: SubjectKind; id: string }) {
-  const silences = useSilences(kind, [id]).filter((one) => one.subject_ids.includes(id));
+  const silences = useSilences(kind, [id]).filter((silence) => silence.subject_ids.includes(id));
   if (silences.length === 0) return null;
   return (
     <div className="grid trouble">
-      {silences.map((one) => (
-        <SilenceNote key={one.name} silence={one} />
+      {silences.map((silence) => (
+        <SilenceNote key={silence.name} silence={silence} />
       ))}
     </div>
   );

@@ -32,7 +32,7 @@ export const BOARD: Resource<BoardForm, BoardOut> = {
     title: optionalText(form.title),
     window: optionalText(form.window),
     every: optionalText(form.every),
-    days: form.days.toSorted((one, other) => BOARD_DAYS.indexOf(one) - BOARD_DAYS.indexOf(other)),
+    days: form.days.toSorted((a, b) => BOARD_DAYS.indexOf(a) - BOARD_DAYS.indexOf(b)),
   }),
   deletion: "Messages that were already posted stay in Slack, and are no longer updated.",
 };

@@ -27,7 +27,7 @@ export function settingsToForm(
   declared: readonly SettingOut[],
   stored: Readonly<Record<string, unknown>>,
 ): Settings {
-  return Object.fromEntries(declared.map((one) => [one.name, formValue(one, stored[one.name])]));
+  return Object.fromEntries(declared.map((setting) => [setting.name, formValue(setting, stored[setting.name])]));
 }
 
 function formValue({ form, default: defaultValue }: SettingOut, stored: unknown): SettingValue {
@@ -53,7 +53,7 @@ export function settingsFromForm(
   declared: readonly SettingOut[],
   form: Settings,
 ): Record<string, unknown> {
-  const found = declared.map((one) => [one.name, settingFrom(one, form[one.name] ?? "")] as const);
+  const found = declared.map((setting) => [setting.name, settingFrom(setting, form[setting.name] ?? "")] as const);
   return Object.fromEntries(found.filter(([, value]) => value !== undefined));
 }
 
@@ -71,9 +71,9 @@ function settingFrom(
     return form === "number" && /^-?\d{1,15}$/.test(text) ? Number(text) : text;
   }
   if (form === "headers") {
-    const filled = (formValue as HeaderLine[]).filter((one) => one.name.trim() || one.value);
+    const filled = (formValue as HeaderLine[]).filter((header) => header.name.trim() || header.value);
     return filled.length
-      ? Object.fromEntries(filled.map((one) => [one.name.trim(), one.value]))
+      ? Object.fromEntries(filled.map((header) => [header.name.trim(), header.value]))
       : undefined;
   }
   return formValue.length ? formValue : undefined;
@@ -136,7 +136,7 @@ export function newChannel(kind: ChannelKindOut, taken: readonly string[]): Chan
 
 /** The form resource for channels of one kind. */
 export function channelResource(kind: ChannelKindOut): Resource<ChannelForm, ChannelOut> {
-  const secrets = kind.settings.filter((one) => one.secret || one.form === "headers");
+  const secrets = kind.settings.filter((setting) => setting.secret || setting.form === "headers");
   return {
     noun: "channel",
     path: "/channels",
@@ -154,7 +154,7 @@ export function channelResource(kind: ChannelKindOut): Resource<ChannelForm, Cha
       kind: kind.kind,
       settings: settingsFromForm(kind.settings, form.settings),
     }),
-    secrets: secrets.map((one) => `settings.${one.name}`),
+    secrets: secrets.map((setting) => `settings.${setting.name}`),
     deletion:
       "Its credentials and history are deleted too. Alerts with no other channel will not be delivered. This cannot be undone.",
   };

@@ -89,7 +89,7 @@ it("puts first what matters most and nobody takes care of", () => {
     incident({ number: 4 }),
     incident({ number: 5, severity: "warning" }),
   ];
-  expect(found.sort(byUrgency).map((one) => one.number)).toEqual([4, 3, 2, 5, 1]);
+  expect(found.sort(byUrgency).map((incident) => incident.number)).toEqual([4, 3, 2, 5, 1]);
 });
 
 it("only what failed or did not run is run again", () => {

@@ -127,11 +127,11 @@ export function subjectPath(subject: Pick<SubjectOut, "kind" | "name">): string 
 const SEVERITY_RANK: Record<string, number> = { critical: 0, warning: 1, info: 2 };
 
 /** Sorts incidents by severity, then unacknowledged first, then newest first. */
-export function byUrgency(one: IncidentOut, other: IncidentOut): number {
+export function byUrgency(a: IncidentOut, b: IncidentOut): number {
   return (
-    (SEVERITY_RANK[one.severity] ?? 3) - (SEVERITY_RANK[other.severity] ?? 3) ||
-    Number(one.acknowledged_at !== null) - Number(other.acknowledged_at !== null) ||
-    other.number - one.number
+    (SEVERITY_RANK[a.severity] ?? 3) - (SEVERITY_RANK[b.severity] ?? 3) ||
+    Number(a.acknowledged_at !== null) - Number(b.acknowledged_at !== null) ||
+    b.number - a.number
   );
 }
 
@@ -140,7 +140,7 @@ export function formatDowntime(incident: IncidentOut, now: number): string {
   if (incident.downtime_ms !== null) return formatDuration(incident.downtime_ms);
   const began = Math.min(
     Date.parse(incident.opened_at),
-    ...incident.subjects.map((one) => Date.parse(one.since)),
+    ...incident.subjects.map((subject) => Date.parse(subject.since)),
   );
   return formatDuration(now - began);
 }

@@ -171,7 +171,7 @@ function alertTypeVerb(trouble: Trouble): string {
 /** Sorts rules in evaluation order: by position, then by name. */
 export function sortByPosition(rules: readonly RuleOut[]): RuleOut[] {
   return rules.toSorted(
-    (one, other) => one.position - other.position || (one.name < other.name ? -1 : 1),
+    (a, b) => a.position - b.position || (a.name < b.name ? -1 : 1),
   );
 }
 

@@ -97,7 +97,7 @@ it("says what a rule does", () => {
 
 it("orders rules as they decide, and moves one", () => {
   const rules = sortByPosition([rule("c"), rule("a", { position: 3 }), rule("b")]);
-  expect(rules.map((one) => one.name)).toEqual(["b", "c", "a"]);
+  expect(rules.map((rule) => rule.name)).toEqual(["b", "c", "a"]);
   const changes = positionsAfterMove(rules, 2, -1).map(({ rule, position }) => [
     rule.name,
     position,

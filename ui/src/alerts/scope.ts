@@ -2,10 +2,10 @@ import type { ScopeIn, ScopeOut } from "../api/schema";
 import { capitalize, count } from "../lib/text";
 
 /** Joins items as in a sentence: `a`, `a or b`, `a, b or c`. */
-export function joinList(words: readonly string[], last: "and" | "or"): string {
-  return words.length < 2
-    ? (words[0] ?? "")
-    : `${words.slice(0, -1).join(", ")} ${last} ${words.at(-1)}`;
+export function joinList(items: readonly string[], last: "and" | "or"): string {
+  return items.length < 2
+    ? (items[0] ?? "")
+    : `${items.slice(0, -1).join(", ")} ${last} ${items.at(-1)}`;
 }
 
 /** Joins names and abbreviates a long list: `ops and mail`, `ops, mail and 2 others`. */

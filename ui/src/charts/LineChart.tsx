@@ -48,7 +48,7 @@ export function LineChart({
   const [hovered, setHovered, leave] = useHover<Point>();
   const zone = useZone();
   const title = useId();
-  const highest = Math.max(1, ...points.flatMap((point) => point.values.map((one) => one ?? 0)));
+  const highest = Math.max(1, ...points.flatMap((point) => point.values.map((value) => value ?? 0)));
   const ticks = log ? logDurationTicks(highest) : durationTicks(highest, 2);
   const x = linear([since, until], [PAD.left, Math.max(PAD.left + 10, width - PAD.right)]);
   const yRange: [number, number] = [height - PAD.bottom, PAD.top];
@@ -95,18 +95,18 @@ export function LineChart({
             </text>
           ) : null,
         )}
-        {series.map((one, index) => (
-          <g key={one.label}>
+        {series.map((line, index) => (
+          <g key={line.label}>
             <path
               d={pathOf(points, index, x, y)}
               fill="none"
-              stroke={one.stroke}
+              stroke={line.stroke}
               strokeWidth={1.5}
-              strokeDasharray={one.dash}
+              strokeDasharray={line.dash}
               strokeLinejoin="round"
             />
             {isolatedPoints(points, index).map(({ at, value }) => (
-              <circle key={at} cx={x(at)} cy={y(value)} r={2} fill={one.stroke} />
+              <circle key={at} cx={x(at)} cy={y(value)} r={2} fill={line.stroke} />
             ))}
           </g>
         ))}
@@ -141,7 +141,7 @@ const ROUND_DURATIONS_MS = [1, 10, 100, 1_000, 10_000, 60_000, 600_000, 3_600_00
 
 /** Round durations up to `max` for a logarithmic axis. Long lists keep every second tick. */
 function logDurationTicks(max: number): number[] {
-  const last = ROUND_DURATIONS_MS.findIndex((one) => one >= max);
+  const last = ROUND_DURATIONS_MS.findIndex((duration) => duration >= max);
   const needed =
     last < 0
       ? [...ROUND_DURATIONS_MS, 10 ** Math.ceil(Math.log10(max))]

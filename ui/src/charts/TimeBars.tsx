@@ -62,7 +62,7 @@ export function TimeBars({
   const [hovered, setHovered, leave] = useHover<Bar>();
   const zone = useZone();
   const title = useId();
-  const highest = Math.max(1, ...bars.map((bar) => bar.values.reduce((sum, one) => sum + one, 0)));
+  const highest = Math.max(1, ...bars.map((bar) => bar.values.reduce((sum, value) => sum + value, 0)));
   const ticks = countTicks(highest);
   const x = linear([since, until], [PAD.left, Math.max(PAD.left + 10, width - PAD.right)]);
   const y = linear([0, ticks.at(-1) as number], [height - PAD.bottom, PAD.top]);
@@ -96,19 +96,19 @@ export function TimeBars({
             <g key={bar.at} opacity={hovered && hovered.at !== bar.at ? 0.55 : 1}>
               {bar.values.map((value, index) => {
                 if (value === 0) return null;
-                const one = series[index] as Series;
+                const part = series[index] as Series;
                 const top = y(below + value);
                 const bottom = y(below);
                 below += value;
                 return (
                   <rect
-                    key={one.label}
+                    key={part.label}
                     x={x(bar.at)}
                     width={barWidth}
                     y={top}
                     height={Math.max(1, bottom - top)}
-                    fill={one.hollow ? "none" : one.fill}
-                    stroke={one.hollow ? one.fill : undefined}
+                    fill={part.hollow ? "none" : part.fill}
+                    stroke={part.hollow ? part.fill : undefined}
                   />
                 );
               })}

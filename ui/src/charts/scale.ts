@@ -30,7 +30,7 @@ export function niceTicks(max: number, tickCount = 3): number[] {
   if (!(max > 0)) return [0, 1];
   const raw = max / tickCount;
   const power = 10 ** Math.floor(Math.log10(raw));
-  const step = [1, 2, 2.5, 5, 10].map((one) => one * power).find((one) => one >= raw) as number;
+  const step = [1, 2, 2.5, 5, 10].map((factor) => factor * power).find((candidate) => candidate >= raw) as number;
   const ticks = [];
   for (let tick = 0; tick < max + step * 0.999; tick += step)
     ticks.push(Number(tick.toPrecision(8)));
@@ -45,14 +45,14 @@ export function countTicks(max: number): number[] {
 
 /** Like `niceTicks` for milliseconds. Long durations get round minutes or hours. */
 export function durationTicks(max: number, tickCount: number): number[] {
-  const unit = [3_600_000, 60_000].find((one) => max > one) ?? 1;
+  const unit = [3_600_000, 60_000].find((candidate) => max > candidate) ?? 1;
   return niceTicks(max / unit, tickCount).map((tick) => tick * unit);
 }
 
 /** The smallest step, in milliseconds, that divides the window into at most `most` bars. */
 export function stepFor(windowMs: number, most: number): number {
   const minutes = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1_440];
-  const found = minutes.find((one) => windowMs / (one * 60_000) <= most);
+  const found = minutes.find((candidate) => windowMs / (candidate * 60_000) <= most);
   return (found ?? 1_440) * 60_000;
 }
 
@@ -84,7 +84,7 @@ export function describeCounts(
     const sum = bars.reduce((before, bar) => before + (bar.values[index] ?? 0), 0);
     return `${sum.toLocaleString("en")} ${label}`;
   });
-  const totals = bars.map((bar) => bar.values.reduce((sum, one) => sum + one, 0));
+  const totals = bars.map((bar) => bar.values.reduce((sum, value) => sum + value, 0));
   const most = Math.max(0, ...totals);
   const peak = bars[totals.indexOf(most)];
   return most > 0 && peak ? `${sums.join(", ")}; peak at ${formatTime(peak.at)}` : sums.join(", ");
@@ -100,7 +100,7 @@ export function describeValues(
     .map((label, index) => {
       const known = points
         .map((point) => point.values[index])
-        .filter((one) => one !== null && one !== undefined);
+        .filter((value) => value !== null && value !== undefined);
       const newest = known.at(-1);
       if (newest === undefined) return `${label} is unknown`;
       const [least, most] = [Math.min(...known), Math.max(...known)];

@@ -52,7 +52,7 @@ export function ExecutionRows({
   const bands = useBands(filter);
   const currentRow = useRowKeys({
     length: list.count,
-    show: (index) => viewport.scrollTo(index),
+    scrollTo: (index) => viewport.scrollTo(index),
     open: (index) => {
       const execution = list.at(index);
       if (execution) void navigate(`/executions/${execution.id}`);

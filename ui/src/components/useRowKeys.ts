@@ -4,13 +4,13 @@ import { usePageShortcuts } from "./shortcuts";
 /** `j` and `k` move through rows, Enter opens one, `x` selects it. */
 export function useRowKeys({
   length,
-  show,
+  scrollTo,
   open,
   toggle,
   clear,
 }: {
   length: number;
-  show: (index: number) => void;
+  scrollTo: (index: number) => void;
   open: (index: number) => void;
   toggle?: (index: number) => void;
   clear?: () => void;
@@ -20,7 +20,7 @@ export function useRowKeys({
     if (length === 0) return;
     const next = Math.max(0, Math.min(length - 1, current + by));
     setCurrent(next);
-    show(next);
+    scrollTo(next);
   };
   usePageShortcuts({
     j: () => move(1),

@@ -71,7 +71,7 @@ export const TYPES: Record<
 export function toText(value: CredentialOut[FieldName]): string {
   if (!value) return "";
   if (typeof value !== "object") return String(value);
-  return (Array.isArray(value) ? value : Object.entries(value).map((one) => one.join("="))).join(
+  return (Array.isArray(value) ? value : Object.entries(value).map((pair) => pair.join("="))).join(
     "\n",
   );
 }

@@ -51,9 +51,9 @@ export function SchedulePreview({
               {data.description}
             </div>
             {!allowUnsavable &&
-              data.errors.map((one) => (
-                <div className="blank tone-bad" role="status" key={one.field} data-testid="refused">
-                  Cannot be saved: the schedule {one.message}
+              data.errors.map((error) => (
+                <div className="blank tone-bad" role="status" key={error.field} data-testid="refused">
+                  Cannot be saved: the schedule {error.message}
                 </div>
               ))}
             {data.items.length === 0 && (
@@ -98,5 +98,5 @@ export function withPreviewErrors(
   if (!preview.settled) return errors;
   const invalid = preview.error instanceof ApiError ? preview.error.fields : [];
   const found = preview.error || allowUnsavable ? invalid : (preview.data?.errors ?? []);
-  return [...found, ...errors.filter((one) => !found.some(({ field }) => field === one.field))];
+  return [...found, ...errors.filter((error) => !found.some(({ field }) => field === error.field))];
 }

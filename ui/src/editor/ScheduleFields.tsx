@@ -41,7 +41,7 @@ export function ScheduleFields({
   errors: Errors;
 }) {
   const help = HELP_TEXTS[subject];
-  const scheduleError = errors.find((one) => one.field === "schedule");
+  const scheduleError = errors.find((error) => error.field === "schedule");
   const [expanded, setExpanded] = useState(
     Boolean(value.jitter || value.starts_at || value.ends_at || value.anchor),
   );

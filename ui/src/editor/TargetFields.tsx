@@ -16,8 +16,8 @@ export function TargetFields({ value, onChange, errors }: FieldsProps<TargetForm
   const { Fields, placeholders } = TARGETS[value.kind];
   const kinds = KINDS.filter((kind) => kind !== "unknown" || value.unknown);
   // An error about the whole target is displayed at the kind's main input.
-  const located = errors.map((one) =>
-    one.field === "target" ? { ...one, field: `target.${value.kind}` } : one,
+  const located = errors.map((error) =>
+    error.field === "target" ? { ...error, field: `target.${value.kind}` } : error,
   );
   return (
     <>

@@ -27,7 +27,7 @@ export function Notices<F, Out extends Identified>({
   useEffect(() => {
     if (!problem || !fields.current) return;
     const shown = fields.current.textContent.toLowerCase();
-    setUnplaced(errors.filter((one) => !shown.includes(one.message.toLowerCase())));
+    setUnplaced(errors.filter((error) => !shown.includes(error.message.toLowerCase())));
     const invalid = fields.current.querySelectorAll<HTMLElement>('[aria-invalid="true"]');
     for (const input of invalid) input.closest("details")?.setAttribute("open", "");
     (invalid[0] ?? notice.current)?.focus();
@@ -58,10 +58,10 @@ export function Notices<F, Out extends Identified>({
                 {errors.length === 0
                   ? capitalize(messageOf(problem.error))
                   : `Fix ${errors.length === 1 ? "1 error" : `${errors.length} errors`}.`}
-                {unplaced.map((one) => (
-                  <div key={`${one.field} ${one.message}`}>
-                    {one.field && `${fieldLabel(one.field)}: `}
-                    {one.message}
+                {unplaced.map((error) => (
+                  <div key={`${error.field} ${error.message}`}>
+                    {error.field && `${fieldLabel(error.field)}: `}
+                    {error.message}
                   </div>
                 ))}
               </div>

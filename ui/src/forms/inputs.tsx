@@ -113,7 +113,7 @@ export function Chips<T extends string | number>({
 }) {
   const toggle = (option: T) => {
     const next = value.includes(option)
-      ? value.filter((one) => one !== option)
+      ? value.filter((other) => other !== option)
       : [...value, option];
     if (next.length || !required) onChange(next);
   };

@@ -48,10 +48,10 @@ export function merge(
   return { merged: mergeObjects("", base, sides.mine, sides.theirs), conflicts };
 }
 
-function removesEdited(old: Definition, one: Definition, other: Definition): boolean {
+function removesEdited(old: Definition, edited: Definition, other: Definition): boolean {
   return Object.keys(old).some(
     (name) =>
-      ownValue(one, name) === undefined &&
+      ownValue(edited, name) === undefined &&
       ownValue(other, name) !== undefined &&
       !jsonEqual(old[name], other[name]),
   );

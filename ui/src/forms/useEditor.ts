@@ -102,7 +102,7 @@ export function useEditor<F, Out extends Identified>(
   /** Returns the request body, or throws the client-side validation errors. */
   function validated(): Definition {
     if (!localErrors.length) return definition;
-    throw new ApiError(422, { errors: localErrors.map((one) => ({ ...one, code: "typo" })) });
+    throw new ApiError(422, { errors: localErrors.map((error) => ({ ...error, code: "typo" })) });
   }
 
   async function write(resolution?: Resolution) {

@@ -22,13 +22,13 @@ export function CausePanel({ incident }: { incident: IncidentOut }) {
 }
 
 function CauseView({ cause: { example, subjects }, named }: { cause: Cause; named: boolean }) {
-  const hosts = [...new Set(subjects.flatMap((one) => one.host ?? []))];
-  const targets = [...new Set(subjects.flatMap((one) => one.target ?? []))];
+  const hosts = [...new Set(subjects.flatMap((subject) => subject.host ?? []))];
+  const targets = [...new Set(subjects.flatMap((subject) => subject.target ?? []))];
   const success = latestBy(subjects, "last_success_at");
   const changed = latestBy(subjects, "definition_updated_at");
   const output = example.output?.trim();
-  const subjectSuffix = (one: SubjectOut) =>
-    subjects.length > 1 && <span className="dim"> · {displayName(one)}</span>;
+  const subjectSuffix = (subject: SubjectOut) =>
+    subjects.length > 1 && <span className="dim"> · {displayName(subject)}</span>;
   return (
     <li>
       <div>

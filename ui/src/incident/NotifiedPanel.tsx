@@ -15,7 +15,7 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
   const deliveries = useQuery(incidentDeliveriesQuery(String(incident.number)));
   const [all, setAll] = useState(false);
   const items = deliveries.data?.items ?? [];
-  const last = items.filter((one) => one === items.find(({ channel }) => channel === one.channel));
+  const last = items.filter((delivery) => delivery === items.find(({ channel }) => channel === delivery.channel));
   return (
     <Panel title="Notifications" flush>
       {deliveries.error && !deliveries.data ? (
@@ -24,7 +24,7 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
         <SkeletonLines count={2} />
       ) : (
         <>
-          {items.every((one) => one.error !== null) && (
+          {items.every((delivery) => delivery.error !== null) && (
             <p className="panel-note wrap">
               <strong>Nobody was notified.</strong>{" "}
               {explainNoNotification(incident, items.length > 0)}
@@ -32,8 +32,8 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
           )}
           {items.length > 0 && (
             <ul className="rows event-rows">
-              {(all ? items : last).map((one) => (
-                <DeliveryRow key={one.id} delivery={one} />
+              {(all ? items : last).map((delivery) => (
+                <DeliveryRow key={delivery.id} delivery={delivery} />
               ))}
             </ul>
           )}

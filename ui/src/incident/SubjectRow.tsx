@@ -14,7 +14,7 @@ export function SubjectRow({ subject, incident }: { subject: SubjectOut; inciden
   const zone = useZone();
   const condition = useTicking(() => describeCondition(subject, zone, serverTime.now()));
   const down = incident.closed_at === null && subject.recovered_at === null;
-  const silence = incident.silences.find((one) => one.subject_ids.includes(subject.id));
+  const silence = incident.silences.find((silence) => silence.subject_ids.includes(subject.id));
   const page = subjectPath(subject);
   return (
     <li data-subject={subject.name}>

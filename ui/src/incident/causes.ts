@@ -9,18 +9,18 @@ export interface Cause {
 
 /** Groups the subjects that are down (or all, if none is) by cause, largest group first. */
 export function causesOf(incident: Pick<IncidentOut, "subjects">): Cause[] {
-  const down = incident.subjects.filter((one) => one.recovered_at === null);
+  const down = incident.subjects.filter((subject) => subject.recovered_at === null);
   const groups = new Map<string, SubjectOut[]>();
-  for (const one of down.length > 0 ? down : incident.subjects) {
+  for (const subject of down.length > 0 ? down : incident.subjects) {
     // Group jobs by host, because response bodies often differ by a request id. Group monitors by
     // output, because an error such as "exit status 1" does not identify the cause.
-    const detail = one.kind === "job" ? one.host : one.output;
-    const key = JSON.stringify([one.kind, one.trouble, one.error, detail]);
-    groups.set(key, [...(groups.get(key) ?? []), one]);
+    const detail = subject.kind === "job" ? subject.host : subject.output;
+    const key = JSON.stringify([subject.kind, subject.trouble, subject.error, detail]);
+    groups.set(key, [...(groups.get(key) ?? []), subject]);
   }
   return [...groups.values()]
     .map((subjects) => ({ example: latestBy(subjects, "last_at") as SubjectOut, subjects }))
-    .sort((one, other) => other.subjects.length - one.subjects.length);
+    .sort((a, b) => b.subjects.length - a.subjects.length);
 }
 
 /** The subject with the latest value of a timestamp, if any has one. */
@@ -28,6 +28,6 @@ export function latestBy(
   subjects: readonly SubjectOut[],
   field: "last_at" | "last_success_at" | "definition_updated_at",
 ): SubjectOut | undefined {
-  const time = (one: SubjectOut) => Date.parse(one[field] ?? "");
-  return subjects.filter((one) => one[field]).sort((one, other) => time(other) - time(one))[0];
+  const time = (subject: SubjectOut) => Date.parse(subject[field] ?? "");
+  return subjects.filter((subject) => subject[field]).sort((a, b) => time(b) - time(a))[0];
 }

@@ -56,7 +56,7 @@ export function JobRows({
   };
   const currentRow = useRowKeys({
     length: list.count,
-    show: (index) => viewport.scrollTo(index),
+    scrollTo: (index) => viewport.scrollTo(index),
     open: (index) => {
       const job = list.at(index);
       if (job) void navigate(jobPath(job));
@@ -94,7 +94,7 @@ export function JobRows({
             key={job.id}
             job={job}
             recent={recent.get(job.id)}
-            silence={silences.find((one) => one.subject_ids.includes(job.id))}
+            silence={silences.find((silence) => silence.subject_ids.includes(job.id))}
             index={position.index}
             selected={selected.has(job.id)}
             current={position.index === currentRow}

@@ -32,7 +32,7 @@ export const JobToolbar = memo(function JobToolbar({
             onClick={() =>
               change({
                 status: statuses.includes(status)
-                  ? statuses.filter((one) => one !== status)
+                  ? statuses.filter((other) => other !== status)
                   : [...statuses, status],
               })
             }

@@ -27,7 +27,7 @@ export function useRecent(
   const results = useQueries({ queries: blocks.map((ids) => recentExecutionsQuery(ids, 20)) });
   const found = new Map<string, JobRecentOut>();
   for (const result of results) {
-    for (const one of result.data?.items ?? []) found.set(one.job_id, one);
+    for (const recent of result.data?.items ?? []) found.set(recent.job_id, recent);
   }
   return found;
 }

@@ -131,7 +131,7 @@ describe("the form of a job", () => {
       metadata: "{",
       target: { ...NEW_JOB.target, bodyKind: "json", body: '{"a": }' },
     };
-    expect(definitionFrom(form).errors.map((one) => one.field)).toEqual([
+    expect(definitionFrom(form).errors.map((error) => error.field)).toEqual([
       "target.body",
       "metadata",
     ]);

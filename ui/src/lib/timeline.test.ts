@@ -101,7 +101,7 @@ describe("the marks of a lane", () => {
       until: past.until,
       state: "failed",
     });
-    expect(next?.words).toBe("4,320 upcoming runs");
+    expect(next?.summary).toBe("4,320 upcoming runs");
   });
 
   it("lead to the one that failed among many", () => {

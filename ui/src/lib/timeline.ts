@@ -49,7 +49,7 @@ export interface Mark {
   failing: number;
   good: number;
   /** A summary for display, such as `1 failed, 59 succeeded`. */
-  words: string;
+  summary: string;
   since: number;
   until: number;
   /** The route that a click opens. */
@@ -72,7 +72,7 @@ export function marksOf(lane: LaneOut, xAt: (at: number) => number): Mark[] {
   const job = `/jobs/${encodeURIComponent(lane.job_name)}`;
   const past = lane.past.map((span) => {
     const found = STATES.filter(([state]) => span[state] > 0);
-    const words = found.map(([state, word]) => `${span[state].toLocaleString("en")} ${word}`);
+    const summary = found.map(([state, word]) => `${span[state].toLocaleString("en")} ${word}`);
     const [worst] = found[0] ?? ["live"];
     const single = span.execution_id && (span.count === 1 || span[worst] === 1);
     return {
@@ -81,7 +81,7 @@ export function marksOf(lane: LaneOut, xAt: (at: number) => number): Mark[] {
       atLeast: span.at_least,
       failing: span.failed / span.count,
       good: span.succeeded / span.count,
-      words: span.count === 1 ? capitalize(found[0]?.[1] ?? "") : words.join(", "),
+      words: span.count === 1 ? capitalize(found[0]?.[1] ?? "") : summary.join(", "),
       to: single ? `/executions/${span.execution_id}` : historyRoute(lane, span, worst),
     };
   });

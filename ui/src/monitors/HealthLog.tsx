@@ -20,18 +20,18 @@ export function HealthLog({ monitor }: { monitor: MonitorOut }) {
         <div className="blank">None yet.</div>
       ) : (
         <ul className="rows health-log">
-          {items.map((one, index) => {
+          {items.map((transition, index) => {
             const next = items[index - 1];
-            const why = one.detail ?? describeTransition(one.health, one.reason);
+            const reason = transition.detail ?? describeTransition(transition.health, transition.reason);
             return (
-              <li key={one.id}>
-                <HealthBadge health={one.health} />
+              <li key={transition.id}>
+                <HealthBadge health={transition.health} />
                 <span className="end">
-                  <ClockTime at={one.at} />
+                  <ClockTime at={transition.at} />
                 </span>
                 <span className="dim small why">
-                  {capitalize(why)}
-                  {next && formatLasted(Date.parse(next.at) - Date.parse(one.at))}
+                  {capitalize(reason)}
+                  {next && formatLasted(Date.parse(next.at) - Date.parse(transition.at))}
                 </span>
               </li>
             );

@@ -41,7 +41,7 @@ export function MonitorRows({
   );
   const current = useRowKeys({
     length: list.count,
-    show: (index) => viewport.scrollTo(index),
+    scrollTo: (index) => viewport.scrollTo(index),
     open: (index) => {
       const monitor = list.at(index);
       if (monitor) void navigate(monitorPath(monitor));
@@ -77,7 +77,7 @@ export function MonitorRows({
           <Row
             key={monitor.id}
             monitor={monitor}
-            silence={silences.find((one) => one.subject_ids.includes(monitor.id))}
+            silence={silences.find((silence) => silence.subject_ids.includes(monitor.id))}
             {...position}
             current={position.index === current}
             phone={viewport.phone}
@@ -119,16 +119,16 @@ const Row = memo(function Row(props: RowProps) {
             {monitor.title || monitor.name}
           </a>{" "}
           {!phone &&
-            monitor.tags.slice(0, 3).map((one) => (
-              <span key={one}>
+            monitor.tags.slice(0, 3).map((tag) => (
+              <span key={tag}>
                 <button
                   type="button"
                   className="tag"
                   tabIndex={-1}
-                  onClick={() => onTag(one)}
-                  aria-label={`Filter by tag ${one}`}
+                  onClick={() => onTag(tag)}
+                  aria-label={`Filter by tag ${tag}`}
                 >
-                  {one}
+                  {tag}
                 </button>{" "}
               </span>
             ))}

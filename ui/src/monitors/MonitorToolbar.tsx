@@ -39,7 +39,7 @@ export const MonitorToolbar = memo(function MonitorToolbar({
             onClick={() =>
               change({
                 health: healths.includes(health)
-                  ? healths.filter((one) => one !== health)
+                  ? healths.filter((other) => other !== health)
                   : [...healths, health],
               })
             }

@@ -20,7 +20,7 @@ export function NotificationFields({
   const channels = useQuery({ ...channelsQuery(), refetchInterval: false, retry: false });
   const monitors = useQuery(monitorPageQuery({ limit: 200 }));
   const others = (monitors.data?.items ?? [])
-    .map((one) => one.name)
+    .map((monitor) => monitor.name)
     .filter((name) => name !== form.name);
   return (
     <div className="fields">
@@ -28,7 +28,7 @@ export function NotificationFields({
         style={{ gridColumn: "span 6" }}
         label="Channels"
         description="Leave empty to use rules and default channels."
-        data={channels.data?.items.map((one) => one.name) ?? []}
+        data={channels.data?.items.map((channel) => channel.name) ?? []}
         value={form.channels}
         error={errorsAt(errors, "channels")}
         onChange={(names) => set({ channels: names })}

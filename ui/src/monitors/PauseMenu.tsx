@@ -30,9 +30,9 @@ export function PauseMenu({
         </Button>
       </Menu.Target>
       <Menu.Dropdown>
-        {pausePresets(serverTime.now(), zone).map((one) => (
-          <Menu.Item key={one.label} onClick={() => onPause(one.until)}>
-            {one.label}
+        {pausePresets(serverTime.now(), zone).map((preset) => (
+          <Menu.Item key={preset.label} onClick={() => onPause(preset.until)}>
+            {preset.label}
           </Menu.Item>
         ))}
         <Menu.Item onClick={() => askForPauseEnd(zone, onPause)}>Custom…</Menu.Item>

@@ -119,7 +119,7 @@ function Run({
   const id = useId();
   const state = STATES[run.status];
   const at = run.startedAt ?? run.endedAt;
-  const bytes = run.outputs.reduce((sum, one) => sum + one.size, 0);
+  const bytes = run.outputs.reduce((sum, output) => sum + output.size, 0);
   const details = [
     run.run && `run ${run.run}`,
     run.exitStatus ? `exit status ${run.exitStatus}` : "",
@@ -153,7 +153,7 @@ function Run({
       </div>
       <div id={id} className="output" hidden={!open}>
         {open &&
-          run.outputs.map((one) => <Output key={one.id} monitor={monitor} report={one.id} />)}
+          run.outputs.map((output) => <Output key={output.id} monitor={monitor} report={output.id} />)}
       </div>
     </li>
   );

@@ -17,8 +17,8 @@ export function Snippets({ monitor }: { monitor: MonitorOut }) {
     origin,
   });
   const [label, setLabel] = useState(snippets[0]?.label ?? "");
-  const chosen = snippets.find((one) => one.label === label);
-  if (!chosen) return null;
+  const selected = snippets.find((snippet) => snippet.label === label);
+  if (!selected) return null;
   const first = monitor.last_report_at === null;
   return (
     <Panel title={first ? "Send your first ping" : "Integration"}>
@@ -36,15 +36,15 @@ export function Snippets({ monitor }: { monitor: MonitorOut }) {
       <div className="snippets">
         <Segments
           label="Platform"
-          data={snippets.map((one) => one.label)}
+          data={snippets.map((snippet) => snippet.label)}
           value={label}
           onChange={setLabel}
         />
       </div>
       <p className="dim" style={{ margin: "8px 0 6px" }}>
-        {chosen.hint}
+        {selected.hint}
       </p>
-      <Code wrap text={chosen.text} label={`For ${chosen.label}`} maxHeight={460} />
+      <Code wrap text={selected.text} label={`For ${selected.label}`} maxHeight={460} />
       {monitor.ping_url && (
         <dl className="facts" style={{ marginTop: 12 }}>
           <dt>Ping URL</dt>

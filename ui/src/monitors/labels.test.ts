@@ -66,7 +66,7 @@ it("offers pauses that end in a morning", () => {
     { label: "Until resumed", until: null },
   ]);
   const sunday = pausePresets(Date.parse("2026-12-27T09:00:00Z"), "UTC");
-  expect(sunday.map((one) => one.label)).not.toContain("Until Monday, 08:00");
+  expect(sunday.map((preset) => preset.label)).not.toContain("Until Monday, 08:00");
 });
 
 it("gives no duration to a change that was reported late", () => {

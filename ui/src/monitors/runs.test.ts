@@ -53,7 +53,7 @@ it("keeps runs apart that overlap", () => {
     ],
     [],
   );
-  expect(runs.map((one) => [one.run, one.durationMs])).toEqual([
+  expect(runs.map((run) => [run.run, run.durationMs])).toEqual([
     ["a", 480_000],
     ["b", 300_000],
   ]);
@@ -61,13 +61,13 @@ it("keeps runs apart that overlap", () => {
 
 it("knows runs that last from those whose end was never heard", () => {
   const reports = [said("started", 9), said("started", 5)];
-  expect(groupIntoRuns(reports, [live("")]).map((one) => one.status)).toEqual(["running", "lost"]);
-  expect(groupIntoRuns(reports, []).map((one) => one.status)).toEqual(["lost", "lost"]);
+  expect(groupIntoRuns(reports, [live("")]).map((run) => run.status)).toEqual(["running", "lost"]);
+  expect(groupIntoRuns(reports, []).map((run) => run.status)).toEqual(["lost", "lost"]);
 });
 
 it("takes an end without a start as a run, and a log entry as none", () => {
   const runs = groupIntoRuns([said("log", 9), said("succeeded", 8), said("succeeded", 7)], []);
-  expect(runs.map((one) => [one.status, one.startedAt])).toEqual([
+  expect(runs.map((run) => [run.status, run.startedAt])).toEqual([
     ["log", null],
     ["succeeded", null],
     ["succeeded", null],

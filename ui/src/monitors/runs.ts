@@ -34,12 +34,12 @@ export function groupIntoRuns(
     const ends = report.status === "succeeded" || report.status === "failed";
     let run = ends || report.status === "log" ? undefined : awaitingStart.get(report.run);
     if (!run) {
-      const alive = live.some((one) => one.run === report.run);
+      const alive = live.some((active) => active.run === report.run);
       run = {
         id: report.id,
         status:
           report.status === "started" || report.status === "heartbeat"
-            ? alive && !runs.some((one) => one.run === report.run && one.status !== "log")
+            ? alive && !runs.some((newer) => newer.run === report.run && newer.status !== "log")
               ? "running"
               : "lost"
             : report.status,

@@ -20,7 +20,7 @@ it("pings by POST, which every monitor counts", () => {
 });
 
 it("fills in the address and the schedule", () => {
-  expect(written().map((one) => one.label)).toEqual([
+  expect(written().map((snippet) => snippet.label)).toEqual([
     "crontab",
     "tocsin exec",
     "systemd",
@@ -43,7 +43,7 @@ it("tells nobody an address who may not know it", () => {
 });
 
 it("names what Kubernetes and GitHub take as a name", () => {
-  const texts = written({ name: "0_a.b".padEnd(99, "x") }).map((one) => one.text);
+  const texts = written({ name: "0_a.b".padEnd(99, "x") }).map((snippet) => snippet.text);
   expect(texts[3]).toMatch(/name: [a-z0-9-]{1,52}\n/);
   expect(texts[4]).toMatch(/\n {2}job-0_a-bx+:\n/);
 });

@@ -224,7 +224,7 @@ export function crontabOf(schedule: { cron?: string; every?: string } | null): s
   if (schedule?.every) return intervalAsCron(parseDuration(schedule.every) / 60_000);
   const cron = schedule?.cron?.trim() ?? "";
   const fields = (MACROS[cron.toLowerCase()] ?? cron).split(/\s+/);
-  return fields.length === 5 && fields.every((one) => FIELD.test(one)) ? fields.join(" ") : null;
+  return fields.length === 5 && fields.every((field) => FIELD.test(field)) ? fields.join(" ") : null;
 }
 
 /** An interval that divides an hour or a day evenly. */

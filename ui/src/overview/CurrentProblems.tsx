@@ -34,14 +34,14 @@ export function CurrentProblems({
         {incidents
           .toSorted(byUrgency)
           .slice(0, MAX_ROWS)
-          .map((one) => (
-            <IncidentRow key={one.id} incident={one} />
+          .map((incident) => (
+            <IncidentRow key={incident.id} incident={incident} />
           ))}
         {jobsWithoutIncident.slice(0, freeRows).map((job) => (
           <FailingJob
             key={job.id}
             job={job}
-            silence={silences.find((one) => one.subject_ids.includes(job.id))}
+            silence={silences.find((silence) => silence.subject_ids.includes(job.id))}
           />
         ))}
       </ul>

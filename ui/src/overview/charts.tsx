@@ -31,9 +31,9 @@ export function ResultsChart({ minutes, windowMs, step }: ChartProps) {
   const bars = useMemo(
     () =>
       minutes
-        .map((one) => ({
-          at: Date.parse(one.minute),
-          values: [one.succeeded, one.failed, one.skipped + one.cancelled],
+        .map((bucket) => ({
+          at: Date.parse(bucket.minute),
+          values: [bucket.succeeded, bucket.failed, bucket.skipped + bucket.cancelled],
         }))
         .filter((bar) => bar.at >= since),
     [minutes, since],
@@ -71,7 +71,7 @@ export function StartDelayChart({ minutes, windowMs, step }: ChartProps) {
   const [since, until] = useAxis(windowMs, step);
   const zone = useZone();
   const points = useMemo(() => {
-    const delayByTime = new Map(minutes.map((one) => [Date.parse(one.minute), one.lateness_ms]));
+    const delayByTime = new Map(minutes.map((bucket) => [Date.parse(bucket.minute), bucket.lateness_ms]));
     const found = [];
     for (let at = since; at < until; at += step) {
       const lateness = delayByTime.get(at);

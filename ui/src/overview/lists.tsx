@@ -13,17 +13,17 @@ import { formatDuration } from "../lib/time";
 export const LIST_LENGTH = 8;
 
 /** The next scheduled runs, each with a countdown. */
-export function NextRuns({ fires }: { fires: readonly NextFire[] }) {
-  if (fires.length === 0) return <div className="blank">No runs are scheduled.</div>;
+export function NextRuns({ runs }: { runs: readonly NextFire[] }) {
+  if (runs.length === 0) return <div className="blank">No runs are scheduled.</div>;
   return (
     <ul className="rows">
-      {fires.slice(0, LIST_LENGTH).map((fire) => (
-        <li key={fire.job_id}>
-          <Link className="name cut" to={`/jobs/${encodeURIComponent(fire.job_name)}`}>
-            {fire.job_name}
+      {runs.slice(0, LIST_LENGTH).map((run) => (
+        <li key={run.job_id}>
+          <Link className="name cut" to={`/jobs/${encodeURIComponent(run.job_name)}`}>
+            {run.job_name}
           </Link>
           <span className="end">
-            <Countdown at={fire.due} />
+            <Countdown at={run.due} />
           </span>
         </li>
       ))}
@@ -53,21 +53,21 @@ export function Missed() {
   }
   return (
     <ul className="rows">
-      {missed.data.items.map((one: ExecutionOut) => (
-        <li key={one.id}>
-          <StateMark state={one.state} />
-          <Link className="name cut" to={`/executions/${one.id}`}>
-            {one.job_name}
+      {missed.data.items.map((execution: ExecutionOut) => (
+        <li key={execution.id}>
+          <StateMark state={execution.state} />
+          <Link className="name cut" to={`/executions/${execution.id}`}>
+            {execution.job_name}
           </Link>
           <span
             className="dim cut beside"
-            data-tip={`${one.skipped_count && one.skipped_count > 1 ? `${count(one.skipped_count, "run")}: ` : ""}${describeReason(one.reason)}`}
+            data-tip={`${execution.skipped_count && execution.skipped_count > 1 ? `${count(execution.skipped_count, "run")}: ` : ""}${describeReason(execution.reason)}`}
           >
-            {one.skipped_count && one.skipped_count > 1 ? `${one.skipped_count}× ` : ""}
-            {one.reason ? reasonLabel(one.reason) : stateDisplay(one.state).label}
+            {execution.skipped_count && execution.skipped_count > 1 ? `${execution.skipped_count}× ` : ""}
+            {execution.reason ? reasonLabel(execution.reason) : stateDisplay(execution.state).label}
           </span>
           <span className="end">
-            <RelTime at={one.fire_time} />
+            <RelTime at={execution.fire_time} />
           </span>
         </li>
       ))}

@@ -24,7 +24,7 @@ export function collectProblems(
   let downCount = 0;
   for (const incident of incidents) {
     downCount += incident.down_count;
-    for (const one of incident.subjects) if (!one.recovered_at) subjectsById.set(one.id, one);
+    for (const subject of incident.subjects) if (!subject.recovered_at) subjectsById.set(subject.id, subject);
   }
   const more = Math.max(0, downCount - subjectsById.size);
   // If an incident's subject list is truncated, any failing job might belong to that incident.
@@ -36,7 +36,7 @@ export function collectProblems(
     subjects: [...subjectsById.values()],
     more,
     incidents: incidents.length,
-    acknowledged: incidents.filter((one) => one.acknowledged_at !== null).length,
+    acknowledged: incidents.filter((incident) => incident.acknowledged_at !== null).length,
     jobsWithoutIncident,
   };
 }
@@ -48,7 +48,7 @@ export function problemsHeadline({ subjects, more }: Problems, truncated: boolea
   if (first && subjects.length === 1 && !more && !truncated)
     return `${displayName(first)} ${verbOf(first)}`;
   const countKind = (kind: DownSubject["kind"]) =>
-    subjects.filter((one) => one.kind === kind).length;
+    subjects.filter((subject) => subject.kind === kind).length;
   const [jobs, monitors, components] = [
     countKind("job"),
     countKind("monitor"),

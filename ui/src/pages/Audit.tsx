@@ -38,28 +38,28 @@ export default function Audit() {
                 </tr>
               </thead>
               <tbody>
-                {items.map((one, index) => (
-                  <tr key={one.id ?? index}>
-                    <td className="nowrap">{one.at && <ClockTime at={one.at} />}</td>
-                    <td data-label="Actor" className="nowrap" title={one.actor.type}>
-                      {one.actor.name}
+                {items.map((entry, index) => (
+                  <tr key={entry.id ?? index}>
+                    <td className="nowrap">{entry.at && <ClockTime at={entry.at} />}</td>
+                    <td data-label="Actor" className="nowrap" title={entry.actor.type}>
+                      {entry.actor.name}
                     </td>
-                    <td data-label="Action" className="nowrap" data-tip={one.action}>
-                      {actionLabel(one.action)}
+                    <td data-label="Action" className="nowrap" data-tip={entry.action}>
+                      {actionLabel(entry.action)}
                     </td>
                     <td
                       data-label="Resource"
                       className="audit-on"
-                      title={one.subject.id ?? undefined}
+                      title={entry.subject.id ?? undefined}
                     >
-                      <span className="dim">{subjectLabel(one.subject.type)}</span>{" "}
-                      {one.subject.name}
+                      <span className="dim">{subjectLabel(entry.subject.type)}</span>{" "}
+                      {entry.subject.name}
                     </td>
                     <td data-label="Source" className="dim nowrap">
-                      {one.address ?? "–"}
+                      {entry.address ?? "–"}
                     </td>
                     <td className="dim audit-rest">
-                      <Details lines={linesOf(one)} />
+                      <Details lines={linesOf(entry)} />
                     </td>
                   </tr>
                 ))}
@@ -84,22 +84,22 @@ export default function Audit() {
 }
 
 /** Beyond this many lines or characters the details are folded: a batch of jobs names a thousand. */
-const LINES = 3;
-const LONG = 220;
+const MAX_LINES = 3;
+const MAX_CHARACTERS = 220;
 
 function Details({ lines }: { lines: readonly string[] }) {
-  const whole = lines.join("\n");
-  if (lines.length <= LINES && whole.length <= LONG) return whole;
-  const start = lines.slice(0, LINES).join("\n").slice(0, LONG);
+  const text = lines.join("\n");
+  if (lines.length <= MAX_LINES && text.length <= MAX_CHARACTERS) return text;
+  const start = lines.slice(0, MAX_LINES).join("\n").slice(0, MAX_CHARACTERS);
   return (
     <details>
       <summary>{start}…</summary>
-      {whole}
+      {text}
     </details>
   );
 }
 
-const SHOWN = new Set([
+const KNOWN_FIELDS = new Set([
   "id",
   "at",
   "actor",
@@ -112,9 +112,9 @@ const SHOWN = new Set([
 ]);
 
 /** What was changed, and whatever else an entry says: later versions add to it. */
-function linesOf(one: AuditOut): string[] {
-  const more = Object.fromEntries(Object.entries(one).filter(([name]) => !SHOWN.has(name)));
+function linesOf(entry: AuditOut): string[] {
+  const more = Object.fromEntries(Object.entries(entry).filter(([name]) => !KNOWN_FIELDS.has(name)));
   const elsewhere =
-    one.namespace === "default" || one.namespace === "*" ? [] : [`namespace: ${one.namespace}`];
-  return [...elsewhere, ...changeLines(one.before, one.after), ...changeLines(null, more)];
+    entry.namespace === "default" || entry.namespace === "*" ? [] : [`namespace: ${entry.namespace}`];
+  return [...elsewhere, ...changeLines(entry.before, entry.after), ...changeLines(null, more)];
 }

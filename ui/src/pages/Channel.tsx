@@ -34,7 +34,7 @@ function ChannelView({
   channel: ChannelOut;
   kinds: readonly ChannelKindOut[];
 }) {
-  const kind = kinds.find((one) => one.kind === channel.kind) ?? {
+  const kind = kinds.find((kind) => kind.kind === channel.kind) ?? {
     kind: channel.kind,
     title: channel.kind,
     settings: [],

@@ -17,7 +17,7 @@ export default function Channels() {
   const channels = useQuery(channelsQuery());
   const kinds = useQuery(channelKindsQuery());
   const { refusal } = useSession();
-  const titles = new Map(kinds.data?.items.map((one) => [one.kind, one.title]));
+  const titles = new Map(kinds.data?.items.map((kind) => [kind.kind, kind.title]));
   return (
     <>
       <div className="page-head">
@@ -55,8 +55,8 @@ export default function Channels() {
             </div>
           ) : (
             <ul className="entries">
-              {channels.data.items.map((one) => (
-                <Row key={one.name} channel={one} title={titles.get(one.kind) ?? one.kind} />
+              {channels.data.items.map((channel) => (
+                <Row key={channel.name} channel={channel} title={titles.get(channel.kind) ?? channel.kind} />
               ))}
             </ul>
           )}

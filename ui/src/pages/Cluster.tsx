@@ -15,7 +15,7 @@ export default function Cluster() {
   const hasNoLeader = replication?.leader === null;
   // In a replicated cluster only the leader makes calls, so only its capacity counts.
   const capacity = replication
-    ? data.nodes.find((one) => isLeader(data, one))?.load
+    ? data.nodes.find((node) => isLeader(data, node))?.load
     : data?.totals.load;
   if (cluster.error && !data) {
     return <ErrorNote error={cluster.error} retry={() => void cluster.refetch()} />;

@@ -89,29 +89,29 @@ export default function Credentials() {
                 </tr>
               </thead>
               <tbody>
-                {data.items.map((one) => (
-                  <tr key={one.name}>
+                {data.items.map((credential) => (
+                  <tr key={credential.name}>
                     <td>
-                      <span className="mono">{one.name}</span>
-                      {one.error && <div style={{ color: "var(--bad)" }}>{one.error}</div>}
+                      <span className="mono">{credential.name}</span>
+                      {credential.error && <div style={{ color: "var(--bad)" }}>{credential.error}</div>}
                     </td>
-                    <td data-label="Type">{TYPES[one.type].label}</td>
+                    <td data-label="Type">{TYPES[credential.type].label}</td>
                     <td data-label="Origins" className="mono">
-                      {one.origins.join(" ")}
+                      {credential.origins.join(" ")}
                     </td>
                     <td data-label="Certificate expiry">
-                      {one.expires_at && <RelTime at={one.expires_at} />}
+                      {credential.expires_at && <RelTime at={credential.expires_at} />}
                     </td>
                     <td className="right nowrap">
                       {refused === null && (
                         <>
-                          <Button {...ROW_BUTTON} onClick={() => change({ edit: one.name })}>
+                          <Button {...ROW_BUTTON} onClick={() => change({ edit: credential.name })}>
                             Edit
                           </Button>
                           <Button
                             {...ROW_BUTTON}
                             c="var(--bad)"
-                            onClick={() => confirmDelete(one.name)}
+                            onClick={() => confirmDelete(credential.name)}
                           >
                             Delete
                           </Button>

@@ -18,8 +18,8 @@ export default function Digest() {
   const channels = useQuery(channelsQuery());
   if (!channels.data) return <Loading query={channels} />;
   const names = channels.data.items
-    .filter((one) => !ON_CALL_KINDS.includes(one.kind))
-    .map((one) => one.name);
+    .filter((channel) => !ON_CALL_KINDS.includes(channel.kind))
+    .map((channel) => channel.name);
   return (
     <EditResource resource={DIGEST} name={ref} blank={{ ...NEW_DIGEST, channel: names[0] ?? "" }}>
       {(editor) => (

@@ -52,8 +52,8 @@ export default function Digests() {
             <div className="blank">No digests yet.</div>
           ) : (
             <ul className="entries">
-              {digests.data.items.map((one) => (
-                <Row key={one.name} digest={one} />
+              {digests.data.items.map((digest) => (
+                <Row key={digest.name} digest={digest} />
               ))}
             </ul>
           )}

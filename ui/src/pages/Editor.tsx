@@ -117,7 +117,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         <TagsInput
           label="Send output to"
           description="These channels get the output of each run that has any, also after a success."
-          data={channels.data?.items.map((one) => one.name) ?? []}
+          data={channels.data?.items.map((channel) => channel.name) ?? []}
           {...editor.list("notify_output")}
         />
       </Advanced>

@@ -50,17 +50,17 @@ export default function Incident() {
 }
 
 function IncidentView({ incident }: { incident: IncidentOut }) {
-  const down = incident.subjects.filter((one) => one.recovered_at === null).length;
+  const down = incident.subjects.filter((subject) => subject.recovered_at === null).length;
   return (
     <>
-      <Head incident={incident} />
+      <IncidentHeader incident={incident} />
       <div className="grid">
         <Acknowledged incident={incident} />
         <UnfinishedRetries incident={incident} />
-        {incident.silences.map((one) => (
+        {incident.silences.map((silence) => (
           <SilenceNote
-            key={one.name}
-            silence={one}
+            key={silence.name}
+            silence={silence}
             subjectCount={incident.closed_at ? incident.subject_count : down}
           />
         ))}
@@ -81,14 +81,14 @@ function IncidentView({ incident }: { incident: IncidentOut }) {
   );
 }
 
-function Head({ incident }: { incident: IncidentOut }) {
+function IncidentHeader({ incident }: { incident: IncidentOut }) {
   const { refusal } = useSession();
   const { acknowledge, closing, askToClose } = useIncident(incident);
-  const refused = refusal("operator");
+  const reason = refusal("operator");
   const open = incident.closed_at === null;
-  const down = incident.subjects.filter((one) => one.recovered_at === null);
+  const down = incident.subjects.filter((subject) => subject.recovered_at === null);
   const downtime = useTicking(() => formatDowntime(incident, serverTime.now()));
-  usePageShortcuts({ a: () => open && !refused && acknowledge.mutate() });
+  usePageShortcuts({ a: () => open && !reason && acknowledge.mutate() });
   return (
     <div className="page-head">
       <div className="grow" style={{ minWidth: 240 }}>
@@ -113,7 +113,7 @@ function Head({ incident }: { incident: IncidentOut }) {
       </div>
       <div className="actions incident-actions">
         {open && (
-          <Guarded reason={refused}>
+          <Guarded reason={reason}>
             {(disabled) => (
               <Button
                 variant={incident.acknowledged_at ? "default" : "filled"}
@@ -132,11 +132,11 @@ function Head({ incident }: { incident: IncidentOut }) {
         {open && down.length > 0 && (
           <SilenceMenu target={{ kind: "incident", id: incident.id }} subjects={down} />
         )}
-        {incident.subjects.some((one) => one.kind === "job" && one.trouble === "failed") && (
+        {incident.subjects.some((subject) => subject.kind === "job" && subject.trouble === "failed") && (
           <RetryAll incident={incident} />
         )}
         {open && (
-          <Guarded reason={refused}>
+          <Guarded reason={reason}>
             {(disabled) => (
               <Button variant="default" disabled={disabled} loading={closing} onClick={askToClose}>
                 Close

@@ -48,15 +48,15 @@ export default function Incidents() {
         <SubjectInput value={subject} onChange={(value) => change({ subject: value })} />
         <fieldset className="chips" style={{ border: 0, padding: 0, margin: 0 }}>
           <legend className="sr-only">Severity</legend>
-          {SEVERITIES.map((one) => (
+          {SEVERITIES.map((level) => (
             <button
               type="button"
-              key={one}
+              key={level}
               className="chip"
-              aria-pressed={one === severity}
-              onClick={() => change({ severity: one === severity ? null : one })}
+              aria-pressed={level === severity}
+              onClick={() => change({ severity: level === severity ? null : level })}
             >
-              <SeverityBadge severity={one} />
+              <SeverityBadge severity={level} />
             </button>
           ))}
         </fieldset>
@@ -83,8 +83,8 @@ export default function Incidents() {
             </div>
           ) : (
             <ul className="entries">
-              {open.data.items.toSorted(byUrgency).map((one) => (
-                <IncidentRow key={one.id} incident={one} current={one.id === current} />
+              {open.data.items.toSorted(byUrgency).map((incident) => (
+                <IncidentRow key={incident.id} incident={incident} current={incident.id === current} />
               ))}
             </ul>
           )}
@@ -102,7 +102,7 @@ export default function Incidents() {
 function useKeyboardSelection(rows: readonly IncidentOut[]): string | undefined {
   const navigate = useNavigate();
   const [id, setId] = useState<string>();
-  const index = rows.findIndex((one) => one.id === id);
+  const index = rows.findIndex((incident) => incident.id === id);
   const move = (by: number) => {
     const next = rows[Math.max(0, index + by)];
     if (!next) return;
@@ -138,8 +138,8 @@ function ClosedIncidents({
         <div className="blank">No closed incidents.</div>
       ) : (
         <ul className="entries">
-          {items.map((one) => (
-            <IncidentRow key={one.id} incident={one} current={one.id === current} />
+          {items.map((incident) => (
+            <IncidentRow key={incident.id} incident={incident} current={incident.id === current} />
           ))}
         </ul>
       )}

@@ -40,10 +40,10 @@ export default function Monitor() {
       </section>
     );
   }
-  return <Found key={monitor.data.id} monitor={monitor.data} />;
+  return <MonitorView key={monitor.data.id} monitor={monitor.data} />;
 }
 
-function Found({ monitor }: { monitor: MonitorOut }) {
+function MonitorView({ monitor }: { monitor: MonitorOut }) {
   const client = useQueryClient();
   const reports = useInfiniteQuery(reportsQuery(monitor.id));
   const runs = useMemo(
@@ -51,14 +51,14 @@ function Found({ monitor }: { monitor: MonitorOut }) {
     [reports.data, monitor.runs],
   );
   // What is read often is the monitor alone; its history when that says that something happened.
-  const heard = [monitor.last_report_at, monitor.since, ...monitor.runs.map((run) => run.heard_at)];
-  const news = heard.join(" ");
+  const activityTimes = [monitor.last_report_at, monitor.since, ...monitor.runs.map((run) => run.heard_at)];
+  const activity = activityTimes.join(" ");
   // biome-ignore lint/correctness/useExhaustiveDependencies: read again when there is news
   useEffect(() => {
     void client.invalidateQueries({ queryKey: reportsQuery(monitor.id).queryKey });
     void client.invalidateQueries({ queryKey: transitionsQuery(monitor.id).queryKey });
     void client.invalidateQueries({ queryKey: bandsQuery({ monitor: monitor.id }).queryKey });
-  }, [news]);
+  }, [activity]);
   const first = monitor.last_report_at === null;
   return (
     <>

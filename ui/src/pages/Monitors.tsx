@@ -26,7 +26,7 @@ export default function Monitors() {
   const list = useChunks(monitorChunks(toQuery(filter)));
   const counts = useQuery(monitorCountQuery());
   const all =
-    counts.data && Object.values(counts.data).reduce((sum: number, one: number) => sum + one, 0);
+    counts.data && Object.values(counts.data).reduce((sum: number, value: number) => sum + value, 0);
   const none = !list.pending && !list.stale && !list.error && list.count === 0;
   return (
     <>

@@ -23,7 +23,7 @@ export default function Namespaces() {
     refetchInterval: 15_000,
   });
   const items = summary.data?.items.toSorted((a, b) => b.open_incidents - a.open_incidents);
-  const open = items?.reduce((sum, one) => sum + one.open_incidents, 0) ?? 0;
+  const open = items?.reduce((sum, namespace) => sum + namespace.open_incidents, 0) ?? 0;
   return (
     <>
       <div className="page-head">
@@ -37,8 +37,8 @@ export default function Namespaces() {
       <div className="grid">
         {summary.error && <ErrorNote error={summary.error} retry={() => void summary.refetch()} />}
         {summary.isPending && <SkeletonLines count={6} />}
-        {items?.map((one) => (
-          <Summary key={one.name} summary={one} />
+        {items?.map((namespace) => (
+          <Summary key={namespace.name} summary={namespace} />
         ))}
       </div>
     </>
@@ -87,20 +87,20 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
       </div>
       {incidents.length > 0 && (
         <ul className="entries">
-          {incidents.toSorted(byUrgency).map((one) => (
-            <li className="entry" key={one.id}>
-              <IncidentMark incident={one} />
+          {incidents.toSorted(byUrgency).map((incident) => (
+            <li className="entry" key={incident.id}>
+              <IncidentMark incident={incident} />
               <div className="entry-text">
-                <a className="name entry-name" href={hrefOf(`/incidents/${one.number}`, name)}>
-                  {incidentTitle(one)}
+                <a className="name entry-name" href={hrefOf(`/incidents/${incident.number}`, name)}>
+                  {incidentTitle(incident)}
                 </a>{" "}
-                <SilenceMark silence={one.silences[0]} />
-                <Cause subject={one.subjects[0]} />
-                {one.acknowledged_at && (
-                  <div className="dim wrap">Acknowledged by {one.acknowledged_by}</div>
+                <SilenceMark silence={incident.silences[0]} />
+                <Cause subject={incident.subjects[0]} />
+                {incident.acknowledged_at && (
+                  <div className="dim wrap">Acknowledged by {incident.acknowledged_by}</div>
                 )}
               </div>
-              <RelTime at={one.opened_at} />
+              <RelTime at={incident.opened_at} />
             </li>
           ))}
         </ul>

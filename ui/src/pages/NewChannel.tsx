@@ -17,7 +17,7 @@ export default function NewChannel() {
   useTitle("New channel");
   const [params, change] = useUrlState();
   const kinds = useQuery(channelKindsQuery());
-  const kind = kinds.data?.items.find((one) => one.kind === params.get("kind"));
+  const kind = kinds.data?.items.find((kind) => kind.kind === params.get("kind"));
   return (
     <>
       <div className="page-head">
@@ -53,16 +53,16 @@ function Kinds({
 }) {
   return (
     <ul className="kinds">
-      {kinds.map((one) => (
-        <li key={one.kind}>
+      {kinds.map((kind) => (
+        <li key={kind.kind}>
           <button
             type="button"
             className="panel kind"
-            disabled={one.unavailable !== null}
-            onClick={() => choose(one.kind)}
+            disabled={kind.unavailable !== null}
+            onClick={() => choose(kind.kind)}
           >
-            <strong>{one.title}</strong>
-            <span className="dim">{one.unavailable ?? describeChannelKind(one.kind)}</span>
+            <strong>{kind.title}</strong>
+            <span className="dim">{kind.unavailable ?? describeChannelKind(kind.kind)}</span>
           </button>
         </li>
       ))}
@@ -75,7 +75,7 @@ function Form({ kind }: { kind: ChannelKindOut }) {
   const channels = useQuery(channelsQuery());
   const send = useSendTest();
   if (!channels.data) return <Loading query={channels} />;
-  const taken = channels.data.items.map((one) => one.name);
+  const taken = channels.data.items.map((channel) => channel.name);
   return (
     <EditResource
       resource={channelResource(kind)}

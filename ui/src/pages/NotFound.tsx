@@ -19,8 +19,8 @@ export function NotFound({ what = "page", why }: { what?: string; why?: string }
     enabled: ref !== "" && namespaces.length > 1,
   });
   const elsewhere = (hits.data?.items ?? [])
-    .filter((one) => one.kind === what && (isId || one.name === ref) && one.namespace !== namespace)
-    .map((one) => ({ name: one.namespace, href: hrefOf(pathname, one.namespace) + search + hash }));
+    .filter((hit) => hit.kind === what && (isId || hit.name === ref) && hit.namespace !== namespace)
+    .map((hit) => ({ name: hit.namespace, href: hrefOf(pathname, hit.namespace) + search + hash }));
   // Redirect to the only match if the URL named no namespace.
   const target = elsewhere.length === 1 && namespaceWasGuessed() ? elsewhere[0]?.href : undefined;
   useEffect(() => {

@@ -60,7 +60,7 @@ export default function Overview() {
   const monitors = useQuery(monitorCountQuery());
 
   const data = stats.data;
-  const fires = limited ? upcomingJobs.data?.items.flatMap(nextFireOf) : data?.next_fires;
+  const nextRuns = limited ? upcomingJobs.data?.items.flatMap(nextRunOf) : data?.next_fires;
   const missed = data ? data.executions.skipped : 0;
   const incidents = open.data?.items ?? (open.error ? [] : undefined);
   const down =
@@ -70,7 +70,7 @@ export default function Overview() {
   const headline = summarizeStatus({
     reachable: !(isUnreachable(stats.error) && isUnreachable(health.error)),
     ready: ready.data?.ready,
-    readyProblems: (ready.data?.checks ?? []).filter((one) => !one.ok).map((one) => one.detail),
+    readyProblems: (ready.data?.checks ?? []).filter((check) => !check.ok).map((check) => check.detail),
     recent: data?.recent,
     jobs: data?.jobs,
     monitors: monitorCount,
@@ -91,7 +91,7 @@ export default function Overview() {
       <section className="panel" aria-label="State">
         <div className="verdict">
           <span className={`verdict-mark mark-${headline.tone}`} aria-hidden="true">
-            {VERDICT_ICONS[headline.tone]}
+            {STATUS_ICONS[headline.tone]}
           </span>
           <div className="grow">
             <h1 data-testid="verdict" aria-live="polite">
@@ -106,7 +106,7 @@ export default function Overview() {
       </section>
       {/* Show the replication problems that the headline does not already mention. */}
       <ClusterProblems
-        problems={replication?.problems.filter((one) => !headline.detail.includes(one))}
+        problems={replication?.problems.filter((problem) => !headline.detail.includes(problem))}
       />
       {!empty && <DeliveryWarning />}
       <SilenceCount />
@@ -189,7 +189,7 @@ export default function Overview() {
                 </Link>
               }
             >
-              {fires ? <NextRuns fires={fires} /> : <SkeletonLines count={6} />}
+              {nextRuns ? <NextRuns runs={nextRuns} /> : <SkeletonLines count={6} />}
             </Panel>
             <MonitorCounts />
             <Panel
@@ -211,7 +211,7 @@ export default function Overview() {
   );
 }
 
-const VERDICT_ICONS: Record<string, ReactNode> = {
+const STATUS_ICONS: Record<string, ReactNode> = {
   good: <IconCheck size={22} stroke={2.5} aria-hidden="true" />,
   bad: <IconBell size={21} stroke={2} aria-hidden="true" />,
   warn: <IconAlertTriangle size={20} stroke={2} aria-hidden="true" />,
@@ -219,7 +219,7 @@ const VERDICT_ICONS: Record<string, ReactNode> = {
   busy: <IconHourglass size={20} stroke={2} aria-hidden="true" />,
 };
 
-function nextFireOf(job: JobOut): NextFire[] {
+function nextRunOf(job: JobOut): NextFire[] {
   return job.next_fire_at ? [{ job_id: job.id, job_name: job.name, due: job.next_fire_at }] : [];
 }
 

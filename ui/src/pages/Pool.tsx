@@ -106,15 +106,15 @@ function Entries({ title, since, entries, total }: EntriesProps) {
             </tr>
           </thead>
           <tbody>
-            {entries.map((one) => (
-              <tr key={one.execution_id}>
+            {entries.map((entry) => (
+              <tr key={entry.execution_id}>
                 <td style={{ overflowWrap: "anywhere" }}>
-                  <Link className="name" to={`/executions/${one.execution_id}`}>
-                    {one.job_name}
+                  <Link className="name" to={`/executions/${entry.execution_id}`}>
+                    {entry.job_name}
                   </Link>
                 </td>
                 <td className="right nowrap">
-                  <RelTime at={one.since} />
+                  <RelTime at={entry.since} />
                 </td>
               </tr>
             ))}

@@ -66,24 +66,24 @@ export default function Pools() {
                 </tr>
               </thead>
               <tbody>
-                {data.items.map((one) => (
-                  <tr key={one.name}>
+                {data.items.map((pool) => (
+                  <tr key={pool.name}>
                     <td>
-                      <Link className="name entry-name" to={poolPage(one.name)}>
-                        {one.name}
+                      <Link className="name entry-name" to={poolPage(pool.name)}>
+                        {pool.name}
                       </Link>
-                      {one.description && <div className="dim">{one.description}</div>}
+                      {pool.description && <div className="dim">{pool.description}</div>}
                     </td>
-                    <td data-label="State">{poolStateLabel(one)}</td>
-                    <td data-label="Limits">{describeLimits(one)}</td>
+                    <td data-label="State">{poolStateLabel(pool)}</td>
+                    <td data-label="Limits">{describeLimits(pool)}</td>
                     <td data-label="Running" className="right num">
-                      {one.running.toLocaleString("en")}
+                      {pool.running.toLocaleString("en")}
                     </td>
                     <td data-label="Waiting" className="right num">
-                      {one.waiting.toLocaleString("en")}
+                      {pool.waiting.toLocaleString("en")}
                     </td>
                     <td data-label="Waiting since">
-                      {one.waiting_since && <RelTime at={one.waiting_since} />}
+                      {pool.waiting_since && <RelTime at={pool.waiting_since} />}
                     </td>
                   </tr>
                 ))}

@@ -13,7 +13,7 @@ export default function Rule() {
   const { ref } = useParams();
   if (!rules.data) return <Loading query={rules} />;
   // A new rule comes last, so that it does not override the existing ones.
-  const position = 1 + Math.max(-1, ...rules.data.items.map((one) => one.position));
+  const position = 1 + Math.max(-1, ...rules.data.items.map((rule) => rule.position));
   return (
     <EditResource resource={RULE} name={ref} blank={{ ...NEW_RULE, position }}>
       {(editor) => (
@@ -23,8 +23,8 @@ export default function Rule() {
             <Panel title="Summary">
               <div role="status" data-testid="words">
                 <strong>{scopeTitle(editor.form.when)}</strong>
-                {describeRule(editor.form).map((one) => (
-                  <div key={one}>{one}</div>
+                {describeRule(editor.form).map((sentence) => (
+                  <div key={sentence}>{sentence}</div>
                 ))}
               </div>
             </Panel>

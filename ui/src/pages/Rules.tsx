@@ -149,8 +149,8 @@ function Row({
 /** The last row, which describes what happens when no rule matches. */
 function FallbackRow({ hasRules }: { hasRules: boolean }) {
   const channels = useQuery(channelsQuery());
-  const enabled = (channels.data?.items ?? []).filter((one) => one.enabled);
-  const defaultChannels = enabled.filter((one) => one.default);
+  const enabled = (channels.data?.items ?? []).filter((channel) => channel.enabled);
+  const defaultChannels = enabled.filter((channel) => channel.default);
   return (
     <li className="entry">
       <span className="entry-number" />
@@ -158,7 +158,7 @@ function FallbackRow({ hasRules }: { hasRules: boolean }) {
         <span className="entry-name">{hasRules ? "All other alerts" : "All alerts"}</span>
         <div>
           {defaultChannels.length
-            ? `Notifies the default channels immediately: ${abbreviateList(defaultChannels.map((one) => one.name))}.`
+            ? `Notifies the default channels immediately: ${abbreviateList(defaultChannels.map((channel) => channel.name))}.`
             : enabled[0]
               ? `Notifies ${enabled[0].name}, because there is no default channel.`
               : "Notifies nobody: no channel is enabled."}

@@ -31,9 +31,9 @@ export default function Silences() {
   const { refusal } = useSession();
   const all = silences.data?.items ?? [];
   const parts = [
-    ["Active", all.filter((one) => one.active)],
-    ["Upcoming", all.filter((one) => !one.active && one.next_at !== null)],
-    ["Ended or disabled", all.filter((one) => !one.active && one.next_at === null).reverse()],
+    ["Active", all.filter((silence) => silence.active)],
+    ["Upcoming", all.filter((silence) => !silence.active && silence.next_at !== null)],
+    ["Ended or disabled", all.filter((silence) => !silence.active && silence.next_at === null).reverse()],
   ] as const;
   return (
     <>
@@ -75,8 +75,8 @@ export default function Silences() {
               group.length > 0 && (
                 <Panel key={title} title={title} flush>
                   <ul className="entries">
-                    {group.map((one) => (
-                      <Row key={one.name} silence={one} />
+                    {group.map((silence) => (
+                      <Row key={silence.name} silence={silence} />
                     ))}
                   </ul>
                 </Panel>

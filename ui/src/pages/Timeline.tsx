@@ -90,7 +90,7 @@ export default function Timeline() {
         <div className="actions" style={{ alignItems: "center" }}>
           <Segments
             data={PRESETS}
-            value={PRESETS.find((one) => parseDuration(one) === range) ?? ""}
+            value={PRESETS.find((preset) => parseDuration(preset) === range) ?? ""}
             onChange={(value) => setView(following ? null : center, parseDuration(value))}
             label="Time range"
           />

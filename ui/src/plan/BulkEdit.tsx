@@ -14,7 +14,7 @@ export function BulkEdit({ names }: { names: readonly string[] }) {
   const { namespace } = useSession();
   const [edit, setEdit] = useState(EDITS[0]);
   const [values, setValues] = useState(["", ""]);
-  const [first = "", second = ""] = values.map((one) => one.trim());
+  const [first = "", second = ""] = values.map((value) => value.trim());
   const applying = useIsMutating({ mutationKey: APPLY_MUTATION_KEY }) > 0;
   const plan = useMutation({
     mutationFn: async () => {
@@ -47,7 +47,7 @@ export function BulkEdit({ names }: { names: readonly string[] }) {
         <NativeSelect
           style={{ gridColumn: "span 4" }}
           label="Setting"
-          data={EDITS.map((one) => one.label)}
+          data={EDITS.map((choice) => choice.label)}
           data-autofocus
           value={edit.label}
           onChange={(event) => {

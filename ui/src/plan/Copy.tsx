@@ -89,7 +89,7 @@ export function Copy({ names }: { names?: readonly string[] }) {
           />
         )}
         <datalist id={datalistId}>
-          {namespaces.map((one) => one !== currentNamespace && <option key={one} value={one} />)}
+          {namespaces.map((other) => other !== currentNamespace && <option key={other} value={other} />)}
         </datalist>
         {importing && (
           <input

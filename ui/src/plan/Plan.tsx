@@ -73,9 +73,9 @@ interface StepsProps {
 }
 
 function Steps({ steps, when, warnings = [] }: StepsProps) {
-  const groups = ACTIONS.map((one) => ({
-    ...one,
-    matching: steps.filter((step) => (step.error ? "refuse" : step.action) === one.action),
+  const groups = ACTIONS.map((group) => ({
+    ...group,
+    matching: steps.filter((step) => (step.error ? "refuse" : step.action) === group.action),
   }));
   const rows = groups.flatMap((group) =>
     group.matching
@@ -87,8 +87,8 @@ function Steps({ steps, when, warnings = [] }: StepsProps) {
       <div className="findings">
         <strong role="status">
           {groups
-            .filter((one) => one.matching.length > 0)
-            .map((one) => `${one.matching.length.toLocaleString("en")} ${one[when]}`)
+            .filter((group) => group.matching.length > 0)
+            .map((group) => `${group.matching.length.toLocaleString("en")} ${group[when]}`)
             .join(", ") || "No changes"}
         </strong>
         {rows.length > 0 && (
@@ -125,12 +125,12 @@ function Steps({ steps, when, warnings = [] }: StepsProps) {
 /** Returns why a step is refused, or else its differences and its warning. */
 function notesOf({ error, differences = [], warning }: StepOut): string[] {
   if (error) {
-    const fields = error.errors.map((one) => `${one.field} ${one.message}`);
+    const fields = error.errors.map((error) => `${error.field} ${error.message}`);
     return fields.length > 0 ? fields : [error.detail];
   }
   const show = (value: unknown) =>
     value === null ? "(default)" : value === "***" ? value : stringify(value);
-  const notes = differences.map((one) => `${one.field}: ${show(one.before)} → ${show(one.after)}`);
+  const notes = differences.map((difference) => `${difference.field}: ${show(difference.before)} → ${show(difference.after)}`);
   return warning ? [...notes, warning] : notes;
 }
 

@@ -34,7 +34,7 @@ function fieldEdit(label: string, path: string, example: string | readonly strin
 
 function setHeader(job: Definition, name: string, value?: string): Definition {
   const others = Object.entries(objectAt(objectAt(job, "target"), "headers")).filter(
-    ([one]) => one.toLowerCase() !== name.toLowerCase(),
+    ([other]) => other.toLowerCase() !== name.toLowerCase(),
   );
   const headers = Object.fromEntries(value === undefined ? others : [...others, [name, value]]);
   return mergeInto(job, "target", { headers });
@@ -89,6 +89,6 @@ export const EDITS: readonly [Edit, ...Edit[]] = [
   {
     label: "Remove a tag",
     inputs: TAG,
-    change: (job, tag) => ({ ...job, tags: tags(job).filter((one) => one !== tag) }),
+    change: (job, tag) => ({ ...job, tags: tags(job).filter((other) => other !== tag) }),
   },
 ];

@@ -9,7 +9,7 @@ const read = (text: string) => parseFile(new TextEncoder().encode(text), SECTION
 test("a file keeps its digits, follows anchors, and may come from Windows", async () => {
   const text =
     "\ufeffx-a: &a {metadata: {1: 1234567890123456789, b: 1.0}}\r\njobs: [{<<: *a, name: a}]";
-  const wide = new Uint8Array(Uint16Array.from(text, (one) => one.charCodeAt(0)).buffer);
+  const wide = new Uint8Array(Uint16Array.from(text, (char) => char.charCodeAt(0)).buffer);
   for (const resources of [await read(text), await parseFile(wide, SECTIONS)]) {
     expect(stringify(resources)).toBe(
       '{"jobs":[{"metadata":{"1":1234567890123456789,"b":1.0},"name":"a"}]}',
@@ -53,6 +53,6 @@ test.each([
   ],
   ["Remove a tag", "a", "", { tags: ["a", "b"] }, { tags: ["b"] }],
 ])("%s changes that and nothing else", (label, first, second, before, after) => {
-  const changed = EDITS.find((one) => one.label === label)?.change(before, first, second);
+  const changed = EDITS.find((candidate) => candidate.label === label)?.change(before, first, second);
   expect(JSON.parse(stringify(changed) ?? "")).toEqual(after);
 });

@@ -30,8 +30,8 @@ export function PoolInput({ value, error, onChange }: Props) {
         onChange={(event) => onChange(event.currentTarget.value)}
       />
       <datalist id={list}>
-        {data?.items.map((one) => (
-          <option key={one.name} value={one.name} label={describeLimits(one)} />
+        {data?.items.map((pool) => (
+          <option key={pool.name} value={pool.name} label={describeLimits(pool)} />
         ))}
       </datalist>
     </>

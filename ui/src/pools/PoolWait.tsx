@@ -24,12 +24,12 @@ export function PoolWait({ wait }: { wait: PoolWaitOut }) {
           </div>
         )}
         {wait.reason === "concurrency" &&
-          wait.holders.map((one) => (
-            <div key={one.execution_id}>
-              <Link className="link" to={`/executions/${one.execution_id}`}>
-                {one.job_name}
+          wait.holders.map((holder) => (
+            <div key={holder.execution_id}>
+              <Link className="link" to={`/executions/${holder.execution_id}`}>
+                {holder.job_name}
               </Link>{" "}
-              started <RelTime at={one.since} />.
+              started <RelTime at={holder.since} />.
             </div>
           ))}
       </div>

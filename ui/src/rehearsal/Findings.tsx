@@ -24,15 +24,15 @@ export function Findings({
   renderActions?: (finding: FindingOut) => ReactNode;
 }) {
   const difference = fires.after - fires.before;
-  const changes = findings.filter((one) => one.by_change);
-  const unrelated = findings.filter((one) => !one.by_change);
+  const changes = findings.filter((finding) => finding.by_change);
+  const unrelated = findings.filter((finding) => !finding.by_change);
   const list = (items: readonly FindingOut[]) => (
     <ul>
-      {items.map((one) => (
-        <li key={one.kind + one.text}>
-          <span className={`tone-${KINDS[one.kind].tone}`}>{KINDS[one.kind].label}</span>
+      {items.map((finding) => (
+        <li key={finding.kind + finding.text}>
+          <span className={`tone-${KINDS[finding.kind].tone}`}>{KINDS[finding.kind].label}</span>
           <span>
-            {one.text} {renderActions?.(one)}
+            {finding.text} {renderActions?.(finding)}
           </span>
         </li>
       ))}

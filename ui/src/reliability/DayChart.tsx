@@ -28,9 +28,9 @@ export function DayChart({
   rates?: boolean;
 }) {
   const [ref, width] = useWidth<HTMLDivElement>();
-  const values = days.map(({ figures }) => series.map((one) => figures && one.value(figures)));
+  const values = days.map(({ figures }) => series.map((line) => figures && line.value(figures)));
   const known = values.flat().filter((value) => value !== null);
-  const floor = FLOORS.find((one) => known.every((value) => value >= one)) ?? 0;
+  const floor = FLOORS.find((candidate) => known.every((value) => value >= candidate)) ?? 0;
   const highest = Math.max(1, ...values.map((day) => sum(day)));
   const ticks = rates ? [floor, (floor + 1) / 2, 1] : countTicks(highest);
   const y = linear([ticks[0] ?? 0, ticks.at(-1) ?? 1], [HEIGHT - PAD.bottom, PAD.top]);
@@ -40,17 +40,17 @@ export function DayChart({
   const labelEvery = Math.ceil(64 / step);
   const isEmpty = (index: number) => values[index]?.every((value) => value === null);
   const describe = (day: ReliabilityDay, index: number) => {
-    const parts = series.flatMap((one, place) => {
-      const value = values[index]?.[place] ?? null;
-      return value === null ? [] : [`${one.label}: ${one.format(value)}`];
+    const parts = series.flatMap((line, seriesIndex) => {
+      const value = values[index]?.[seriesIndex] ?? null;
+      return value === null ? [] : [`${line.label}: ${line.format(value)}`];
     });
     return [shortDate(day.date), ...(parts.length ? parts : ["No data"])].join("\n");
   };
   const legend = (
     <div className="legend">
-      {series.map((one) => (
-        <span key={one.label}>
-          <i style={{ background: one.fill }} /> {one.label}
+      {series.map((line) => (
+        <span key={line.label}>
+          <i style={{ background: line.fill }} /> {line.label}
         </span>
       ))}
       {days.some((_, index) => isEmpty(index)) && (
@@ -91,23 +91,23 @@ export function DayChart({
                 </text>
               ) : null,
             )}
-            {series.map((one, place) => {
+            {series.map((line, seriesIndex) => {
               const marks = values.map((day, index) => {
-                const value = day[place] ?? null;
+                const value = day[seriesIndex] ?? null;
                 if (value === null) return "";
                 if (rates) {
-                  const joined = (values[index - 1]?.[place] ?? null) !== null;
+                  const joined = (values[index - 1]?.[seriesIndex] ?? null) !== null;
                   return `${joined ? "L" : "M"}${x(index + 0.5)} ${y(value)}h0.01`;
                 }
-                const below = sum(day.slice(0, place));
+                const below = sum(day.slice(0, seriesIndex));
                 // At least two pixels, so that one failure among thousands is visible.
                 const height = value && Math.max(2, y(below) - y(below + value));
                 return `M${x(index) + gap / 2} ${y(below)}v${-height}h${step - gap}v${height}z`;
               });
-              const style = rates ? { stroke: one.fill } : { fill: one.fill };
+              const style = rates ? { stroke: line.fill } : { fill: line.fill };
               return (
                 <path
-                  key={one.label}
+                  key={line.label}
                   className={rates ? "rate-line" : undefined}
                   d={marks.join("")}
                   style={style}

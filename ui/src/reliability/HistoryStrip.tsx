@@ -28,7 +28,7 @@ export function HistoryStrip({
 }) {
   const marks = history.map(markOf);
   const summary = Object.values(MARKS).flatMap((mark) => {
-    const days = marks.filter((one) => one === mark).length;
+    const days = marks.filter((other) => other === mark).length;
     return days ? [`${mark.label}: ${count(days, "day")}`] : [];
   });
   const updateTooltip = (event: PointerEvent<SVGSVGElement>) => {
@@ -55,8 +55,8 @@ export function HistoryStrip({
           key={mark.label}
           className={mark.className}
           d={marks
-            .map((one, index) =>
-              one === mark ? `M${index} ${HEIGHT}v${-mark.height}h0.75v${mark.height}z` : "",
+            .map((day, index) =>
+              day === mark ? `M${index} ${HEIGHT}v${-mark.height}h0.75v${mark.height}z` : "",
             )
             .join("")}
         />

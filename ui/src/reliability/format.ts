@@ -14,7 +14,7 @@ export const METRICS: Record<Metric, string> = {
 };
 
 export const RATES = ["success_rate", "on_time_rate", "uptime"] as const;
-const isRate = (metric: Metric) => RATES.some((one) => one === metric);
+const isRate = (metric: Metric) => RATES.some((other) => other === metric);
 
 /** Rounded down, so that `100%` means no failure at all. */
 export function formatRate(rate: number): string {

@@ -43,18 +43,18 @@ export function CommandResult({ details }: { details: Record<string, unknown> })
           </tr>
         </thead>
         <tbody>
-          {Object.entries(outcomes).map(([name, one]) => (
+          {Object.entries(outcomes).map(([name, outcome]) => (
             <tr key={name}>
               <td>
-                {name} {one.host !== name && <span className="dim">{one.host}</span>}
+                {name} {outcome.host !== name && <span className="dim">{outcome.host}</span>}
               </td>
-              <td className={one.status === "failed" ? "tone-bad" : undefined}>{describe(one)}</td>
+              <td className={outcome.status === "failed" ? "tone-bad" : undefined}>{describe(outcome)}</td>
               <td className="right num">
-                {one.cpu_ms === undefined ? "" : formatMillis(one.cpu_ms)}
+                {outcome.cpu_ms === undefined ? "" : formatMillis(outcome.cpu_ms)}
               </td>
               <td className="right num nowrap">
-                {one.peak_memory_bytes !== undefined &&
-                  `${(one.peak_memory_bytes / 2 ** 20).toFixed(1)} MiB`}
+                {outcome.peak_memory_bytes !== undefined &&
+                  `${(outcome.peak_memory_bytes / 2 ** 20).toFixed(1)} MiB`}
               </td>
             </tr>
           ))}

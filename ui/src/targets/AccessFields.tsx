@@ -36,7 +36,7 @@ export function AccessFields({ value, onChange, errors }: FieldsProps<AccessForm
       onChange={(event) => onChange({ auth: { ...auth, [name]: event.currentTarget.value } })}
     />
   );
-  const authErrors = errors.filter((one) => one.field === "target.auth");
+  const authErrors = errors.filter((error) => error.field === "target.auth");
   return (
     <>
       <NativeSelect

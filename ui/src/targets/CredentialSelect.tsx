@@ -25,8 +25,8 @@ export function CredentialSelect({ value, onChange, errors }: FieldsProps<{ cred
         onChange={(event) => onChange({ credential: event.currentTarget.value })}
       />
       <datalist id={list}>
-        {data?.items.map((one) => (
-          <option key={one.name} value={one.name} label={one.origins.join(" ")} />
+        {data?.items.map((credential) => (
+          <option key={credential.name} value={credential.name} label={credential.origins.join(" ")} />
         ))}
       </datalist>
     </>

@@ -38,7 +38,7 @@ export function messageForm(target: TargetOut, exact: Definition): MessageForm {
 export function messageDefinition(target: MessageForm, errors: FieldError[]): Definition {
   const { bodyKind, body } = target;
   const headers = target.headers
-    .map((one) => [one.name.trim(), one.value])
+    .map((header) => [header.name.trim(), header.value])
     .filter(([name, value]) => name || value);
   for (const [index, [name]] of headers.entries()) {
     if (headers.findIndex(([other]) => other === name) < index) {
@@ -73,13 +73,13 @@ export function HeaderFields({
 }: FieldsProps<MessageForm> & { label?: string }) {
   const setHeader = (id: string, change: { name?: string; value?: string }) =>
     onChange({
-      headers: value.headers.map((one) => (one.id === id ? { ...one, ...change } : one)),
+      headers: value.headers.map((other) => (other.id === id ? { ...other, ...change } : other)),
     });
   return (
     <div style={{ gridColumn: "1 / -1" }}>
       <div style={{ fontWeight: 500, marginBottom: 4 }}>{label}</div>
       {value.headers.map((header) => {
-        const error = errors.find((one) => one.field === `target.headers.${header.name}`);
+        const error = errors.find((error) => error.field === `target.headers.${header.name}`);
         return (
           <div key={header.id} style={{ display: "flex", gap: 6, marginBottom: 6 }}>
             <TextInput
@@ -104,7 +104,7 @@ export function HeaderFields({
               size={34}
               aria-label={`Remove header ${header.name}`}
               onClick={() =>
-                onChange({ headers: value.headers.filter((one) => one.id !== header.id) })
+                onChange({ headers: value.headers.filter((other) => other.id !== header.id) })
               }
             >
               <IconX size={15} aria-hidden="true" />
@@ -143,7 +143,7 @@ export function BodyFields({
             { value: "json", label: "JSON" },
             { value: "text", label: "Text" },
             { value: "base64", label: "Base64" },
-          ].filter((one) => !kinds || kinds.includes(one.value))}
+          ].filter((kind) => !kinds || kinds.includes(kind.value))}
           label="Payload type"
         />
         {value.bodyKind === "json" && (
@@ -186,7 +186,7 @@ function Body({ value, onChange, errors }: FieldsProps<MessageForm>) {
       error={
         syntaxError ??
         errorsAt(
-          errors.filter((one) => one.field === field || one.field.startsWith(`${field}.`)),
+          errors.filter((error) => error.field === field || error.field.startsWith(`${field}.`)),
           field,
         )
       }

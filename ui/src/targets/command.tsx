@@ -123,7 +123,7 @@ export const command: TargetKind<CommandForm> = {
 function CommandFields(form: FieldsProps<CommandForm>) {
   const { value, onChange, errors } = form;
   const runners = useQuery(runnersQuery).data?.items;
-  const matching = runners?.filter((one) => value.runner.every((l) => labelsOf(one).includes(l)));
+  const matching = runners?.filter((runner) => value.runner.every((l) => labelsOf(runner).includes(l)));
   const textareaProps = (name: "command" | "args" | "env" | "stdin", span: number) => ({
     style: { gridColumn: `span ${span}` },
     autosize: true,
@@ -195,7 +195,7 @@ function CommandFields(form: FieldsProps<CommandForm>) {
             list="runner-commands"
           />
           <datalist id="runner-commands">
-            {[...new Set(matching?.flatMap((one) => one.commands))].map((name) => (
+            {[...new Set(matching?.flatMap((runner) => runner.commands))].map((name) => (
               <option key={name} value={name} />
             ))}
           </datalist>
@@ -259,12 +259,12 @@ function CommandFields(form: FieldsProps<CommandForm>) {
 function Matches({ form, runners }: { form: CommandForm; runners: RunnerOut[] }) {
   if (form.runner.length === 0 || !form.command.trim()) return null;
   const eligible = runners.filter(
-    (one) =>
-      one.status === "online" &&
-      !one.drained &&
-      (form.freeForm ? one.free_form : one.commands.includes(form.command.trim())),
+    (runner) =>
+      runner.status === "online" &&
+      !runner.drained &&
+      (form.freeForm ? runner.free_form : runner.commands.includes(form.command.trim())),
   );
-  const names = eligible.slice(0, 5).map((one) => one.name);
+  const names = eligible.slice(0, 5).map((runner) => runner.name);
   if (eligible.length > names.length) names.push(`${eligible.length - names.length} more`);
   return (
     <div

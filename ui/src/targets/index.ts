@@ -28,6 +28,6 @@ export function kindOf(target: TargetOut): Kind {
 
 export function targetForm(target: TargetOut, exact: Definition): TargetForm {
   const kind = kindOf(target);
-  const empty = KINDS.map((one) => TARGETS[one].toForm({}, {}));
+  const empty = KINDS.map((kind) => TARGETS[kind].toForm({}, {}));
   return Object.assign({ kind }, ...empty, { unknown: "" }, TARGETS[kind].toForm(target, exact));
 }

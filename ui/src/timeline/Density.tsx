@@ -28,26 +28,26 @@ export function Density({
 }) {
   const zone = useZone();
   const [drag, setDrag] = useState<[number, number] | null>(null);
-  const [hover, setHover, leave] = useHover<{ x: number; words: React.ReactNode }>();
-  const past = data.past.map((one) => ({
-    at: Date.parse(one.start),
-    good: one.succeeded,
-    bad: one.failed,
-    warn: one.skipped + one.cancelled,
+  const [hover, setHover, leave] = useHover<{ x: number; content: React.ReactNode }>();
+  const past = data.past.map((bucket) => ({
+    at: Date.parse(bucket.start),
+    good: bucket.succeeded,
+    bad: bucket.failed,
+    warn: bucket.skipped + bucket.cancelled,
   }));
   // The server's counts are complete only within this range.
   const countedRange = [Date.parse(data.complete_since), Date.parse(data.complete_until)] as const;
-  const ahead = data.ahead.map((one) => ({ at: Date.parse(one.start), fires: one.fires }));
+  const ahead = data.ahead.map((bucket) => ({ at: Date.parse(bucket.start), fires: bucket.fires }));
   const byStep = new Map<number, [number, number, number, number]>();
-  for (const one of past) byStep.set(one.at, [one.good, one.bad, one.warn, 0]);
-  for (const one of ahead) {
-    const [good, bad, warn] = byStep.get(one.at) ?? [0, 0, 0];
-    byStep.set(one.at, [good, bad, warn, one.fires]);
+  for (const bucket of past) byStep.set(bucket.at, [bucket.good, bucket.bad, bucket.warn, 0]);
+  for (const bucket of ahead) {
+    const [good, bad, warn] = byStep.get(bucket.at) ?? [0, 0, 0];
+    byStep.set(bucket.at, [good, bad, warn, bucket.fires]);
   }
   const columns = [...byStep].map(([start, values]) => ({ at: start, values }));
   const highest = Math.max(
     1,
-    ...columns.map(({ values }) => values.reduce((sum, one) => sum + one, 0)),
+    ...columns.map(({ values }) => values.reduce((sum, value) => sum + value, 0)),
   );
   const y = linear([0, highest], [STRIP_HEIGHT, 22]);
   const bar = Math.max(1, x(view.since + view.step) - x(view.since) - 1);
@@ -59,17 +59,17 @@ export function Density({
   const showValues = (event: PointerEvent<SVGSVGElement>) => {
     const offsetX = at(event);
     const start = view.since + Math.floor((timeAt(offsetX) - view.since) / view.step) * view.step;
-    const one = past.find((found) => found.at === start);
+    const bucket = past.find((found) => found.at === start);
     const next = ahead.find((found) => found.at === start);
     setHover({
       x: offsetX,
-      words: (
+      content: (
         <>
           {exactTime(start, zone)} + {formatDuration(view.step)}
-          {one && (
+          {bucket && (
             <>
               <br />
-              {one.good} succeeded, {one.bad} failed, {one.warn} skipped
+              {bucket.good} succeeded, {bucket.bad} failed, {bucket.warn} skipped
             </>
           )}
           {next && (
@@ -78,7 +78,7 @@ export function Density({
               {count(next.fires, "upcoming run")}
             </>
           )}
-          {!one && !next && (
+          {!bucket && !next && (
             <>
               <br />
               {start < countedRange[0] || start + view.step > countedRange[1]
@@ -143,43 +143,43 @@ export function Density({
         <text x={width} y={14} textAnchor="end">
           up to {highest.toLocaleString("en")}
         </text>
-        {past.map((one) => (
-          <g key={`p${one.at}`}>
+        {past.map((bucket) => (
+          <g key={`p${bucket.at}`}>
             <rect
-              x={x(one.at)}
+              x={x(bucket.at)}
               width={bar}
-              y={y(one.good)}
-              height={STRIP_HEIGHT - y(one.good)}
+              y={y(bucket.good)}
+              height={STRIP_HEIGHT - y(bucket.good)}
               fill="var(--good-fill)"
             />
             <rect
-              x={x(one.at)}
+              x={x(bucket.at)}
               width={bar}
-              y={y(one.good + one.bad)}
-              height={y(one.good) - y(one.good + one.bad)}
+              y={y(bucket.good + bucket.bad)}
+              height={y(bucket.good) - y(bucket.good + bucket.bad)}
               fill="var(--bad-fill)"
             />
             <rect
-              x={x(one.at) + 0.5}
+              x={x(bucket.at) + 0.5}
               width={Math.max(1, bar - 1)}
-              y={y(one.good + one.bad + one.warn)}
-              height={y(one.good + one.bad) - y(one.good + one.bad + one.warn)}
+              y={y(bucket.good + bucket.bad + bucket.warn)}
+              height={y(bucket.good + bucket.bad) - y(bucket.good + bucket.bad + bucket.warn)}
               fill="none"
               stroke="var(--warn-fill)"
-              strokeWidth={one.warn ? 1 : 0}
+              strokeWidth={bucket.warn ? 1 : 0}
             />
           </g>
         ))}
-        {ahead.map((one) => {
-          const below = past.find((found) => found.at === one.at);
+        {ahead.map((bucket) => {
+          const below = past.find((found) => found.at === bucket.at);
           const base = below ? below.good + below.bad + below.warn : 0;
           return (
             <rect
-              key={`a${one.at}`}
-              x={x(one.at)}
+              key={`a${bucket.at}`}
+              x={x(bucket.at)}
               width={bar}
-              y={y(base + one.fires)}
-              height={y(base) - y(base + one.fires)}
+              y={y(base + bucket.fires)}
+              height={y(base) - y(base + bucket.fires)}
               fill="var(--quiet-fill)"
               opacity={0.55}
             />
@@ -211,7 +211,7 @@ export function Density({
             ...(hover.x > width / 2 ? { right: width - hover.x + 12 } : { left: hover.x + 12 }),
           }}
         >
-          {hover.words}
+          {hover.content}
         </div>
       )}
     </div>

@@ -92,7 +92,7 @@ export function LaneRow({
             }}
           >
             {hover.atLeast && "At least "}
-            {hover.words}
+            {hover.summary}
             <br />
             {exactTime(hover.since, zone)}
             {hover.count > 1 && (
