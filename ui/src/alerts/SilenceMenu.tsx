@@ -49,8 +49,8 @@ export function SilenceMenu({ target, subjects }: Props) {
         message: (
           <div style={{ display: "flex", gap: 12 }}>
             <span className="grow">
-              Alerts are silenced for {abbreviateList(items.flatMap((created) => created.when.names))} until{" "}
-              {until}.
+              Alerts are silenced for{" "}
+              {abbreviateList(items.flatMap((created) => created.when.names))} until {until}.
             </span>
             <button
               type="button"

@@ -27,7 +27,9 @@ export function settingsToForm(
   declared: readonly SettingOut[],
   stored: Readonly<Record<string, unknown>>,
 ): Settings {
-  return Object.fromEntries(declared.map((setting) => [setting.name, formValue(setting, stored[setting.name])]));
+  return Object.fromEntries(
+    declared.map((setting) => [setting.name, formValue(setting, stored[setting.name])]),
+  );
 }
 
 function formValue({ form, default: defaultValue }: SettingOut, stored: unknown): SettingValue {
@@ -53,7 +55,9 @@ export function settingsFromForm(
   declared: readonly SettingOut[],
   form: Settings,
 ): Record<string, unknown> {
-  const found = declared.map((setting) => [setting.name, settingFrom(setting, form[setting.name] ?? "")] as const);
+  const found = declared.map(
+    (setting) => [setting.name, settingFrom(setting, form[setting.name] ?? "")] as const,
+  );
   return Object.fromEntries(found.filter(([, value]) => value !== undefined));
 }
 
@@ -71,7 +75,9 @@ function settingFrom(
     return form === "number" && /^-?\d{1,15}$/.test(text) ? Number(text) : text;
   }
   if (form === "headers") {
-    const filled = (formValue as HeaderLine[]).filter((header) => header.name.trim() || header.value);
+    const filled = (formValue as HeaderLine[]).filter(
+      (header) => header.name.trim() || header.value,
+    );
     return filled.length
       ? Object.fromEntries(filled.map((header) => [header.name.trim(), header.value]))
       : undefined;

@@ -170,9 +170,7 @@ function alertTypeVerb(trouble: Trouble): string {
 
 /** Sorts rules in evaluation order: by position, then by name. */
 export function sortByPosition(rules: readonly RuleOut[]): RuleOut[] {
-  return rules.toSorted(
-    (a, b) => a.position - b.position || (a.name < b.name ? -1 : 1),
-  );
+  return rules.toSorted((a, b) => a.position - b.position || (a.name < b.name ? -1 : 1));
 }
 
 /**

@@ -48,7 +48,10 @@ export function LineChart({
   const [hovered, setHovered, leave] = useHover<Point>();
   const zone = useZone();
   const title = useId();
-  const highest = Math.max(1, ...points.flatMap((point) => point.values.map((value) => value ?? 0)));
+  const highest = Math.max(
+    1,
+    ...points.flatMap((point) => point.values.map((value) => value ?? 0)),
+  );
   const ticks = log ? logDurationTicks(highest) : durationTicks(highest, 2);
   const x = linear([since, until], [PAD.left, Math.max(PAD.left + 10, width - PAD.right)]);
   const yRange: [number, number] = [height - PAD.bottom, PAD.top];

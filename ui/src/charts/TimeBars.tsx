@@ -62,7 +62,10 @@ export function TimeBars({
   const [hovered, setHovered, leave] = useHover<Bar>();
   const zone = useZone();
   const title = useId();
-  const highest = Math.max(1, ...bars.map((bar) => bar.values.reduce((sum, value) => sum + value, 0)));
+  const highest = Math.max(
+    1,
+    ...bars.map((bar) => bar.values.reduce((sum, value) => sum + value, 0)),
+  );
   const ticks = countTicks(highest);
   const x = linear([since, until], [PAD.left, Math.max(PAD.left + 10, width - PAD.right)]);
   const y = linear([0, ticks.at(-1) as number], [height - PAD.bottom, PAD.top]);

@@ -30,7 +30,9 @@ export function niceTicks(max: number, tickCount = 3): number[] {
   if (!(max > 0)) return [0, 1];
   const raw = max / tickCount;
   const power = 10 ** Math.floor(Math.log10(raw));
-  const step = [1, 2, 2.5, 5, 10].map((factor) => factor * power).find((candidate) => candidate >= raw) as number;
+  const step = [1, 2, 2.5, 5, 10]
+    .map((factor) => factor * power)
+    .find((candidate) => candidate >= raw) as number;
   const ticks = [];
   for (let tick = 0; tick < max + step * 0.999; tick += step)
     ticks.push(Number(tick.toPrecision(8)));

@@ -52,7 +52,12 @@ export function SchedulePreview({
             </div>
             {!allowUnsavable &&
               data.errors.map((error) => (
-                <div className="blank tone-bad" role="status" key={error.field} data-testid="refused">
+                <div
+                  className="blank tone-bad"
+                  role="status"
+                  key={error.field}
+                  data-testid="refused"
+                >
                   Cannot be saved: the schedule {error.message}
                 </div>
               ))}

@@ -58,5 +58,7 @@ export function spansOf(sections: readonly Section[]): Span[] {
 
 /** The sections as the program wrote them, with escape codes and everything that it redrew. */
 export function rawText(sections: readonly Section[]): string {
-  return sections.map((section, index) => heading(section, sections[index - 1]) + section.text).join("");
+  return sections
+    .map((section, index) => heading(section, sections[index - 1]) + section.text)
+    .join("");
 }

@@ -73,5 +73,9 @@ describe("a draft", () => {
 
 it("suggests a valid name", () => {
   const typed = ["Nightly Report", " _Büro/März! ", "!!"];
-  expect(typed.map((text) => suggestName(text.trim()))).toEqual(["nightly-report", "buro-marz", ""]);
+  expect(typed.map((text) => suggestName(text.trim()))).toEqual([
+    "nightly-report",
+    "buro-marz",
+    "",
+  ]);
 });

@@ -15,7 +15,9 @@ export function NotifiedPanel({ incident }: { incident: IncidentOut }) {
   const deliveries = useQuery(incidentDeliveriesQuery(String(incident.number)));
   const [all, setAll] = useState(false);
   const items = deliveries.data?.items ?? [];
-  const last = items.filter((delivery) => delivery === items.find(({ channel }) => channel === delivery.channel));
+  const last = items.filter(
+    (delivery) => delivery === items.find(({ channel }) => channel === delivery.channel),
+  );
   return (
     <Panel title="Notifications" flush>
       {deliveries.error && !deliveries.data ? (

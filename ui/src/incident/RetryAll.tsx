@@ -6,7 +6,9 @@ import { count } from "../lib/text";
 
 /** A button that retries an incident's failed executions, after a dialog with their counts. */
 export function RetryAll({ incident }: { incident: IncidentOut }) {
-  const names = incident.subjects.filter((subject) => subject.kind === "job").map((subject) => subject.name);
+  const names = incident.subjects
+    .filter((subject) => subject.kind === "job")
+    .map((subject) => subject.name);
   const choice = (label: string, latest_only: boolean): RetryChoice => ({
     label,
     send: (options) => incidentMutations.retry(incident.id, { latest_only, ...options }),

@@ -87,7 +87,9 @@ export function JobDefinition({ job }: { job: Job }) {
               job.target[name] && (
                 <Fragment key={name}>
                   <dt>{label}</dt>
-                  <dd className="wrap">{job.target[name].map((keyword) => `“${keyword}”`).join(", ")}</dd>
+                  <dd className="wrap">
+                    {job.target[name].map((keyword) => `“${keyword}”`).join(", ")}
+                  </dd>
                 </Fragment>
               ),
           )}

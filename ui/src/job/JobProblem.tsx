@@ -15,7 +15,9 @@ import { capitalize } from "../lib/text";
 export function JobProblem({ job }: { job: JobOut }) {
   const zone = useZone();
   const incident = useOpenIncident(job.id);
-  const subject = incident?.subjects.find((subject) => subject.id === job.id && !subject.recovered_at);
+  const subject = incident?.subjects.find(
+    (subject) => subject.id === job.id && !subject.recovered_at,
+  );
   const { failing_since: since, failures_in_a_row: count, last_execution: last } = job;
   const problem = since
     ? { trouble: "failed" as const, since, count, recovered_at: null }

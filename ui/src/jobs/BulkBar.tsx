@@ -21,7 +21,7 @@ const ACTIONS = [
   ["remove", "Delete", <IconTrash key="i" size={14} aria-hidden="true" />, "editor"],
 ] as const;
 
-/** What can be done to all that are selected. */
+/** The actions on all selected jobs. */
 export function BulkBar({
   selected,
   onAction,
@@ -92,7 +92,7 @@ const NONE_ELIGIBLE: Record<Exclude<JobAction, "skip" | "unskip">, string> = {
   remove: "",
 };
 
-/** Pausing what is paused would only be refused. */
+/** The jobs whose status allows the action. */
 function eligibleJobs(action: JobAction, jobs: readonly JobOut[]): readonly JobOut[] {
   if (action === "pause") return jobs.filter((job) => job.status === "active");
   if (action === "resume") return jobs.filter((job) => job.status === "paused");

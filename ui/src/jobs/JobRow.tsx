@@ -35,8 +35,8 @@ interface Props {
 }
 
 /**
- * A job in the list. Plain elements: a long list makes hundreds of these while it scrolls, and the
- * components of the library cost ten times as much.
+ * A row of the job list. It uses plain elements, because scrolling creates hundreds of rows and
+ * Mantine components render ten times slower.
  */
 export const JobRow = memo(function JobRow(props: Props) {
   const { job, recent, silence, index, selected, current, phone, top, height, handlers } = props;

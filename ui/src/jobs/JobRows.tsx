@@ -18,7 +18,7 @@ import { useRecent } from "./useRecent";
 const ROW_HEIGHT = 46;
 const PHONE_ROW_HEIGHT = 64;
 
-/** The table of jobs: rows that are in sight, and no others. */
+/** The virtualized table of jobs. */
 export function JobRows({
   list,
   sort,
@@ -68,7 +68,7 @@ export function JobRows({
     clear: () => onSelect(new Map()),
   });
 
-  // The same for all rows and for good, so that scrolling paints only those that are new.
+  // Stable handlers keep the memoized rows from rendering again while scrolling.
   const latest = useRef({ toggle, onTag });
   useEffect(() => {
     latest.current = { toggle, onTag };

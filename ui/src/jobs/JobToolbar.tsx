@@ -7,7 +7,7 @@ import { TagPicker } from "../components/TagPicker";
 import type { useUrlState } from "../lib/useUrlState";
 import { isFiltered, type JobListFilter, STATUSES } from "./query";
 
-/** What the list of jobs is narrowed by. */
+/** The filters of the job list. */
 export const JobToolbar = memo(function JobToolbar({
   filter,
   counts,

@@ -14,7 +14,7 @@ const ORDERS: readonly { value: Sort; label: string }[] = [
   { value: "updated_at", label: "Least recently updated" },
 ];
 
-/** In which order the list of jobs is; more of them than its columns can be clicked for. */
+/** Selects the sort order of the job list. It offers more orders than the column headers do. */
 export function OrderSelect({ sort, onSort }: { sort: Sort; onSort: (sort: Sort) => void }) {
   return (
     <Select

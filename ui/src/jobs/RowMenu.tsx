@@ -20,7 +20,7 @@ export interface MenuTarget {
   button: HTMLElement;
 }
 
-/** What can be done to the job of a row: one menu for all rows, at the button that opened it. */
+/** A job's action menu. All rows share one, which is placed at the button that opened it. */
 export function RowMenu({
   opened,
   onClose,
@@ -40,7 +40,7 @@ export function RowMenu({
   }, [button]);
   const close = () => {
     onClose();
-    // Where one was; what opens next comes back to there in its turn.
+    // Return the focus to the button, so that a dialog that opens next also restores it there.
     requestAnimationFrame(() => button.isConnected && button.focus());
   };
   const act = (action: JobAction) =>

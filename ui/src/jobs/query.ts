@@ -20,19 +20,19 @@ const RESULTS = ["", "failed", "succeeded"] as const;
 
 export type Sort = (typeof SORTS)[number];
 
-/** The jobs that fail: those that still fire, or will, and did not succeed last. */
+/** Matches the active and paused jobs whose last run failed. */
 export const FAILING = {
   last_result: "failed",
   status: ["active", "paused"],
 } satisfies JobQuery;
 
-/** The list of just these. */
+/** The route of the job list with that filter. */
 export const FAILING_JOBS_ROUTE = `/jobs?${new URLSearchParams([
   ["last_result", FAILING.last_result],
   ...FAILING.status.map((status) => ["status", status]),
 ])}`;
 
-/** What the address says about the list of jobs. */
+/** The filters and sort order of the job list, which are kept in the URL. */
 export interface JobListFilter {
   text: string;
   statuses: JobStatus[];

@@ -7,7 +7,7 @@ import type { JobOut, JobRecentOut } from "../api/schema";
 const BLOCK_SIZE = 25;
 const DEBOUNCE_MS = 100;
 
-/** The last results of the rows in sight, asked for where the scrolling comes to rest. */
+/** The recent results of the visible jobs, fetched when scrolling stops. */
 export function useRecent(
   list: Chunks<JobOut>,
   first: number,

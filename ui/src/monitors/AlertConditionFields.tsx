@@ -2,7 +2,7 @@ import { TextInput } from "@mantine/core";
 import { Section } from "../forms";
 import type { MonitorEditor } from "./form";
 
-/** When a monitor counts as down. */
+/** The inputs that decide when a monitor is down. */
 export function AlertConditionFields({ editor }: { editor: MonitorEditor }) {
   const { scheduled } = editor.form;
   return (

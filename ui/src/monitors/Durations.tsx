@@ -6,7 +6,7 @@ import { useZone } from "../lib/prefs";
 import { exactTime, formatMillis } from "../lib/time";
 import type { MonitorRun } from "./runs";
 
-/** How long the last runs took. */
+/** A chart of the durations of recent runs. */
 export function Durations({ runs }: { runs: readonly MonitorRun[] }) {
   const zone = useZone();
   const points = useMemo(
@@ -21,7 +21,7 @@ export function Durations({ runs }: { runs: readonly MonitorRun[] }) {
         .reverse(),
     [runs],
   );
-  // One point is no course.
+  // A line needs at least two points.
   if (points.length < 2) return null;
   const since = points[0]?.at ?? 0;
   return (

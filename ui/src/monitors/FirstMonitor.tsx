@@ -4,7 +4,7 @@ import { Code } from "../components/Code";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 
-/** What is shown where there are no monitors yet: what one is, and how to get the first. */
+/** The empty state for a namespace without monitors, with ways to create the first one. */
 export function FirstMonitor() {
   const { refusal } = useSession();
   const { origin } = useConnection();

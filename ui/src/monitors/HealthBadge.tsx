@@ -8,7 +8,7 @@ import {
 } from "@tabler/icons-react";
 import { healthDisplay } from "./labels";
 
-// Each has a shape of its own: colour is never the only sign.
+// Each health has its own icon, so that colour is never the only cue.
 const ICONS: Record<string, typeof IconX> = {
   new: IconCircleDashed,
   up: IconCheck,
@@ -23,7 +23,7 @@ export function HealthIcon({ health, size = 14 }: { health: string; size?: numbe
   return <Icon size={size} stroke={2.25} aria-hidden="true" />;
 }
 
-/** How a monitor is: a shape, a colour and a word. */
+/** A monitor's health, as a coloured icon and a label. */
 export function HealthBadge({ health }: { health: string }) {
   const { label, tone } = healthDisplay(health);
   return (

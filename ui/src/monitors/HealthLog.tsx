@@ -8,7 +8,7 @@ import { HealthBadge } from "./HealthBadge";
 import { describeTransition, formatLasted } from "./labels";
 import { transitionsQuery } from "./queries";
 
-/** How the health of a monitor changed, newest first. */
+/** The changes of a monitor's health, newest first. */
 export function HealthLog({ monitor }: { monitor: MonitorOut }) {
   const log = useInfiniteQuery(transitionsQuery(monitor.id));
   const items = log.data?.pages.flatMap((page) => page.items) ?? [];
@@ -22,7 +22,8 @@ export function HealthLog({ monitor }: { monitor: MonitorOut }) {
         <ul className="rows health-log">
           {items.map((transition, index) => {
             const next = items[index - 1];
-            const reason = transition.detail ?? describeTransition(transition.health, transition.reason);
+            const reason =
+              transition.detail ?? describeTransition(transition.health, transition.reason);
             return (
               <li key={transition.id}>
                 <HealthBadge health={transition.health} />

@@ -12,7 +12,7 @@ import { PauseMenu } from "./PauseMenu";
 import { monitorPath } from "./paths";
 import { useMonitorActions } from "./useMonitorActions";
 
-/** The name of a monitor, and what can be done with it. */
+/** The header of a monitor's page, with its name and actions. */
 export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
   const navigate = useNavigate();
   const { refusal } = useSession();

@@ -20,7 +20,7 @@ import { monitorPath } from "./paths";
 const ROW_HEIGHT = 48;
 const PHONE_ROW_HEIGHT = 58;
 
-/** The table of monitors: rows that are in sight, and no others. */
+/** The virtualized table of monitors. */
 export function MonitorRows({
   list,
   onTag,
@@ -47,7 +47,7 @@ export function MonitorRows({
       if (monitor) void navigate(monitorPath(monitor));
     },
   });
-  // The same for all rows and for good, so that scrolling paints only those that are new.
+  // A stable callback keeps the memoized rows from rendering again while scrolling.
   const latest = useRef(onTag);
   useEffect(() => {
     latest.current = onTag;
@@ -155,7 +155,7 @@ const Row = memo(function Row(props: RowProps) {
   );
 });
 
-/** What is to be known beside its name: how it is, where it is not well. */
+/** The line below the name: the problem, the current run, or the description. */
 function Subtitle({ monitor }: { monitor: MonitorOut }) {
   const zone = useZone();
   const condition = useTicking(() => describeHealth(monitor, zone, serverTime.now()));

@@ -8,7 +8,7 @@ import { formatDuration } from "../lib/time";
 import { ADVANCED_SETTINGS } from "./advancedSettings";
 import { KEYWORDS, UNMATCHED } from "./successCriteria";
 
-/** What is expected of a monitor, in words. */
+/** A summary of a monitor's settings. */
 export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
   const { failures, misses } = monitor;
   return (
@@ -73,7 +73,7 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
   );
 }
 
-/** The filters that are in effect, as label and value. */
+/** The success criteria that are in effect, as label and value. */
 function filtersOf(monitor: MonitorOut) {
   const keywords = [
     ...KEYWORDS.map(([field, label]) => [label, monitor[field].join(", ")]),
@@ -86,7 +86,7 @@ function filtersOf(monitor: MonitorOut) {
   ].filter(([, value]) => value);
 }
 
-/** What the default comes to for the sign that is due next. */
+/** The default grace period of the next expected report. */
 function defaultGrace({ due_at: due, deadline_at: deadline }: MonitorOut): string {
   if (!due || !deadline) return "10% of the interval (1 minute to 1 hour)";
   return `${formatDuration(Date.parse(deadline) - Date.parse(due))} (default)`;

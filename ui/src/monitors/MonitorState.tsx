@@ -9,7 +9,7 @@ import { formatDuration, formatMillis } from "../lib/time";
 import { HealthIcon } from "./HealthBadge";
 import { describeHealth, healthDisplay } from "./labels";
 
-/** How a monitor is, since when, why, and where to look. */
+/** A monitor's health, error, links and key figures. */
 export function MonitorState({ monitor }: { monitor: MonitorOut }) {
   const zone = useZone();
   const condition = useTicking(() => describeHealth(monitor, zone, serverTime.now()));

@@ -9,7 +9,7 @@ import { isFiltered, type MonitorListFilter } from "./filter";
 import { HealthBadge } from "./HealthBadge";
 import { HEALTHS } from "./labels";
 
-/** What the list of monitors is narrowed by. */
+/** The filters and sort order of the monitor list. */
 export const MonitorToolbar = memo(function MonitorToolbar({
   filter,
   counts,

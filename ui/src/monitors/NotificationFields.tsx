@@ -7,7 +7,7 @@ import { errorsAt } from "../lib/form";
 import type { MonitorForm } from "./form";
 import { monitorPageQuery } from "./queries";
 
-/** Who hears of it, and what helps them. */
+/** The inputs for a monitor's channels, dependency, owner and links. */
 export function NotificationFields({
   form,
   set,

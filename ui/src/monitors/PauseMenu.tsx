@@ -5,7 +5,7 @@ import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { pausePresets } from "./pauses";
 
-/** Pauses a monitor until a time, or until somebody resumes it. */
+/** A menu that pauses a monitor until a time, or indefinitely. */
 export function PauseMenu({
   disabled,
   pending,

@@ -30,7 +30,7 @@ const STATES: Record<MonitorRun["status"], { label: string; tone: Tone; icon: Re
   log: { label: "Log", tone: "quiet", icon: <IconNote {...size} /> },
 };
 
-/** What a monitored program did, newest first, with what came with its reports. */
+/** A monitor's runs and their output, newest first. */
 export function RunList({
   monitor,
   createdAt,
@@ -40,14 +40,14 @@ export function RunList({
   monitor: string;
   createdAt: string;
   runs: readonly MonitorRun[];
-  /** Reads older ones; `null` where there are none. */
+  /** Loads older runs; `null` if there are none. */
   more: { read: () => void; pending: boolean } | null;
 }) {
   const [shown, setShown] = useState(INITIAL_ROWS);
   const hidden = runs.length > shown;
   const oldest = startTime(runs.slice(0, shown).at(-1));
   const from = hidden || more ? oldest : Math.min(oldest, Date.parse(createdAt));
-  // By whole days, so that not each new run asks anew.
+  // Round down to a day, so that the query does not change with each new run.
   const day = Math.floor(Math.max(from, serverTime.now() - YEAR) / DAY) * DAY;
   const found = useQuery(bandsQuery({ monitor, since: new Date(day).toISOString() }));
   const bands = (found.data?.items ?? NO_BANDS).filter(
@@ -65,7 +65,7 @@ export function RunList({
               <Run
                 monitor={monitor}
                 run={run}
-                // Where all come from one place, to say so once is enough.
+                // Show the source only where it changes.
                 source={run.source === runs[index - 1]?.source ? null : run.source}
               />
             </Fragment>
@@ -96,7 +96,7 @@ function startTime(run: MonitorRun | undefined): number {
   return at ? new Date(at).getTime() : Number.POSITIVE_INFINITY;
 }
 
-/** What began between two runs. */
+/** The bands that began between two runs. */
 function BandRow({ bands }: { bands: readonly BandOut[] }) {
   if (bands.length === 0) return null;
   return (
@@ -153,7 +153,9 @@ function Run({
       </div>
       <div id={id} className="output" hidden={!open}>
         {open &&
-          run.outputs.map((output) => <Output key={output.id} monitor={monitor} report={output.id} />)}
+          run.outputs.map((output) => (
+            <Output key={output.id} monitor={monitor} report={output.id} />
+          ))}
       </div>
     </li>
   );

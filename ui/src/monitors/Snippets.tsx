@@ -6,7 +6,7 @@ import { Panel } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { crontabOf, snippetsFor } from "./snippets";
 
-/** How its program reports, to be copied and pasted. */
+/** Copyable code that reports to the monitor, for several platforms. */
 export function Snippets({ monitor }: { monitor: MonitorOut }) {
   const { origin } = useConnection();
   const snippets = snippetsFor({

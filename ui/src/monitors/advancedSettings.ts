@@ -1,4 +1,4 @@
-/** The settings that few monitors need: field, label, meaning, default. */
+/** The settings that few monitors need: field, label, description, default. */
 export const ADVANCED_SETTINGS = [
   ["early", "Early tolerance", "How early a success may arrive.", "10% of the interval, up to 5m"],
   ["clock_change_grace", "Daylight saving grace", "Extra time when the clocks change.", "1h"],
@@ -12,7 +12,7 @@ export const ADVANCED_SETTINGS = [
 
 export type AdvancedSetting = (typeof ADVANCED_SETTINGS)[number][0];
 
-/** A value for each of them. */
+/** Builds an object with one value per advanced setting. */
 export function mapAdvancedSettings<T>(
   getValue: (field: AdvancedSetting) => T,
 ): Record<AdvancedSetting, T> {

@@ -3,12 +3,12 @@ import { someOf } from "../lib/useUrlState";
 import { HEALTHS } from "./labels";
 import type { MonitorQuery } from "./queries";
 
-/** What the address says about the list of monitors. */
+/** The filters and sort order of the monitor list, which are kept in the URL. */
 export interface MonitorListFilter {
   text: string;
   healths: Health[];
   tags: string[];
-  /** By name, where what needs a look does not come first. */
+  /** Sort by name instead of unhealthy first. */
   byName: boolean;
 }
 

@@ -29,15 +29,15 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
   ignored_fields: true,
 };
 
-/** What is typed about a monitor: text as it is typed. */
+/** The monitor editor's state. Values stay raw text, so that incomplete input is not lost. */
 export interface MonitorForm extends Record<AdvancedSetting, string> {
   name: string;
-  /** Empty: the same as the name. */
+  /** If empty, the name is used. */
   slug: string;
   title: string;
   description: string;
   tags: string[];
-  /** Whether it runs at times that are known. */
+  /** Whether the monitor has a schedule. */
   scheduled: boolean;
   schedule: JobForm["schedule"];
   grace: string;
@@ -91,7 +91,7 @@ export const NEW_MONITOR: MonitorForm = {
   resume_on_report: false,
 };
 
-/** The form for a monitor as it is. */
+/** The initial form values for an existing monitor. */
 export function monitorToForm(monitor: MonitorOut): MonitorForm {
   const { schedule } = monitor;
   return {
@@ -126,7 +126,7 @@ export function monitorToForm(monitor: MonitorOut): MonitorForm {
   };
 }
 
-/** The definition that a form says; `null` stands for the server's default. */
+/** Converts a form to a monitor definition. `null` selects the server's default. */
 export function definitionOf(form: MonitorForm): MonitorIn {
   return {
     name: form.name.trim(),
@@ -163,7 +163,7 @@ function text(value: string): string | null {
   return value.trim() || null;
 }
 
-/** A number; what is none goes as it is, and the server says what is wrong with it. */
+/** Parses a number input. Invalid text is returned as it is, for the server to reject. */
 function number(value: string): number | null {
   const found = Number(value);
   return value.trim() ? (Number.isNaN(found) ? (value as unknown as number) : found) : null;

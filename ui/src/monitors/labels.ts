@@ -5,7 +5,7 @@ import { compactTime, formatDuration } from "../lib/time";
 
 export const HEALTHS: readonly Health[] = ["down", "late", "unknown", "new", "paused", "up"];
 
-/** What a health is called, and how it is coloured; one that is not known is shown as it is. */
+/** The label and tone of a health. An unknown health is shown verbatim. */
 export function healthDisplay(health: string): { label: string; tone: Tone } {
   const known: Record<Health, { label: string; tone: Tone }> = {
     down: { label: "Down", tone: "bad" },
@@ -30,7 +30,7 @@ type HealthFields = Pick<
   | "last_report_at"
 >;
 
-/** How a monitor is, and since when, as one says it. */
+/** Describes a monitor's health, such as `Up since Thu 01:30`. */
 export function describeHealth(monitor: HealthFields, zone: string, now: number): string {
   const when = (at: string | null) => compactTime(Date.parse(at ?? monitor.since), zone, now);
   const since = when(monitor.since);
@@ -59,7 +59,7 @@ function describeDown(monitor: HealthFields, when: (at: string | null) => string
   const failures = monitor.failures_in_a_row;
   const known: Partial<Record<Trouble, string>> = {
     failed: failures > 1 ? `Failing since ${since}, ${failures} in a row` : `Failed ${since}`,
-    // A start since then has moved the due time on.
+    // A later start has advanced `due_at`, so it no longer names the missed run.
     missed:
       Date.parse(monitor.last_report_at ?? "") > Date.parse(monitor.since)
         ? `Down since ${since}: missed a run`
@@ -70,7 +70,7 @@ function describeDown(monitor: HealthFields, when: (at: string | null) => string
   return known[monitor.reason as Trouble] ?? `Down since ${since}`;
 }
 
-/** Why it entered a health, where the server has no sentence of its own. */
+/** The reason for a change of health, for transitions that have no `detail`. */
 export function describeTransition(health: string, reason: string | null): string {
   const known: Partial<Record<Trouble, string>> = {
     failed: "a run failed",

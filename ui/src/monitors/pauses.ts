@@ -2,13 +2,13 @@ import { DAY, dateOf, formatDay, fromWallTime } from "../lib/time";
 
 export interface PausePreset {
   label: string;
-  /** `null`: until somebody resumes it. */
+  /** `null` for an indefinite pause. */
   until: string | null;
 }
 
 const HOUR = DAY / 24;
 
-/** How long somebody may want to hear nothing of a monitor: until a morning, mostly. */
+/** The choices for the end of a pause. */
 export function pausePresets(now: number, zone: string): PausePreset[] {
   const morning = (days: number) => fromWallTime(`${dateOf(now + days * DAY, zone)}T08:00`, zone);
   const monday = [1, 2, 3, 4, 5, 6, 7].find((days) =>

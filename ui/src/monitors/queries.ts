@@ -4,10 +4,10 @@ import { api, fetchJson, unwrap, unwrapResponse } from "../api/client";
 import { PAGE_SIZE } from "../api/queries";
 import type { MonitorOut, operations } from "../api/schema";
 
-/** Monitors send no events: what is shown is asked for again and again while somebody looks. */
+/** The server sends no live events for monitors, so they are polled. */
 const POLL_INTERVAL_MS = 5_000;
 
-/** The first part of each key that a change of a monitor makes old. */
+/** The first element of all query keys that a change to a monitor invalidates. */
 export const MONITORS = "monitors";
 
 export type MonitorQuery = NonNullable<operations["listMonitors"]["parameters"]["query"]>;
@@ -35,7 +35,7 @@ export function monitorPageQuery(query: MonitorQuery) {
   });
 }
 
-/** How many there are of each health; a key that is limited by tags may not know. */
+/** The number of monitors by health. The server denies it to a key that is limited to tags. */
 export function monitorCountQuery() {
   return queryOptions({
     queryKey: [MONITORS, "count"],
@@ -54,7 +54,7 @@ export function monitorQuery(ref: string) {
   });
 }
 
-/** What it said, newest first. */
+/** A monitor's reports, newest first. */
 export function reportsQuery(ref: string) {
   return infiniteQueryOptions({
     queryKey: [MONITORS, "reports", ref],
@@ -85,7 +85,7 @@ export function transitionsQuery(ref: string) {
   });
 }
 
-/** What came with a report, as text, whatever it is. */
+/** The body of a report as text, whatever its content type. */
 export function outputQuery(monitor: string, report: string) {
   return queryOptions({
     queryKey: ["output", monitor, report],

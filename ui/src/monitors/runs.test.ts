@@ -4,7 +4,7 @@ import { groupIntoRuns } from "./runs";
 
 let number = 0;
 
-/** A report at a minute past nine. */
+/** A report at the given minute after 09:00. */
 const said = (status: ReportOut["status"], minute: number, more: Partial<ReportOut> = {}) => ({
   id: `r${number++}`,
   status,

@@ -1,12 +1,12 @@
 import type { MonitorOut, ReportOut } from "../api/schema";
 
-/** A run as its reports tell of it, or a log entry, which belongs to none. */
+/** A run that was assembled from its reports, or a log entry, which belongs to no run. */
 export interface MonitorRun {
-  /** That of its newest report. */
+  /** The id of its newest report. */
   id: string;
   status: "succeeded" | "failed" | "running" | "lost" | "log";
   run: string;
-  /** When it began, as far as is known. */
+  /** `null` if no start was reported. */
   startedAt: string | null;
   endedAt: string | null;
   durationMs: number | null;
@@ -14,20 +14,20 @@ export interface MonitorRun {
   exitStatus: number | null;
   error: string | null;
   source: string | null;
-  /** What came with its reports, in their order. */
+  /** The reports that have output, oldest first. */
   outputs: { id: string; size: number }[];
 }
 
 /**
- * Runs from reports, newest first: a start, its heartbeats and its end are one. A start that
- * nothing followed is `running` while the monitor says that it lives, and `lost` after that.
+ * Groups each start with its heartbeats and its end, newest first. A run without an end is
+ * `running` while the monitor lists it as active, and `lost` after that.
  */
 export function groupIntoRuns(
   reports: readonly ReportOut[],
   live: MonitorOut["runs"],
 ): MonitorRun[] {
   const runs: MonitorRun[] = [];
-  // The run of each name that has not shown its start yet, from the newest report backwards.
+  // Reports are newest first, so these runs, by run id, still lack their start report.
   const awaitingStart = new Map<string, MonitorRun>();
   for (const report of reports) {
     const at = report.told_at ?? report.at;

@@ -52,7 +52,7 @@ it.each([
   [{ cron: "*/5 8-18 * * MON-FRI" }, "*/5 8-18 * * MON-FRI"],
   [{ cron: "0  2 * * *" }, "0 2 * * *"],
   [{ cron: "@hourly" }, "0 * * * *"],
-  // Seconds, and the last day of a month, are nothing that a crontab knows.
+  // A crontab supports neither seconds nor the last day of a month.
   [{ cron: "30 0 2 * * *" }, null],
   [{ cron: "0 2 L * *" }, null],
   [{ every: "1h" }, "0 * * * *"],

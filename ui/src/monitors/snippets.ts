@@ -1,20 +1,20 @@
 import { parseDuration } from "../lib/time";
 
-/** What a snippet is filled in with. */
+/** The values that are inserted into a snippet. */
 export interface SnippetContext {
   name: string;
-  /** Its address for pings; `null` for those who may not know it. */
+  /** The ping URL; `null` if the user may not see it. */
   ping: string | null;
-  /** When it runs, where that can be said as cron does: five fields. */
+  /** The schedule as a five-field cron expression; `null` if it has no such form. */
   cron: string | null;
   timezone: string;
-  /** The address of this server. */
+  /** The server's URL. */
   origin: string;
 }
 
 export interface Snippet {
   label: string;
-  /** Where it goes, and what else is to be known. */
+  /** Where to put the snippet, and its caveats. */
   hint: string;
   text: string;
 }
@@ -192,7 +192,7 @@ Send-Ping`,
   }),
 };
 
-/** How a program reports to a monitor, for each place where such programs run. */
+/** The snippets that report to a monitor, one per platform. */
 export function snippetsFor(context: SnippetContext): Snippet[] {
   const filled = { ...context, ping: context.ping ?? HIDDEN, cron: context.cron ?? "0 2 * * *" };
   return Object.entries(TEMPLATES).map(([label, write]) => {
@@ -219,15 +219,17 @@ const MACROS: Record<string, string> = {
 const PART = String.raw`(\*|(\d+|[a-z]{3})(-(\d+|[a-z]{3}))?)(/\d+)?`;
 const FIELD = new RegExp(`^${PART}(,${PART})*$`, "i");
 
-/** A schedule as each cron understands it: five fields, and nothing that only some know. */
+/** Converts a schedule to a portable five-field cron expression; `null` if there is none. */
 export function crontabOf(schedule: { cron?: string; every?: string } | null): string | null {
   if (schedule?.every) return intervalAsCron(parseDuration(schedule.every) / 60_000);
   const cron = schedule?.cron?.trim() ?? "";
   const fields = (MACROS[cron.toLowerCase()] ?? cron).split(/\s+/);
-  return fields.length === 5 && fields.every((field) => FIELD.test(field)) ? fields.join(" ") : null;
+  return fields.length === 5 && fields.every((field) => FIELD.test(field))
+    ? fields.join(" ")
+    : null;
 }
 
-/** An interval that divides an hour or a day evenly. */
+/** The cron expression for an interval that divides an hour or a day evenly. */
 function intervalAsCron(minutes: number): string | null {
   const hours = minutes / 60;
   if (minutes === 1) return "* * * * *";
@@ -237,7 +239,7 @@ function intervalAsCron(minutes: number): string | null {
   return Number.isInteger(hours) && 24 % hours === 0 ? `0 */${hours} * * *` : null;
 }
 
-/** A name as Kubernetes takes it for a CronJob. */
+/** Converts a name to a valid Kubernetes CronJob name. */
 function cronJobName(name: string): string {
   return name
     .replaceAll(/[^a-z0-9-]/g, "-")

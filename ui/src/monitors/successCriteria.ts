@@ -1,4 +1,4 @@
-/** The keyword lists, in the order in which they apply: field, label, meaning. */
+/** The keyword lists, in the order in which they apply: field, label, description. */
 export const KEYWORDS = [
   ["failure_keywords", "Failure keywords", "Output that contains one is a failure."],
   ["success_keywords", "Success keywords", "Successful output must contain one."],

@@ -7,7 +7,7 @@ import type { MonitorOut } from "../api/schema";
 import { askForNote } from "../components/askForNote";
 import { MONITORS, monitorMutations, monitorQuery } from "./queries";
 
-/** What can be done with a monitor. */
+/** The actions on one monitor, with their dialogs. */
 export function useMonitorActions(monitor: MonitorOut, onRemoved: () => void) {
   const client = useQueryClient();
   const showError = (error: unknown) =>

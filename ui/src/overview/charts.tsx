@@ -71,7 +71,9 @@ export function StartDelayChart({ minutes, windowMs, step }: ChartProps) {
   const [since, until] = useAxis(windowMs, step);
   const zone = useZone();
   const points = useMemo(() => {
-    const delayByTime = new Map(minutes.map((bucket) => [Date.parse(bucket.minute), bucket.lateness_ms]));
+    const delayByTime = new Map(
+      minutes.map((bucket) => [Date.parse(bucket.minute), bucket.lateness_ms]),
+    );
     const found = [];
     for (let at = since; at < until; at += step) {
       const lateness = delayByTime.get(at);

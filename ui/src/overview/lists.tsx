@@ -63,7 +63,9 @@ export function Missed() {
             className="dim cut beside"
             data-tip={`${execution.skipped_count && execution.skipped_count > 1 ? `${count(execution.skipped_count, "run")}: ` : ""}${describeReason(execution.reason)}`}
           >
-            {execution.skipped_count && execution.skipped_count > 1 ? `${execution.skipped_count}× ` : ""}
+            {execution.skipped_count && execution.skipped_count > 1
+              ? `${execution.skipped_count}× `
+              : ""}
             {execution.reason ? reasonLabel(execution.reason) : stateDisplay(execution.state).label}
           </span>
           <span className="end">

@@ -24,7 +24,8 @@ export function collectProblems(
   let downCount = 0;
   for (const incident of incidents) {
     downCount += incident.down_count;
-    for (const subject of incident.subjects) if (!subject.recovered_at) subjectsById.set(subject.id, subject);
+    for (const subject of incident.subjects)
+      if (!subject.recovered_at) subjectsById.set(subject.id, subject);
   }
   const more = Math.max(0, downCount - subjectsById.size);
   // If an incident's subject list is truncated, any failing job might belong to that incident.

@@ -83,7 +83,7 @@ export default function Audit() {
   );
 }
 
-/** Beyond this many lines or characters the details are folded: a batch of jobs names a thousand. */
+/** Longer details are collapsed, because a batch can name a thousand jobs. */
 const MAX_LINES = 3;
 const MAX_CHARACTERS = 220;
 
@@ -111,10 +111,14 @@ const KNOWN_FIELDS = new Set([
   "after",
 ]);
 
-/** What was changed, and whatever else an entry says: later versions add to it. */
+/** The changes of an entry, followed by any fields that this UI does not know. */
 function linesOf(entry: AuditOut): string[] {
-  const more = Object.fromEntries(Object.entries(entry).filter(([name]) => !KNOWN_FIELDS.has(name)));
+  const more = Object.fromEntries(
+    Object.entries(entry).filter(([name]) => !KNOWN_FIELDS.has(name)),
+  );
   const elsewhere =
-    entry.namespace === "default" || entry.namespace === "*" ? [] : [`namespace: ${entry.namespace}`];
+    entry.namespace === "default" || entry.namespace === "*"
+      ? []
+      : [`namespace: ${entry.namespace}`];
   return [...elsewhere, ...changeLines(entry.before, entry.after), ...changeLines(null, more)];
 }

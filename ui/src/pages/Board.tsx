@@ -17,7 +17,9 @@ export default function Board() {
   const zone = useZone();
   const channels = useQuery(channelsQuery());
   if (!channels.data) return <Loading query={channels} />;
-  const slack = channels.data.items.filter((channel) => channel.kind === "slack").map((channel) => channel.name);
+  const slack = channels.data.items
+    .filter((channel) => channel.kind === "slack")
+    .map((channel) => channel.name);
   return (
     <EditResource resource={BOARD} name={ref} blank={newBoard(slack[0] ?? "", zone)}>
       {(editor) => (

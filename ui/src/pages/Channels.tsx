@@ -56,7 +56,11 @@ export default function Channels() {
           ) : (
             <ul className="entries">
               {channels.data.items.map((channel) => (
-                <Row key={channel.name} channel={channel} title={titles.get(channel.kind) ?? channel.kind} />
+                <Row
+                  key={channel.name}
+                  channel={channel}
+                  title={titles.get(channel.kind) ?? channel.kind}
+                />
               ))}
             </ul>
           )}

@@ -93,7 +93,9 @@ export default function Credentials() {
                   <tr key={credential.name}>
                     <td>
                       <span className="mono">{credential.name}</span>
-                      {credential.error && <div style={{ color: "var(--bad)" }}>{credential.error}</div>}
+                      {credential.error && (
+                        <div style={{ color: "var(--bad)" }}>{credential.error}</div>
+                      )}
                     </td>
                     <td data-label="Type">{TYPES[credential.type].label}</td>
                     <td data-label="Origins" className="mono">

@@ -132,9 +132,9 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
         {open && down.length > 0 && (
           <SilenceMenu target={{ kind: "incident", id: incident.id }} subjects={down} />
         )}
-        {incident.subjects.some((subject) => subject.kind === "job" && subject.trouble === "failed") && (
-          <RetryAll incident={incident} />
-        )}
+        {incident.subjects.some(
+          (subject) => subject.kind === "job" && subject.trouble === "failed",
+        ) && <RetryAll incident={incident} />}
         {open && (
           <Guarded reason={reason}>
             {(disabled) => (

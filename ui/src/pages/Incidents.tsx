@@ -84,7 +84,11 @@ export default function Incidents() {
           ) : (
             <ul className="entries">
               {open.data.items.toSorted(byUrgency).map((incident) => (
-                <IncidentRow key={incident.id} incident={incident} current={incident.id === current} />
+                <IncidentRow
+                  key={incident.id}
+                  incident={incident}
+                  current={incident.id === current}
+                />
               ))}
             </ul>
           )}

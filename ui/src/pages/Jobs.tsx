@@ -23,7 +23,7 @@ import { BulkEdit } from "../plan/BulkEdit";
 import { Copy } from "../plan/Copy";
 import { APPLY_MUTATION_KEY } from "../plan/Plan";
 
-/** All jobs: search, filters, order, and what can be done to many at once. */
+/** The job list, with filters and bulk actions. */
 export default function Jobs() {
   useTitle("Jobs");
   const [params, change] = useUrlState();
@@ -33,7 +33,7 @@ export default function Jobs() {
   const list = useChunks(jobChunks(toQuery(filter)));
   const totals = useQuery(statsQuery("1h", "1m"));
   const [selected, setSelected] = useState<ReadonlyMap<string, JobOut>>(new Map());
-  // What could not be done to stays selected.
+  // Jobs for which an action failed stay selected.
   const { ask } = useJobActions((_, done) =>
     setSelected((before) => {
       const doneIds = new Set(done.map((job) => job.id));

@@ -21,7 +21,7 @@ import "../monitors/monitors.css";
 import { MonitorUptime } from "../reliability/MonitorUptime";
 import { NotFound } from "./NotFound";
 
-/** A monitor: how it is, what its program did, and how that reports. */
+/** A monitor's page: its health, runs, snippets and settings. */
 export default function Monitor() {
   const { ref = "" } = useParams();
   const monitor = useQuery(monitorQuery(ref));
@@ -50,10 +50,14 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
     () => groupIntoRuns(reports.data?.pages.flatMap((page) => page.items) ?? [], monitor.runs),
     [reports.data, monitor.runs],
   );
-  // What is read often is the monitor alone; its history when that says that something happened.
-  const activityTimes = [monitor.last_report_at, monitor.since, ...monitor.runs.map((run) => run.heard_at)];
+  // Only the monitor is polled. Its history is refetched when the monitor shows new activity.
+  const activityTimes = [
+    monitor.last_report_at,
+    monitor.since,
+    ...monitor.runs.map((run) => run.heard_at),
+  ];
   const activity = activityTimes.join(" ");
-  // biome-ignore lint/correctness/useExhaustiveDependencies: read again when there is news
+  // biome-ignore lint/correctness/useExhaustiveDependencies: refetches only after new activity
   useEffect(() => {
     void client.invalidateQueries({ queryKey: reportsQuery(monitor.id).queryKey });
     void client.invalidateQueries({ queryKey: transitionsQuery(monitor.id).queryKey });

@@ -16,7 +16,7 @@ import { MonitorToolbar } from "../monitors/MonitorToolbar";
 import "../monitors/monitors.css";
 import { monitorChunks, monitorCountQuery } from "../monitors/queries";
 
-/** All monitors, what needs a look first. */
+/** The monitor list, with unhealthy monitors first. */
 export default function Monitors() {
   useTitle("Monitors");
   const [params, change] = useUrlState();
@@ -26,7 +26,8 @@ export default function Monitors() {
   const list = useChunks(monitorChunks(toQuery(filter)));
   const counts = useQuery(monitorCountQuery());
   const all =
-    counts.data && Object.values(counts.data).reduce((sum: number, value: number) => sum + value, 0);
+    counts.data &&
+    Object.values(counts.data).reduce((sum: number, value: number) => sum + value, 0);
   const none = !list.pending && !list.stale && !list.error && list.count === 0;
   return (
     <>

@@ -70,7 +70,9 @@ export default function Overview() {
   const headline = summarizeStatus({
     reachable: !(isUnreachable(stats.error) && isUnreachable(health.error)),
     ready: ready.data?.ready,
-    readyProblems: (ready.data?.checks ?? []).filter((check) => !check.ok).map((check) => check.detail),
+    readyProblems: (ready.data?.checks ?? [])
+      .filter((check) => !check.ok)
+      .map((check) => check.detail),
     recent: data?.recent,
     jobs: data?.jobs,
     monitors: monitorCount,

@@ -33,7 +33,10 @@ export default function Silences() {
   const parts = [
     ["Active", all.filter((silence) => silence.active)],
     ["Upcoming", all.filter((silence) => !silence.active && silence.next_at !== null)],
-    ["Ended or disabled", all.filter((silence) => !silence.active && silence.next_at === null).reverse()],
+    [
+      "Ended or disabled",
+      all.filter((silence) => !silence.active && silence.next_at === null).reverse(),
+    ],
   ] as const;
   return (
     <>

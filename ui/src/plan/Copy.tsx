@@ -89,7 +89,9 @@ export function Copy({ names }: { names?: readonly string[] }) {
           />
         )}
         <datalist id={datalistId}>
-          {namespaces.map((other) => other !== currentNamespace && <option key={other} value={other} />)}
+          {namespaces.map(
+            (other) => other !== currentNamespace && <option key={other} value={other} />,
+          )}
         </datalist>
         {importing && (
           <input

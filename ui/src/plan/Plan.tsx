@@ -130,7 +130,9 @@ function notesOf({ error, differences = [], warning }: StepOut): string[] {
   }
   const show = (value: unknown) =>
     value === null ? "(default)" : value === "***" ? value : stringify(value);
-  const notes = differences.map((difference) => `${difference.field}: ${show(difference.before)} → ${show(difference.after)}`);
+  const notes = differences.map(
+    (difference) => `${difference.field}: ${show(difference.before)} → ${show(difference.after)}`,
+  );
   return warning ? [...notes, warning] : notes;
 }
 

@@ -53,6 +53,10 @@ test.each([
   ],
   ["Remove a tag", "a", "", { tags: ["a", "b"] }, { tags: ["b"] }],
 ])("%s changes that and nothing else", (label, first, second, before, after) => {
-  const changed = EDITS.find((candidate) => candidate.label === label)?.change(before, first, second);
+  const changed = EDITS.find((candidate) => candidate.label === label)?.change(
+    before,
+    first,
+    second,
+  );
   expect(JSON.parse(stringify(changed) ?? "")).toEqual(after);
 });

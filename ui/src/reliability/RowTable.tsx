@@ -19,7 +19,9 @@ export function RowTable({
   /** The first day of the rows' history strips, if they are to be shown. */
   historyFrom?: string | undefined;
 }) {
-  const shown = metrics.filter((metric) => rows.some((row) => (row.current?.[metric] ?? null) !== null));
+  const shown = metrics.filter((metric) =>
+    rows.some((row) => (row.current?.[metric] ?? null) !== null),
+  );
   return (
     <ScrollX label={label}>
       <table className="table stacked reliability-table">

@@ -48,7 +48,9 @@ export function CommandResult({ details }: { details: Record<string, unknown> })
               <td>
                 {name} {outcome.host !== name && <span className="dim">{outcome.host}</span>}
               </td>
-              <td className={outcome.status === "failed" ? "tone-bad" : undefined}>{describe(outcome)}</td>
+              <td className={outcome.status === "failed" ? "tone-bad" : undefined}>
+                {describe(outcome)}
+              </td>
               <td className="right num">
                 {outcome.cpu_ms === undefined ? "" : formatMillis(outcome.cpu_ms)}
               </td>

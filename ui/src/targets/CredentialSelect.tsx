@@ -26,7 +26,11 @@ export function CredentialSelect({ value, onChange, errors }: FieldsProps<{ cred
       />
       <datalist id={list}>
         {data?.items.map((credential) => (
-          <option key={credential.name} value={credential.name} label={credential.origins.join(" ")} />
+          <option
+            key={credential.name}
+            value={credential.name}
+            label={credential.origins.join(" ")}
+          />
         ))}
       </datalist>
     </>

@@ -123,7 +123,9 @@ export const command: TargetKind<CommandForm> = {
 function CommandFields(form: FieldsProps<CommandForm>) {
   const { value, onChange, errors } = form;
   const runners = useQuery(runnersQuery).data?.items;
-  const matching = runners?.filter((runner) => value.runner.every((l) => labelsOf(runner).includes(l)));
+  const matching = runners?.filter((runner) =>
+    value.runner.every((l) => labelsOf(runner).includes(l)),
+  );
   const textareaProps = (name: "command" | "args" | "env" | "stdin", span: number) => ({
     style: { gridColumn: `span ${span}` },
     autosize: true,
