@@ -29,7 +29,7 @@ const EMAIL = [
   setting("quiet", { form: "switch" }),
 ];
 
-it("leaves what is empty to its default", () => {
+it("omits empty settings, so that their defaults apply", () => {
   const form = settingsToForm(EMAIL, {});
   expect(form).toEqual({
     host: "",
@@ -42,7 +42,7 @@ it("leaves what is empty to its default", () => {
   expect(settingsFromForm(EMAIL, form)).toEqual({ security: "starttls" });
 });
 
-it("gives back what it was given, credentials as they are kept", () => {
+it("round-trips settings, including masked secrets", () => {
   const stored = {
     host: "smtp.example.com",
     port: 2525,
@@ -56,12 +56,12 @@ it("gives back what it was given, credentials as they are kept", () => {
   expect(settingsToForm(EMAIL, { to: "ops@example.com" }).to).toEqual(["ops@example.com"]);
 });
 
-it("lets the server say what is wrong with a number", () => {
+it("sends an invalid number as text, for the server to reject", () => {
   const form = { ...settingsToForm(EMAIL, {}), port: "twenty" };
   expect(settingsFromForm(EMAIL, form).port).toBe("twenty");
 });
 
-it("makes an object of headers", () => {
+it("converts header rows to an object", () => {
   const hook = [setting("headers", { form: "headers", secret: true })];
   const form = { headers: [headerLine("X-Team ", "ops"), headerLine()] };
   expect(settingsFromForm(hook, form)).toEqual({ headers: { "X-Team": "ops" } });
@@ -71,7 +71,7 @@ it("makes an object of headers", () => {
   });
 });
 
-it("names settings as people write them", () => {
+it("derives a label from a setting's name", () => {
   expect(["api_url", "routing_key", "url"].map(settingLabel)).toEqual([
     "API URL",
     "Routing key",
@@ -79,7 +79,7 @@ it("names settings as people write them", () => {
   ]);
 });
 
-it("finds a name that is free", () => {
+it("suggests an unused name", () => {
   expect(unusedChannelName("slack_webhook", [])).toBe("slack-webhook");
   expect(unusedChannelName("email", ["email", "email-2"])).toBe("email-3");
 });

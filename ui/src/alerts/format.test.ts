@@ -54,7 +54,7 @@ const incident = (overrides: Partial<IncidentOut>): IncidentOut => ({
   ...overrides,
 });
 
-it("says since when something is down, and how often it failed", () => {
+it("describes since when a subject is down, and how often it failed", () => {
   const condition = (overrides: Partial<SubjectOut>) =>
     describeCondition(subject(overrides), "Europe/Berlin", NOW);
   expect(condition({})).toBe("failed 01:30");
@@ -72,7 +72,7 @@ it("says since when something is down, and how often it failed", () => {
   expect(condition({ trouble: "haunted" as SubjectOut["trouble"] })).toBe("haunted since 01:30");
 });
 
-it("names an incident by what is down", () => {
+it("titles an incident after the subjects that are down", () => {
   expect(incidentTitle(incident({}))).toBe("import");
   expect(incidentTitle(incident({ subjects: [subject({ title: "Nightly import" })] }))).toBe(
     "Nightly import",
@@ -81,7 +81,7 @@ it("names an incident by what is down", () => {
   expect(incidentTitle(incident({ subject_count: 5, down_count: 0 }))).toBe("import and 4 others");
 });
 
-it("puts first what matters most and nobody takes care of", () => {
+it("sorts severe and unacknowledged incidents first", () => {
   const found = [
     incident({ number: 1, severity: "info" }),
     incident({ number: 2, acknowledged_at: "2026-12-24T01:00:00Z" }),
@@ -92,7 +92,7 @@ it("puts first what matters most and nobody takes care of", () => {
   expect(found.sort(byUrgency).map((incident) => incident.number)).toEqual([4, 3, 2, 5, 1]);
 });
 
-it("only what failed or did not run is run again", () => {
+it("offers a retry only for failed and missed runs", () => {
   const troubles = ["failed", "missed", "overrun", "late"] as const;
   expect(troubles.filter((trouble) => canRetry({ kind: "job", trouble }))).toEqual([
     "failed",

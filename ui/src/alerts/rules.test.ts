@@ -32,7 +32,7 @@ const rule = (name: string, overrides: Partial<RuleOut> = {}): RuleOut => ({
   ...overrides,
 });
 
-it("names what is meant", () => {
+it("describes a scope", () => {
   const words = (overrides: object) => describeScope({ ...MATCH_ALL, ...overrides });
   expect(words({})).toBe("everything");
   expect(words({ kinds: ["job"] })).toBe("all jobs");
@@ -43,7 +43,7 @@ it("names what is meant", () => {
   expect(abbreviateList(["one"])).toBe("one");
 });
 
-it("gives a rule back as it was", () => {
+it("round-trips a rule", () => {
   const full = rule("payments", {
     when: { kinds: ["job"], names: ["pay-*"], tags: ["shop"] },
     on: ["failed"],
@@ -66,7 +66,7 @@ it("gives a rule back as it was", () => {
   expect(ruleFrom(ruleFormOf(rule("a"))).channels).toBeNull();
 });
 
-it("says what a rule does", () => {
+it("describes a rule's effect", () => {
   expect(describeRule(NEW_RULE)).toEqual(["Notifies the default channels immediately."]);
   expect(
     describeRule({
@@ -95,7 +95,7 @@ it("says what a rule does", () => {
   expect(describeRule({ ...NEW_RULE, recipients: "nobody" })).toEqual(["Notifies nobody."]);
 });
 
-it("orders rules as they decide, and moves one", () => {
+it("sorts rules in evaluation order, and moves one", () => {
   const rules = sortByPosition([rule("c"), rule("a", { position: 3 }), rule("b")]);
   expect(rules.map((rule) => rule.name)).toEqual(["b", "c", "a"]);
   const changes = positionsAfterMove(rules, 2, -1).map(({ rule, position }) => [
@@ -108,7 +108,7 @@ it("orders rules as they decide, and moves one", () => {
   ]);
 });
 
-it("writes names as they are, also at the start of a line", () => {
+it("does not capitalize a resource's name", () => {
   expect(scopeTitle({ ...MATCH_ALL, names: ["import"] })).toBe("import");
   expect(scopeTitle({ ...MATCH_ALL, kinds: ["job"], names: ["import"] })).toBe("Jobs import");
   expect(scopeTitle(MATCH_ALL)).toBe("Everything");

@@ -41,7 +41,7 @@ const recurring = (overrides: object) => ({
   ...overrides,
 });
 
-it("shows quiet hours as hours, and gives them back as a schedule", () => {
+it("converts between quiet hours and a schedule", () => {
   const nights = silence({ recurring: recurring({ cron: "0 22 * * MON-FRI" }), duration: "8h30m" });
   const form = silenceFormOf(nights, "UTC");
   expect(form).toMatchObject({ kind: "hours", from: "22:00", to: "06:30", days: [1, 2, 3, 4, 5] });
@@ -56,7 +56,7 @@ it("shows quiet hours as hours, and gives them back as a schedule", () => {
   );
 });
 
-it("leaves what is more than hours as it is", () => {
+it("preserves a schedule that is not quiet hours", () => {
   const weekends = silence({ recurring: recurring({ cron: "0 18 * * FRI" }), duration: "60h" });
   const form = silenceFormOf(weekends, ZONE);
   expect(form.kind).toBe("cron");
@@ -69,7 +69,7 @@ it("leaves what is more than hours as it is", () => {
   expect(silenceFrom(silenceFormOf(often, ZONE)).recurring).not.toHaveProperty("cron");
 });
 
-it("says until when one holds", () => {
+it("describes when a silence applies", () => {
   const times = (overrides: object) =>
     describeSilenceTimes({ ...newSilence(ZONE), ...overrides }, ZONE, NOW);
   expect(times({})).toBe("indefinitely");
@@ -88,7 +88,7 @@ it("says until when one holds", () => {
   );
 });
 
-it("ends in the morning that comes next", () => {
+it("finds the next morning", () => {
   const next = (now: string) =>
     new Date(nextMorning(Date.parse(now), ZONE)).toISOString().slice(0, 16);
   expect(next("2026-12-24T02:00:00Z")).toBe("2026-12-24T07:00");
@@ -99,7 +99,7 @@ it("ends in the morning that comes next", () => {
   expect(next("2026-03-28T20:00:00Z")).toBe("2026-03-29T06:00");
 });
 
-it("calls a silence by what is silent", () => {
+it("names a silence after its first subject", () => {
   expect(silenceName([{ name: "import" }], NOW)).toBe("import-2026-12-24-0900");
   expect(silenceName([{ name: "_Été!" }], NOW)).toMatch(/^[a-z0-9][a-z0-9._-]*$/);
   expect(silenceName([{ name: "x".repeat(100) }], NOW).length).toBeLessThanOrEqual(100);

@@ -10,19 +10,19 @@ import {
 } from "./scale";
 import { timeTicks } from "./TimeBars";
 
-describe("positions of a chart", () => {
-  it("are even, whichever way the axis runs, and lead back", () => {
+describe("scales", () => {
+  it("are linear in both directions, and can be inverted", () => {
     const y = linear([0, 50], [100, 0]);
     expect([y(0), y(25), y(50)]).toEqual([100, 50, 0]);
     expect(y.invert(75)).toBe(12.5);
   });
 
-  it("are a place and no number that is none, where the range is empty", () => {
+  it("return a finite position for an empty domain", () => {
     expect(linear([3, 3], [0, 10])(3)).toBe(0);
     expect(linear([0, 1], [5, 5]).invert(5)).toBe(0);
   });
 
-  it("are by magnitude where lengths of time are small mostly", () => {
+  it("can be logarithmic", () => {
     const y = logarithmic([1, 10_000], [0, 4]);
     expect([y(1), y(100), y(10_000)]).toEqual([0, 2, 4]);
     expect(y.invert(3)).toBeCloseTo(1_000);
@@ -41,8 +41,8 @@ describe("the ticks of an axis of counts", () => {
   });
 });
 
-describe("what a chart shows, in words", () => {
-  it("are sums, and when there was most", () => {
+describe("chart descriptions for screen readers", () => {
+  it("give the totals and the time of the peak", () => {
     const bars = [
       { at: 1, values: [3, 0] },
       { at: 2, values: [1_200, 4] },
@@ -53,7 +53,7 @@ describe("what a chart shows, in words", () => {
     expect(describeCounts([], ["succeeded"], String)).toBe("0 succeeded");
   });
 
-  it("are the least, the most and the newest of what was measured", () => {
+  it("give the minimum, maximum and latest value", () => {
     const points = [{ values: [5, null] }, { values: [2, null] }, { values: [null, null] }];
     expect(describeValues(points, ["p50", "p99"], (ms) => `${ms} ms`)).toBe(
       "p50 from 2 ms to 5 ms, latest 2 ms; p99 is unknown",
@@ -62,7 +62,7 @@ describe("what a chart shows, in words", () => {
 });
 
 describe("a line", () => {
-  it("shows the points that no other is beside", () => {
+  it("marks points that have no neighbour", () => {
     const values = [1, null, 2, 3, null, null, 4];
     const points = values.map((value, at) => ({ at, values: [value] }));
     expect(isolatedPoints(points, 0)).toEqual([

@@ -10,7 +10,7 @@ import type { Tone } from "../lib/labels";
 import { formatMillis } from "../lib/time";
 import { ScrollX } from "./ScrollX";
 
-const ROLES: Record<string, [words: string, tone: Tone, icon: typeof IconCheck]> = {
+const ROLES: Record<string, [label: string, tone: Tone, icon: typeof IconCheck]> = {
   leader: ["Leader", "busy", IconCrown],
   follower: ["Follower", "good", IconCheck],
   restoring: ["Restoring", "warn", IconHourglass],

@@ -22,14 +22,14 @@ describe("times in a zone", () => {
     expect(exactTime(NOW + 7, "UTC")).toBe("2026-11-27 12:00:00.007 UTC");
   });
 
-  it("name the day only where it is another one", () => {
+  it("include the date unless it is today", () => {
     expect(shortTime(NOW - 3_600_000, "UTC", NOW)).toBe("11:00:00");
     expect(shortTime(NOW - 13 * 3_600_000, "UTC", NOW)).toBe("Thu 26 Nov, 23:00");
     expect(clockTime(Date.parse("2026-11-27T00:00:00Z"), "UTC")).toBe("00:00:00");
     expect(dateOf(Date.parse("2026-11-27T23:30:00Z"), "Asia/Tokyo")).toBe("2026-11-28");
   });
 
-  it("know half hours and changes of the clocks", () => {
+  it("handle half-hour offsets and DST transitions", () => {
     expect(offsetName(NOW, "Asia/Kolkata")).toBe("UTC+5:30");
     expect(offsetName(NOW, "America/St_Johns")).toBe("UTC−3:30");
     expect(zoneOffset(Date.parse("2026-07-01T00:00:00Z"), "Europe/Berlin")).toBe(7_200_000);
@@ -51,7 +51,7 @@ describe("times in a zone", () => {
   });
 });
 
-describe("lengths of time", () => {
+describe("durations", () => {
   it.each([
     [999, "0s"],
     [59_000, "59s"],

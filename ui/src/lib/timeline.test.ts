@@ -77,10 +77,15 @@ describe("the marks of a lane", () => {
       x: 0,
       width: POINT_WIDTH,
       state: "succeeded",
-      words: "Succeeded",
+      summary: "Succeeded",
     });
-    expect(bad).toMatchObject({ x: 9, state: "failed", words: "Failed", to: "/executions/e1" });
-    expect(ahead).toMatchObject({ x: 20, state: "ahead", words: "Upcoming", to: "/jobs/nightly" });
+    expect(bad).toMatchObject({ x: 9, state: "failed", summary: "Failed", to: "/executions/e1" });
+    expect(ahead).toMatchObject({
+      x: 20,
+      state: "ahead",
+      summary: "Upcoming",
+      to: "/jobs/nightly",
+    });
   });
 
   it("are bands with their count where there are many", () => {
@@ -92,7 +97,7 @@ describe("the marks of a lane", () => {
       width: 99,
       state: "failed",
       failing: 0.25,
-      words: "1,000 failed, 3,000 succeeded",
+      summary: "1,000 failed, 3,000 succeeded",
     });
     const query = new URLSearchParams(band?.to.split("?")[1]);
     expect(Object.fromEntries(query)).toEqual({
@@ -104,7 +109,7 @@ describe("the marks of a lane", () => {
     expect(next?.summary).toBe("4,320 upcoming runs");
   });
 
-  it("lead to the one that failed among many", () => {
+  it("link to the only failed execution of a group", () => {
     const [band] = marksOf(
       laneOf([span(NOW, NOW + 60_000, 60, { succeeded: 59, failed: 1 })]),
       place,
@@ -122,13 +127,13 @@ describe("the marks of a lane", () => {
 });
 
 describe("the name of a lane", () => {
-  it("is broken where words end, into two lines at most", () => {
+  it("wraps at separators into at most two lines", () => {
     expect(wrapName("nightly", 12)).toEqual(["nightly"]);
     expect(wrapName("nightly-report-eu", 12)).toEqual(["nightly-", "report-eu"]);
     expect(wrapName("nightlyreporteu", 12)).toEqual(["nightlyrepor", "teu"]);
   });
 
-  it("keeps its end however long it is: names with one beginning differ there", () => {
+  it("keeps its end, where similar names differ", () => {
     const start = "acme-billing-production-invoice-export";
     expect(wrapName(`${start}-eu-west-1`, 20)).toEqual([
       "acme-billing-produc…",

@@ -72,7 +72,7 @@ export function marksOf(lane: LaneOut, xAt: (at: number) => number): Mark[] {
   const job = `/jobs/${encodeURIComponent(lane.job_name)}`;
   const past = lane.past.map((span) => {
     const found = STATES.filter(([state]) => span[state] > 0);
-    const summary = found.map(([state, word]) => `${span[state].toLocaleString("en")} ${word}`);
+    const parts = found.map(([state, word]) => `${span[state].toLocaleString("en")} ${word}`);
     const [worst] = found[0] ?? ["live"];
     const single = span.execution_id && (span.count === 1 || span[worst] === 1);
     return {
@@ -81,7 +81,7 @@ export function marksOf(lane: LaneOut, xAt: (at: number) => number): Mark[] {
       atLeast: span.at_least,
       failing: span.failed / span.count,
       good: span.succeeded / span.count,
-      words: span.count === 1 ? capitalize(found[0]?.[1] ?? "") : summary.join(", "),
+      summary: span.count === 1 ? capitalize(found[0]?.[1] ?? "") : parts.join(", "),
       to: single ? `/executions/${span.execution_id}` : historyRoute(lane, span, worst),
     };
   });
@@ -91,7 +91,7 @@ export function marksOf(lane: LaneOut, xAt: (at: number) => number): Mark[] {
     atLeast: false,
     failing: 0,
     good: 0,
-    words: span.count === 1 ? "Upcoming" : `${count(span.count, "upcoming run")}`,
+    summary: span.count === 1 ? "Upcoming" : `${count(span.count, "upcoming run")}`,
     to: job,
   }));
   return [...past, ...ahead];

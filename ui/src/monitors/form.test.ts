@@ -37,13 +37,13 @@ it("changes only the edited fields, and removes those that were emptied", () => 
   expect(applyEdits(RESOURCE, stored, form, typed)).toEqual({ failures: 3, later: true });
 });
 
-it("leaves out links of which nothing was typed", () => {
+it("omits empty link rows", () => {
   const links = [linkRow(), linkRow("", "https://example.com")];
   expect(definitionOf({ ...NEW_MONITOR, links }).links).toEqual([
     { title: "Link", url: "https://example.com" },
   ]);
 });
 
-it("lets the server say what is wrong with a number", () => {
+it("sends an invalid number as text, for the server to reject", () => {
   expect(definitionOf({ ...NEW_MONITOR, misses: "two" }).misses).toBe("two");
 });

@@ -21,7 +21,7 @@ const how = (more: Partial<Parameters<typeof describeHealth>[0]>) =>
     NOW,
   );
 
-it("says how a monitor is and since when", () => {
+it("describes a monitor's health and its start", () => {
   expect(how({ reason: "failed" })).toBe("Failed 01:30");
   expect(how({ reason: "failed", failures_in_a_row: 2, since: "2026-12-22T00:30:00Z" })).toBe(
     "Failing since Tue 01:30, 2 in a row",
@@ -42,7 +42,7 @@ it("says how a monitor is and since when", () => {
   );
 });
 
-it("says by when a report is expected", () => {
+it("names the deadline of the next report", () => {
   const due = { due_at: "2026-12-24T08:55:00Z", deadline_at: "2026-12-24T09:05:00Z" };
   expect(how({ health: "late", ...due })).toBe(
     "Late: expected 09:55, down at 10:05 without a report",
@@ -53,7 +53,7 @@ it("says by when a report is expected", () => {
   );
 });
 
-it("shows a health that it does not know as it is", () => {
+it("shows an unknown health verbatim", () => {
   expect(how({ health: "dreaming" as "up" })).toBe("Dreaming since 01:30");
 });
 

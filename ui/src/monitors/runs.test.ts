@@ -25,7 +25,7 @@ const live = (run: string) => ({
   heard_at: "2026-12-24T09:00:00Z",
 });
 
-it("makes one of a start, its heartbeats and its end", () => {
+it("groups a start, its heartbeats and its end into one run", () => {
   const runs = groupIntoRuns(
     [
       said("succeeded", 9, { size: 5 }),
@@ -43,7 +43,7 @@ it("makes one of a start, its heartbeats and its end", () => {
   ]);
 });
 
-it("keeps runs apart that overlap", () => {
+it("separates overlapping runs", () => {
   const runs = groupIntoRuns(
     [
       said("succeeded", 9, { run: "a" }),
@@ -59,13 +59,13 @@ it("keeps runs apart that overlap", () => {
   ]);
 });
 
-it("knows runs that last from those whose end was never heard", () => {
+it("distinguishes active runs from runs that reported no end", () => {
   const reports = [said("started", 9), said("started", 5)];
   expect(groupIntoRuns(reports, [live("")]).map((run) => run.status)).toEqual(["running", "lost"]);
   expect(groupIntoRuns(reports, []).map((run) => run.status)).toEqual(["lost", "lost"]);
 });
 
-it("takes an end without a start as a run, and a log entry as none", () => {
+it("treats an end without a start as a run, but not a log entry", () => {
   const runs = groupIntoRuns([said("log", 9), said("succeeded", 8), said("succeeded", 7)], []);
   expect(runs.map((run) => [run.status, run.startedAt])).toEqual([
     ["log", null],

@@ -19,7 +19,7 @@ it("pings by POST, which every monitor counts", () => {
   for (const call of calls) expect(call).toContain('-d ""');
 });
 
-it("fills in the address and the schedule", () => {
+it("inserts the ping URL and the schedule", () => {
   expect(written().map((snippet) => snippet.label)).toEqual([
     "crontab",
     "tocsin exec",
@@ -38,11 +38,11 @@ it("fills in the address and the schedule", () => {
   expect(written()[0]?.text).toMatch(/^0 2 \* \* 1-5 curl .*\/start; .*\/\$\?$/);
 });
 
-it("tells nobody an address who may not know it", () => {
+it("shows a placeholder if the ping URL is hidden", () => {
   for (const { text } of written({ ping: null })) expect(text).not.toContain("/ping/0");
 });
 
-it("names what Kubernetes and GitHub take as a name", () => {
+it("generates names that Kubernetes and GitHub accept", () => {
   const texts = written({ name: "0_a.b".padEnd(99, "x") }).map((snippet) => snippet.text);
   expect(texts[3]).toMatch(/name: [a-z0-9-]{1,52}\n/);
   expect(texts[4]).toMatch(/\n {2}job-0_a-bx+:\n/);

@@ -13,7 +13,7 @@ const job = (name: string) => ({ id: name, name }) as JobOut;
 const headline = (incidents: IncidentOut[], failing: JobOut[] = [], truncated = false) =>
   problemsHeadline(collectProblems(incidents, failing), truncated);
 
-it("counts what is down once, with an incident or without", () => {
+it("counts each subject once, with or without an incident", () => {
   const fails = incident([subject("pay", { kind: "job", trouble: "failed" })]);
   expect(headline([fails], [job("pay")])).toBe("pay is failing");
   expect(collectProblems([fails], [job("pay")]).jobsWithoutIncident).toEqual([]);
@@ -23,7 +23,7 @@ it("counts what is down once, with an incident or without", () => {
   );
 });
 
-it("says of one thing what is wrong with it", () => {
+it("names the problem of a single subject", () => {
   expect(headline([incident([subject("a")])])).toBe("a missed a run");
   expect(headline([incident([subject("a", { title: "Nightly import" })])])).toBe(
     "Nightly import missed a run",
@@ -42,7 +42,7 @@ it("counts components apart from monitors", () => {
   );
 });
 
-it("leaves out what has recovered", () => {
+it("ignores recovered subjects", () => {
   const half = incident([subject("a", { recovered_at: "2026-12-24T09:00:00Z" }), subject("b")], {
     down_count: 1,
   });

@@ -23,7 +23,7 @@ test.each([
   ["rules: {}", /rules is not a list/],
   ["monitor: [{name: a}]", /monitor is not one of/],
   ["jobs: [{name: a, metadata: {zip: 01234}}]", /01234.*quotes/],
-])("what is wrong with %j is told", async (text, message) => {
+])("reports the error in %j", async (text, message) => {
   await expect(read(text)).rejects.toThrow(message);
 });
 
