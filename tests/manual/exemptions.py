@@ -20,7 +20,6 @@ COMMANDS = {
 }
 
 BLOCKS = {
-    ("mermaid", r""): "diagram",
     ("", r"cli +commands"): "diagram of the layers",
     ("nginx", r"server "): "run by tests/e2e/test_proxy.py",
     ("python", r"# scheduler\.py"): "does not end; run by tests/client/test_embedded_hosts.py",

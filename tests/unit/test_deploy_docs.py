@@ -42,7 +42,8 @@ def test_the_compose_environment_has_all_that_nodes_need(tmp_path: Path) -> None
 
 
 def test_the_service_of_systemd_has_a_first_key_that_others_cannot_read(tmp_path: Path) -> None:
-    [line] = [one for one in shell("1. Install the service", "production").splitlines() if "/etc/tocsin.env" in one]
+    commands = shell("1. Install the service", "production")
+    [line] = [one for one in commands.splitlines() if "/etc/tocsin.env" in one]
     run(line.replace("/etc/", ""), tmp_path)
     written = tmp_path / "tocsin.env"
     name, _, key = written.read_text().strip().partition("=")
