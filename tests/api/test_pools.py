@@ -90,7 +90,7 @@ async def test_a_waiting_execution_shows_the_pool_and_its_holders(api):
     wait = waiting["pool_wait"]
     assert (waiting["state"], waiting["available_at"]) == ("pending", None)
     assert (wait["pool"], wait["reason"], wait["position"]) == ("db", "concurrency", 2)
-    assert wait["description"] == "its slots are held by backup"
+    assert wait["description"] == "its slots are used by backup"
     assert holder.endswith(wait["holders"][0]["execution_id"])
     pool = await api.get(DB)
     assert (pool["running"], pool["waiting"], pool["waiting_since"]) == (1, 2, wait["since"])

@@ -359,7 +359,7 @@ async def test_waiters_share_an_incident_that_names_the_holder(desk, store):
     await minutes(desk, 2)
     (view,) = await desk.incidents()
     assert {one.name: one.error for one in view.subjects} == dict.fromkeys(
-        ["report", "vacuum"], "waiting for the pool db: its slots are held by backup"
+        ["report", "vacuum"], "waiting for the pool db: its slots are used by backup"
     )
 
 

@@ -27,7 +27,7 @@ def test_from_a_waiting_execution_to_its_pool_and_a_higher_limit(
     wait_until(lambda: node.get("/pools/orders-db")["running"], "the backup runs")
     waiter = node.post("/jobs/report/trigger", expect=202)["id"]
     page.get_by_role("region", name="Waiting").get_by_role("link", name="report").click()
-    expect(page.get_by_text("its slots are held by backup")).to_be_visible()
+    expect(page.get_by_text("its slots are used by backup")).to_be_visible()
 
     page.get_by_role("link", name="orders-db").click()
     expect(page.get_by_role("region", name="Running")).to_contain_text("backup")

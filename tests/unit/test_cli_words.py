@@ -1,4 +1,4 @@
-"""The command line's help, table headings and labels use the words of the glossary."""
+"""The command line, and the messages of the server, use the words of the glossary."""
 
 import ast
 import re
@@ -48,6 +48,30 @@ def test_help():
 def test_headings_and_labels():
     texts = list(headings_and_labels())
     assert {"ATTEMPTS", "Next run"} <= set(texts)
+    assert with_retired_words(texts) == []
+
+
+def sentences():
+    """Yield the source's texts of several words, except docstrings and the store's SQL."""
+    root = Path(tocsin.__file__).parent
+    for path in set(root.rglob("*.py")) - set(root.glob("store/**/*.py")):
+        nodes = list(ast.walk(ast.parse(path.read_text())))
+        docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
+        for node in nodes:
+            is_text = isinstance(node, ast.Constant) and node not in docstrings
+            if is_text and re.search(r"\w \w", str(node.value)):
+                yield str(node.value)
+
+
+def test_messages():
+    allowed = re.compile(
+        r"held back"
+        r"|claimed"  # A node claims runs. Only the state has another name.
+        r"|\nt tries\n"  # An option of wget.
+        r"|^Reliability report$"  # The default title, which is stored with each digest.
+    )
+    texts = [allowed.sub("", text) for text in sentences()]
+    assert "it is at its rate limit" in texts
     assert with_retired_words(texts) == []
 
 

@@ -152,9 +152,9 @@ def describe_wait(reason: WaitReason, holders: Sequence[str]) -> str:
     """Explain why executions wait for a pool; ``holders`` names the jobs that have its slots."""
     names = list(dict.fromkeys(holders))
     others = " and others" if len(names) > NAMED_HOLDERS else ""
-    held = f"held by {', '.join(names[:NAMED_HOLDERS])}{others}" if names else "in use"
+    used = f"used by {', '.join(names[:NAMED_HOLDERS])}{others}" if names else "in use"
     return {
-        WaitReason.CONCURRENCY: f"its slots are {held}",
+        WaitReason.CONCURRENCY: f"its slots are {used}",
         WaitReason.RATE: "it is at its rate limit",
         WaitReason.PAUSED: "it is paused",
         WaitReason.RETRY_AFTER: "a target responded 429 with Retry-After",

@@ -411,7 +411,7 @@ class Engine:
         silent = self._clock.monotonic() - loop.last_step
         if silent > max(5.0, 10 * self._options.poll / 1_000):
             reason = f": {loop.last_error}" if loop.last_error else "; see the log"
-            found.append(f"no claim has succeeded for more than 5 s{reason}")
+            found.append(f"the node has been unable to fetch due runs for over 5 s{reason}")
         return found
 
     def _describe_node(self, now: Millis) -> Node:

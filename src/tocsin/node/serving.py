@@ -143,7 +143,7 @@ async def check_readiness(
     if set_back and not engine_problems:
         engine_detail = (
             f"within the last hour the clock was set back by {set_back / 1000:,.0f} s, and "
-            "upcoming fires are replanned"
+            "the next runs were recalculated"
         )
     return [
         ReadinessCheck(name="store", ok=not store_problem, detail=store_problem),

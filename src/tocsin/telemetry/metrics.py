@@ -40,7 +40,7 @@ class Metrics(Collector):
         self._node = node
         self._fires = FastCounter(
             "tocsin_fires",
-            "Fire times of schedules that ended; each of a skipped range counts",
+            "Scheduled runs that ended, including each skipped one",
             ["state"],
         )
         self._executions = FastCounter(
@@ -207,7 +207,7 @@ class Metrics(Collector):
     ) -> None:
         """Update the job, queue and storage gauges; ``nodes`` is the number of live nodes."""
         self._store_up.set(1)
-        members = GaugeMetricFamily("tocsin_nodes", "Nodes whose lease is held", value=nodes)
+        members = GaugeMetricFamily("tocsin_nodes", "Healthy nodes", value=nodes)
         queue = GaugeMetricFamily(
             "tocsin_queue_depth", "Executions that have not ended, by state", labels=["state"]
         )
@@ -254,7 +254,7 @@ class Metrics(Collector):
             ),
             GaugeMetricFamily(
                 "tocsin_channels_failing",
-                "Channels with a failed, pending delivery",
+                "Channels with a failed notification that waits for a retry",
                 value=failing_channels,
             ),
         ]
@@ -276,7 +276,7 @@ class Metrics(Collector):
         handshakes.add_metric(["resumed"], resumed)
         yield handshakes
         yield CounterMetricFamily(
-            "tocsin_connections_ahead", "Connections opened before a fire time", value=ahead
+            "tocsin_connections_ahead", "Connections opened before a scheduled time", value=ahead
         )
         for series in self._series:
             yield from series.collect()

@@ -86,7 +86,7 @@ def test_a_long_wait_is_reported_and_resolved(cause, restart):
         await asyncio.sleep(3 * MINUTE)
         assert channel.alerting() == ({job.name for job in jobs}, 0)
         assert len(await world.open_incidents(namespace)) == 1
-        expected = f"held by {first.name}" if cause == "holder" else "waiting for the pool db"
+        expected = f"used by {first.name}" if cause == "holder" else "waiting for the pool db"
         assert expected in channel.bodies[0]
         await put_pool(concurrency=2)
         await asyncio.sleep(3 * MINUTE)

@@ -189,7 +189,7 @@ class ClockRewind:
         log.warning(
             "clock.set_back",
             by_ms=by,
-            meaning=f"the time went back by {back}; later fires are replanned",
+            meaning=f"the time went back by {back}; the next runs are recalculated",
             remedy="find out why the clock was wrong (NTP)",
         )
 
