@@ -122,7 +122,7 @@ async def test_every_text_list_and_number_that_is_sent_has_bounds(
 async def test_every_known_field_is_in_the_document(document: dict[str, Any]) -> None:
     found = document["components"]["schemas"]
     assert set(found["JobIn"]["properties"]) == set(schemas.JobIn.__annotations__)
-    assert set(found["JobIn"]["required"]) == {"schedule", "target"}
+    assert set(found["JobIn"]["required"]) == {"target"}
     assert "required" not in found["JobPatch"]
     assert set(found["TargetIn"]["properties"]) == set(schemas.TargetIn.__annotations__)
     for name in ("JobIn", "TargetIn", "RetryIn", "MisfireIn", "CronIn", "PreviewIn", "TriggerIn"):

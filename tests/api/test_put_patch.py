@@ -190,7 +190,6 @@ class TestPatch:
     @pytest.mark.parametrize(
         ("patch", "problem"),
         [
-            ({"schedule": None}, ("schedule", "required")),
             ({"target": None}, ("target", "required")),
             ({"schedule": {"cron": "x"}}, ("schedule.cron", "cron_syntax")),
             ({"status": "paused"}, ("status", "read_only")),

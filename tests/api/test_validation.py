@@ -33,7 +33,6 @@ def nested(depth: int) -> Any:
 
 REFUSED: list[tuple[dict[str, Any], tuple[str, str]]] = [
     # --- what is there and what is not
-    ({"schedule": None}, ("schedule", "type")),
     ({"target": None}, ("target", "type")),
     ({"schedule": "0 2 * * *"}, ("schedule", "type")),
     ({"schedule": {}}, ("schedule", "one_of")),

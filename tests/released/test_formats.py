@@ -70,6 +70,7 @@ EXAMPLES = {
     ("job", "retry.on=keyword"): {"retry": {"on": ["keyword"]}},
     ("job", "target.failure_keywords"): {"target": JOB["target"] | {"failure_keywords": ["error"]}},
     ("job", "target.success_keywords"): {"target": JOB["target"] | {"success_keywords": ["done"]}},
+    ("job", "schedule.on_demand"): {"schedule": {"on_demand": True}},
     ("job", "schedule.oncalendar"): {"schedule": CALENDAR},
     ("job", "target.amqp"): {
         "target": {"amqp": "amqps://example.com", "routing_key": "jobs", "auth": BASIC_AUTH}

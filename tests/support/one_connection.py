@@ -63,11 +63,13 @@ def with_claim_schema(conn: Connection) -> Iterator[None]:
     job_capabilities.create(conn)
     pool_entries.create(conn)
     conn.exec_driver_sql("ALTER TABLE executions ADD COLUMN original_fire_time BIGINT")
+    conn.exec_driver_sql("ALTER TABLE executions ADD COLUMN context TEXT")
     for name in PAUSE_COLUMNS:
         conn.exec_driver_sql(f"ALTER TABLE jobs ADD COLUMN {name} BIGINT")
     yield
     for name in PAUSE_COLUMNS:
         conn.exec_driver_sql(f"ALTER TABLE jobs DROP COLUMN {name}")
     conn.exec_driver_sql("ALTER TABLE executions DROP COLUMN original_fire_time")
+    conn.exec_driver_sql("ALTER TABLE executions DROP COLUMN context")
     job_capabilities.drop(conn)
     pool_entries.drop(conn)

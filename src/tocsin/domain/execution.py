@@ -8,6 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from tocsin.domain.instant import Millis
+from tocsin.domain.run_context import RunContext
 from tocsin.domain.value import Json, Value
 
 MAX_LOST_IN_A_ROW = 5
@@ -167,9 +168,10 @@ class Execution(Value, frozen=True, kw_only=True):
     """The id of the node process that last claimed the execution."""
     retry_of: str | None = None
     original_fire_time: Millis | None = None
-    """For a manual retry: the fire time of the first execution in its chain of retries."""
+    """The fire time of the period that a manual retry, or a trigger for a past time, runs."""
     input: Json = None
     """The body sent with a trigger; replaces the target's body unless ``None``."""
+    context: RunContext | None = None
     skipped_until: Millis | None = None
     """The last fire time of a skipped range, if it covers more than one."""
     skipped_count: int | None = None
@@ -179,11 +181,10 @@ class Execution(Value, frozen=True, kw_only=True):
     @property
     def logical_time(self) -> Millis:
         """The fire time sent to the target; a manual retry uses the original execution's."""
-        if self.retry_of is None:
-            return self.fire_time
-        return self.original_fire_time or fire_time_from_id(
-            self.retry_of
-        )  # 0.1.0 did not store it.
+        if self.original_fire_time is not None:
+            return self.original_fire_time
+        # 0.1.0 did not store the original fire time of a retry.
+        return self.fire_time if self.retry_of is None else fire_time_from_id(self.retry_of)
 
     @property
     def first_started_attempt(self) -> Attempt | None:

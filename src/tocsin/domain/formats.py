@@ -75,6 +75,7 @@ FEATURES = [
     Feature(4, "job", "notify_output"),
     Feature(4, "job", "owner"),
     Feature(4, "job", "retry.on=keyword"),
+    Feature(4, "job", "schedule.on_demand"),
     Feature(4, "job", "target.failure_keywords"),
     Feature(4, "job", "target.success_keywords"),
     Feature(4, "limit"),

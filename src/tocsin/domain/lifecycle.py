@@ -105,25 +105,30 @@ class JobChange:
 def plan_create(definition: JobDefinition, *, job_id: str, namespace: str, now: Millis) -> NewJob:
     """Build a new job; raises ``InvalidInput`` if it would never fire."""
     spec = definition.spec
-    fire_at = first_fire(spec.schedule, spec.misfire.grace, now=now)
-    timer = build_timer(job_id, spec, fire_at)
-    return new_job(definition.name, spec, spec_to_json(spec), timer, namespace=namespace, now=now)
+    timer = None
+    if not spec.schedule.is_on_demand:
+        timer = build_timer(job_id, spec, first_fire(spec.schedule, spec.misfire.grace, now=now))
+    encoded = spec_to_json(spec)
+    return new_job(
+        definition.name, spec, encoded, timer, job_id=job_id, namespace=namespace, now=now
+    )
 
 
 def new_job(
     name: str | None,
     spec: JobSpec,
     encoded: Mapping[str, Any],
-    timer: Timer,
+    timer: Timer | None,
     *,
+    job_id: str,
     namespace: str,
     now: Millis,
 ) -> NewJob:
     """Build the first version of a job from its validated parts."""
     job = Job(
-        id=timer.job_id,
+        id=job_id,
         namespace=namespace,
-        name=name or timer.job_id,
+        name=name or job_id,
         spec=spec,
         status=_ACTIVE,
         version=1,
@@ -186,13 +191,14 @@ def plan_edit(
     fire_at = view.next_fire_at if old.status is JobStatus.ACTIVE and not rescheduled else None
     if fire_at is None:
         fire_at = next_fire(spec, now=now, last_planned=last_planned)
-    if fire_at is None and rescheduled:
+    can_run = fire_at is not None or spec.schedule.is_on_demand
+    if rescheduled and not can_run:
         raise _never_fires_error(spec.schedule)
 
     status = old.status
-    if ended and fire_at is not None and (wake or rescheduled):
+    if ended and can_run and (wake or rescheduled):
         status = JobStatus.ACTIVE
-    elif status is JobStatus.ACTIVE and fire_at is None:
+    elif status is JobStatus.ACTIVE and not can_run:
         status = JobStatus.COMPLETED
     if unchanged and status is old.status:
         return None
@@ -255,11 +261,12 @@ def plan_resume(view: JobView, *, now: Millis, last_planned: Millis | None) -> J
         if passed is not None and (last_planned is None or last_planned < passed):
             due = old.spec.schedule.due(passed, old.id)
             closing = (skipped_execution(old, [passed], due, Reason.PAUSED, now),)
-    status = JobStatus.COMPLETED if fire_at is None else JobStatus.ACTIVE
+    ended = fire_at is None and not old.spec.schedule.is_on_demand
+    status = JobStatus.COMPLETED if ended else JobStatus.ACTIVE
     return JobChange(
         job=_next_version(replace(old, status=status), now),
         timer=None if fire_at is None else build_timer(old.id, old.spec, fire_at),
-        event="completed" if fire_at is None else "resumed",
+        event="completed" if ended else "resumed",
         closing=closing,
     )
 

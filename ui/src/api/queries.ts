@@ -12,6 +12,7 @@ import type {
   JobPauseIn,
   KeyOut,
   operations,
+  ScheduleIn,
 } from "./schema";
 
 /** The first element of each query key. Live events invalidate queries by these prefixes. */
@@ -249,7 +250,7 @@ export function previewQuery(schedule: JobIn["schedule"] | null, count = 5) {
     queryFn: ({ signal }) =>
       unwrap(
         api.POST("/api/v1/schedules:preview", {
-          body: { schedule: schedule as JobIn["schedule"], count },
+          body: { schedule: schedule as ScheduleIn, count },
           signal,
         }),
       ),

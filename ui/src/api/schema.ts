@@ -4731,7 +4731,8 @@ export interface components {
              */
             pool?: string | null;
             retry?: components["schemas"]["RetryIn"] | null;
-            schedule: components["schemas"]["ScheduleIn"];
+            /** Schedule */
+            schedule?: components["schemas"]["JobScheduleIn"] | null;
             /**
              * Success
              * @description Which status codes are a success: `2xx`, `404`, `200-204`.
@@ -4924,7 +4925,7 @@ export interface components {
             pool?: string | null;
             retry?: components["schemas"]["RetryIn"] | null;
             /** Schedule */
-            schedule?: components["schemas"]["ScheduleIn"] | null;
+            schedule?: components["schemas"]["JobScheduleIn"] | null;
             /**
              * Success
              * @description Which status codes are a success: `2xx`, `404`, `200-204`.
@@ -5002,7 +5003,8 @@ export interface components {
              */
             pool?: string | null;
             retry?: components["schemas"]["RetryIn"] | null;
-            schedule: components["schemas"]["ScheduleIn"];
+            /** Schedule */
+            schedule?: components["schemas"]["JobScheduleIn"] | null;
             /**
              * Success
              * @description Which status codes are a success: `2xx`, `404`, `200-204`.
@@ -5064,6 +5066,7 @@ export interface components {
              */
             success_ratio: number | null;
         };
+        JobScheduleIn: components["schemas"]["ScheduleIn"] | components["schemas"]["OnDemandIn"];
         /**
          * JobStatsOut
          * @description A job's execution counts, durations and start delays over the requested period.
@@ -6383,6 +6386,20 @@ export interface components {
              * @example Mon..Fri 09:00
              */
             oncalendar: string;
+            /** @description Earliest scheduled time, inclusive. */
+            starts_at?: string | null;
+            /** @description An IANA name such as `Europe/Berlin`; by default `UTC`. */
+            timezone?: string | null;
+        };
+        /** @description No schedule, as when a job omits `schedule`, but with a `timezone` for `{{ fire_date }}`. */
+        OnDemandIn: {
+            /** @description Returned in responses; ignored in requests. */
+            description?: string | null;
+            /** @description Latest scheduled time, inclusive. */
+            ends_at?: string | null;
+            /** @description Maximum delay of a run; up to 24 hours. */
+            jitter?: (string | number) | null;
+            on_demand: boolean;
             /** @description Earliest scheduled time, inclusive. */
             starts_at?: string | null;
             /** @description An IANA name such as `Europe/Berlin`; by default `UTC`. */
@@ -8276,6 +8293,11 @@ export interface components {
              * @example 1h30m
              */
             jitter: string;
+            /**
+             * On Demand
+             * @description The job has no schedule.
+             */
+            on_demand?: boolean;
             /** Oncalendar */
             oncalendar?: string;
             /** Starts At */
@@ -9735,6 +9757,7 @@ export type JobPutIn = components['schemas']['JobPutIn'];
 export type JobPutOut = components['schemas']['JobPutOut'];
 export type JobPutsOut = components['schemas']['JobPutsOut'];
 export type JobRecentOut = components['schemas']['JobRecentOut'];
+export type JobScheduleIn = components['schemas']['JobScheduleIn'];
 export type JobStatsOut = components['schemas']['JobStatsOut'];
 export type JobStatus = components['schemas']['JobStatus'];
 export type JobStatusOut = components['schemas']['JobStatusOut'];
@@ -9776,6 +9799,7 @@ export type NodeOut = components['schemas']['NodeOut'];
 export type NoteIn = components['schemas']['NoteIn'];
 export type NotificationType = components['schemas']['NotificationType'];
 export type OnCalendarIn = components['schemas']['OnCalendarIn'];
+export type OnDemandIn = components['schemas']['OnDemandIn'];
 export type OpenAttemptOut = components['schemas']['OpenAttemptOut'];
 export type OutputChunkOut = components['schemas']['OutputChunkOut'];
 export type OutputExcerptOut = components['schemas']['OutputExcerptOut'];

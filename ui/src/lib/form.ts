@@ -1,5 +1,5 @@
 import { type ContactForm, contactForm, linksOf } from "../alerts/contact";
-import type { JobIn, ScheduleOut } from "../api/schema";
+import type { ScheduleIn, ScheduleOut } from "../api/schema";
 import { TARGETS, type TargetForm, targetForm } from "../targets";
 import type { Definition, Job } from "./definition";
 import {
@@ -174,7 +174,7 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
 }
 
 /** Converts only the schedule fields, which the live preview also needs. */
-export function scheduleFrom({ schedule }: Pick<JobForm, "schedule">): JobIn["schedule"] {
+export function scheduleFrom({ schedule }: Pick<JobForm, "schedule">): ScheduleIn {
   const common = omitUndefined({
     timezone: schedule.timezone,
     starts_at: optionalText(schedule.starts_at),
@@ -186,11 +186,11 @@ export function scheduleFrom({ schedule }: Pick<JobForm, "schedule">): JobIn["sc
       every: schedule.every.trim(),
       ...common,
       ...omitUndefined({ anchor: optionalText(schedule.anchor) }),
-    } as JobIn["schedule"];
+    } as ScheduleIn;
   }
   if (schedule.kind === "oncalendar") {
-    return { oncalendar: schedule.oncalendar.trim(), ...common } as JobIn["schedule"];
+    return { oncalendar: schedule.oncalendar.trim(), ...common } as ScheduleIn;
   }
-  if (schedule.kind === "at") return { at: schedule.at, ...common } as JobIn["schedule"];
-  return { cron: schedule.cron.trim(), ...common } as JobIn["schedule"];
+  if (schedule.kind === "at") return { at: schedule.at, ...common } as ScheduleIn;
+  return { cron: schedule.cron.trim(), ...common } as ScheduleIn;
 }

@@ -19,6 +19,7 @@ class ScheduleOut(TypedDict):
     every: NotRequired[DurationText]
     anchor: NotRequired[Instant]
     at: NotRequired[Instant]
+    on_demand: NotRequired[Annotated[bool, Field(description="The job has no schedule.")]]
     timezone: str
     starts_at: Instant | None
     ends_at: Instant | None

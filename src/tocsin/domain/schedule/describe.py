@@ -7,7 +7,7 @@ from tocsin.domain.instant import DAY, MINUTE, Millis, day_to_date
 from tocsin.domain.schedule.clock_changes import ClockChanges, clock_changes
 from tocsin.domain.schedule.cron_description import MONTH_NAMES, describe_cron
 from tocsin.domain.schedule.cron_syntax import parse_cron
-from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar, ScheduleKind
+from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar, OnDemand, ScheduleKind
 from tocsin.domain.schedule.systemd import parse_calendar_line
 from tocsin.domain.schedule.zones import to_local_datetime
 
@@ -42,6 +42,8 @@ def describe(
             text = _capitalize(_describe_interval(interval, clock_changes(timezone)))
         case At(instant=instant):
             text = describe_once(instant, timezone)
+        case OnDemand():
+            text = "No schedule"
         case _:
             assert_never(kind)
     bounds = [

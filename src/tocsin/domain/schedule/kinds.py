@@ -4,7 +4,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import ClassVar, Protocol, Self, TypeAlias, get_args
+from typing import Any, ClassVar, Protocol, Self, TypeAlias, get_args
 
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import MAX_INSTANT, Millis, format_instant
@@ -21,7 +21,7 @@ from tocsin.domain.schedule.systemd import (
 class FireTimes(Protocol):
     """The fire times of a schedule kind in one time zone."""
 
-    def next_after(self, instant: Millis) -> Millis | None:
+    def next_after(self, instant: Millis, /) -> Millis | None:
         """Return the first fire time after an instant, or ``None`` if there is none."""
 
     def count(self, since: Millis, until: Millis) -> int:
@@ -137,9 +137,31 @@ class At(_ZoneIndependentKind):
         return {self.name: format_instant(self.instant)}
 
 
-ScheduleKind: TypeAlias = Cron | OnCalendar | Every | At
+@dataclass(frozen=True, kw_only=True, slots=True)
+class OnDemand(_ZoneIndependentKind):
+    """Never fires: the kind of a job that has no schedule."""
 
-KIND_NAMES = tuple(kind.name for kind in get_args(ScheduleKind))
-"""The JSON fields that select a kind."""
+    name: ClassVar[str] = "on_demand"
+
+    def next_after(self, _instant: Millis, /) -> Millis | None:
+        return None
+
+    def count(self, since: Millis, until: Millis) -> int:
+        return len(self.between(since, until))
+
+    def between(self, since: Millis, until: Millis) -> Sequence[Millis]:  # noqa: ARG002
+        return ()
+
+    def shortest_gap(self) -> Millis | None:
+        return None
+
+    def to_json(self) -> dict[str, Any]:
+        return {self.name: True}
+
+
+ScheduleKind: TypeAlias = Cron | OnCalendar | Every | At | OnDemand
+
+KIND_NAMES = tuple(kind.name for kind in get_args(ScheduleKind) if kind is not OnDemand)
+"""The JSON fields that select a kind with fire times."""
 
 ZONED_KIND_NAMES = tuple(kind.name for kind in get_args(ScheduleKind) if kind.uses_timezone)

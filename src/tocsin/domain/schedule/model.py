@@ -3,12 +3,13 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from hashlib import blake2b
+from typing import Any
 
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import MINUTE, SECOND, Millis, format_instant
 from tocsin.domain.schedule.cron_syntax import CronFields
 from tocsin.domain.schedule.describe import describe
-from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar, ScheduleKind
+from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar, OnDemand, ScheduleKind
 from tocsin.domain.schedule.zones import format_local_time, zone_offsets
 from tocsin.domain.value import Value
 
@@ -57,6 +58,11 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True):
     def is_once(self) -> bool:
         """Whether this is a one-off schedule."""
         return isinstance(self.kind, At)
+
+    @property
+    def is_on_demand(self) -> bool:
+        """Whether this stands for no schedule: its job has no timer, yet is never completed."""
+        return isinstance(self.kind, OnDemand)
 
     @property
     def at(self) -> Millis | None:
@@ -174,7 +180,7 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True):
             jitter=self.jitter,
         )
 
-    def to_json(self) -> dict[str, str | None]:
+    def to_json(self) -> dict[str, Any]:
         """Encode the schedule, including defaults."""
         return self.kind.to_json() | {
             "timezone": self.timezone,

@@ -11,7 +11,15 @@ from tocsin.domain.instant import DAY, SECOND, Millis, format_instant, parse_ins
 from tocsin.domain.schedule.cron_field import CronSyntaxError
 from tocsin.domain.schedule.cron_hints import cron_hint
 from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
-from tocsin.domain.schedule.kinds import KIND_NAMES, At, Cron, Every, OnCalendar, ScheduleKind
+from tocsin.domain.schedule.kinds import (
+    KIND_NAMES,
+    At,
+    Cron,
+    Every,
+    OnCalendar,
+    OnDemand,
+    ScheduleKind,
+)
 from tocsin.domain.schedule.model import Schedule
 from tocsin.domain.schedule.systemd import normalize_calendar
 from tocsin.domain.schedule.zone_hints import check_zone
@@ -73,13 +81,33 @@ def parse_schedule(
 def parse_schedule_cached(
     data: Mapping[str, object], *, now: Millis, at_grace: Millis, previous: Schedule | None
 ) -> Schedule:
-    """Like `parse_schedule`, with a cache for unbounded cron schedules, which many jobs share."""
+    """Parse a job's schedule: like `parse_schedule`, but ``on_demand`` is accepted.
+
+    Unbounded cron schedules, which many jobs share, are cached.
+    """
+    if OnDemand.name in data:
+        return _parse_on_demand(data)
     cron, zone, jitter = data.get("cron"), data.get("timezone"), data.get("jitter")
     if isinstance(cron, str) and data.keys() <= _CRON_FIELDS:
         unbounded = data.get("starts_at") is None and data.get("ends_at") is None
         if unbounded and isinstance(zone, str | None) and isinstance(jitter, str | None):
             return _cron_schedule(cron, zone, jitter)
     return parse_schedule(data, now=now, at_grace=at_grace, previous=previous)
+
+
+def _parse_on_demand(data: Mapping[str, object]) -> Schedule:
+    reader = _FieldReader({name: data[name] for name in data if name != OnDemand.name})
+    if data[OnDemand.name] is not True:
+        reader.reject(OnDemand.name, "must be true; to run on a schedule, leave it out", "type")
+    timezone = reader.read("timezone", _read_timezone, default="UTC")
+    # Responses contain a jitter of zero, so clients may send it back.
+    jitter = reader.read("jitter", partial(_read_duration, 0, MAX_JITTER))
+    for name in _FIELDS:
+        if name in reader.data and name != "timezone" and (name != "jitter" or jitter):
+            reader.reject(name, "does not apply to a job without a schedule", "conflict")
+    if reader.problems or timezone is None:
+        raise InvalidInput(reader.problems)
+    return Schedule(kind=OnDemand(), timezone=timezone)
 
 
 @lru_cache(maxsize=4_096)
@@ -90,9 +118,14 @@ def _cron_schedule(cron: str, zone: str | None, jitter: str | None) -> Schedule:
 def drop_replaced_kind(merged: dict[str, Any], patch: Mapping[str, Any]) -> None:
     """If a merge patch sets a schedule kind, remove the other kinds' fields from ``merged``."""
     present = {name for name, value in patch.items() if value is not None}
-    if present.intersection(KIND_NAMES):
-        for name in {*KIND_NAMES, *(() if Every.name in present else ["anchor"])} - present:
-            merged.pop(name, None)
+    if OnDemand.name in present:
+        replaced = merged.keys() - {"timezone"}
+    elif present.intersection(KIND_NAMES):
+        replaced = {*KIND_NAMES, OnDemand.name, *(() if Every.name in present else ["anchor"])}
+    else:
+        return
+    for name in replaced - present:
+        merged.pop(name, None)
 
 
 def schedule_from_json(data: Mapping[str, Any]) -> Schedule:
@@ -103,6 +136,8 @@ def schedule_from_json(data: Mapping[str, Any]) -> Schedule:
         kind = ("oncalendar", data["oncalendar"], None)
     elif "every" in data:
         kind = ("every", data["every"], data["anchor"])
+    elif OnDemand.name in data:
+        return Schedule(kind=OnDemand(), timezone=data["timezone"])
     else:
         kind = ("at", data["at"], None)
     return _build_schedule(

@@ -118,7 +118,7 @@ class BulkJobParser:
             job_id=job_id, fire_at=fire_at, due_at=due_at, lane=lane, exact=spec.claim_when_due
         )
         return lifecycle.new_job(
-            name, spec, encoded, timer, namespace=self._namespace, now=self._now
+            name, spec, encoded, timer, job_id=job_id, namespace=self._namespace, now=self._now
         )
 
     def _add_template(

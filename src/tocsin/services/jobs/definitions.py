@@ -47,6 +47,8 @@ MAX_GRACE: Millis = 7 * DAY
 MAX_RETRY_INITIAL: Millis = DAY
 MAX_RETRY_DELAY: Millis = 7 * DAY
 
+NO_SCHEDULE: Mapping[str, object] = {"on_demand": True}
+
 _NO_METADATA: Mapping[str, Json] = {}
 
 
@@ -91,7 +93,7 @@ def read_definition(
     schedule: Schedule | None = None
     try:
         schedule = parse_schedule_cached(
-            job["schedule"],
+            NO_SCHEDULE if (when := job.get("schedule")) is None else when,
             now=now,
             at_grace=AT_GRACE if grace is None else grace,
             previous=previous,

@@ -110,11 +110,22 @@ SCHEDULE_SCHEMAS: Final[dict[str, dict[str, Any]]] = {
         "Runs at a fixed interval.",
     ),
     "AtIn": _schedule_variant("at", {"at": INSTANT_SCHEMA}, "Runs once."),
+    "OnDemandIn": _schedule_variant(
+        "on_demand",
+        {"on_demand": {"type": "boolean"}},
+        "No schedule, as when a job omits `schedule`, but with a `timezone` for `{{ fire_date }}`.",
+    ),
+    "JobScheduleIn": {
+        "oneOf": [{"$ref": f"#/components/schemas/{name}"} for name in ("ScheduleIn", "OnDemandIn")]
+    },
 }
 """Written manually, because ``domain.schedule`` parses schedules."""
 
 ScheduleIn: TypeAlias = Annotated[
     dict[str, Any], WithJsonSchema({"type": "object", "title": "ScheduleIn"})
+]
+JobScheduleIn: TypeAlias = Annotated[
+    dict[str, Any], WithJsonSchema({"type": "object", "title": "JobScheduleIn"})
 ]
 
 
@@ -186,7 +197,7 @@ class JobIn(TypedDict, total=False):
         ),
     ]
     description: Annotated[str | None, Field(max_length=MAX_DESCRIPTION)]
-    schedule: Required[ScheduleIn]
+    schedule: JobScheduleIn | None
     target: Required[TargetIn]
     retry: RetryIn | None
     misfire: MisfireIn | None
@@ -230,8 +241,7 @@ class JobPauseIn(NoteIn, total=False):
 class JobPatch(JobIn, total=False):
     """A partial definition. Omitted fields are unchanged; null restores the default."""
 
-    schedule: ScheduleIn | None  # type: ignore[misc]  # what a job needs, a patch does not
-    target: TargetIn | None  # type: ignore[misc]
+    target: TargetIn | None  # type: ignore[misc]  # what a job needs, a patch does not
 
 
 @with_config(STRICT)

@@ -36,6 +36,7 @@ REVISIONS = (
     "0020",
     "0021",
     "0022",
+    "0023",
 )
 """All revision ids, oldest first."""
 

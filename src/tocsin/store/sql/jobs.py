@@ -16,6 +16,7 @@ from tocsin.domain.execution import Execution, Reason, TriggerKind
 from tocsin.domain.instant import MAX_INSTANT, MINUTE, Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.planning import Timer
+from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import (
     CreateOutcome,
     Cursor,
@@ -89,7 +90,7 @@ _BY_NAMES = select(*READ_JOB).where(
     text(NOT_DELETED),
 )
 _OLD = (
-    select(jobs.c.version, jobs.c.status, jobs.c.size, jobs.c.spec)
+    select(jobs.c.version, jobs.c.status, jobs.c.kind, jobs.c.size, jobs.c.spec)
     .add_columns(*(jobs.c[name] for name in PAUSE_COLUMNS))
     .where(jobs.c.id == bindparam("job_id"))
     .with_for_update()
@@ -258,8 +259,8 @@ class SqlJobs(StoreBase, JobStore):
                 return None
             job, timer, closing = change.job, change.timer, change.closing
         row = job_row(job)
-        was_active = old.status == JobStatus.ACTIVE
-        status = JobStatus.COMPLETED if was_active and fire_at is None else JobStatus(old.status)
+        had_timer = old.status == JobStatus.ACTIVE and old.kind != OnDemand.name
+        status = JobStatus.COMPLETED if had_timer and fire_at is None else JobStatus(old.status)
         changes = counters.compute_deltas(
             [(status, old.size, job.namespace)],
             [(job.status, row[SIZE], job.namespace)],

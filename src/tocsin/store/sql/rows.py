@@ -27,6 +27,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.execution import Execution, Reason, State, TriggerKind
 from tocsin.domain.job import Job, JobSpec, JobStatus, Json
 from tocsin.domain.planning import Timer
+from tocsin.domain.run_context import context_from_text, context_to_text
 from tocsin.store.port import IdempotentRequest, Node
 from tocsin.store.sql.tables import EFFECTIVE_STATUS, executions, jobs, requests
 
@@ -201,6 +202,7 @@ def execution_row(execution: Execution) -> tuple[Any, ...]:
         None if execution.input is None else dump_json(execution.input),
         dump_json(attempts_to_json(attempts)) if attempts else None,
         execution.original_fire_time,
+        context_to_text(execution.context),
     )
 
 
@@ -236,6 +238,7 @@ def is_first_claim(execution: Execution) -> bool:
         and execution.reason is None
         and execution.finished_at is None
         and execution.input is None
+        and execution.context is None
         and execution.retry_of is None
         and execution.skipped_until is None
         and execution.skipped_count is None
@@ -299,6 +302,7 @@ def execution_from_row(row: Row) -> Execution:
         request_body,
         attempts,
         original_fire_time,
+        context,
     ) = row[:EXECUTION_WIDTH]
     try:
         return Execution(
@@ -320,6 +324,7 @@ def execution_from_row(row: Row) -> Execution:
             retry_of=retry_of,
             original_fire_time=original_fire_time,
             input=None if request_body is None else load_json(request_body),
+            context=None if context is None else context_from_text(context),
             skipped_until=skipped_until,
             skipped_count=skipped_count,
             attempts=() if attempts is None else attempts_from_json(load_json(attempts)),

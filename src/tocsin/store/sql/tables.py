@@ -32,10 +32,10 @@ PAUSED_OR_CANCELLED = "status IN ('paused', 'cancelled')"
 """Rare statuses, for which a partial index is worthwhile."""
 TIMED_PAUSE = "status = 'paused' AND paused_until IS NOT NULL"
 EFFECTIVE_STATUS = """CASE
-    WHEN jobs.status = 'active'
+    WHEN jobs.status = 'active' AND jobs.kind <> 'on_demand'
       AND (SELECT own.fire_at FROM timers own WHERE own.job_id = jobs.id) IS NULL
     THEN 'completed' ELSE jobs.status END"""
-"""A job's effective status: an active job without a timer is completed.
+"""A job's effective status: an active job with a schedule but without a timer is completed.
 
 Storing it would rewrite a definition per one-shot fire. ``EXISTS`` may scan all timers.
 """
@@ -175,6 +175,8 @@ executions = Table(
     Column("input", Text),
     Column("attempts", Text),
     Column("original_fire_time", BigInteger),
+    # A `RunContext`.
+    Column("context", Text),
     # A table per day: see postgres/partitions.py.
     postgresql_partition_by="RANGE (id)",
 )

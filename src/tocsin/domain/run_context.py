@@ -1,0 +1,43 @@
+"""What an execution stores besides its times and results. Ordinary runs have none of it."""
+
+from typing import Any
+
+import msgspec
+from msgspec.structs import replace
+
+from tocsin.domain.instant import Millis
+from tocsin.domain.value import Value
+
+
+class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """The optional values of one execution, stored as one JSON column.
+
+    A new field needs only a default: unset fields are not stored, and unknown ones are ignored.
+    Storing a result leaves the column as it is.
+    """
+
+    params: dict[str, str] | None = None
+    """The values of the job's parameters. Retries keep them."""
+    since: Millis | None = None
+    """The value of ``{{ since }}``, from the first attempt on."""
+
+
+NO_CONTEXT = RunContext()
+
+_decode = msgspec.json.Decoder(RunContext).decode
+
+
+def update_context(context: RunContext | None, **values: Any) -> RunContext | None:
+    """Return a context with some fields replaced, or ``None`` if it would be empty."""
+    updated = replace(context or NO_CONTEXT, **values)
+    return None if updated == NO_CONTEXT else updated
+
+
+def context_to_text(context: RunContext | None) -> str | None:
+    """Serialize a context to the JSON text that is stored."""
+    return None if context is None else msgspec.json.encode(context).decode()
+
+
+def context_from_text(text: str) -> RunContext:
+    """Decode a stored context; raises ``ValueError`` if it is corrupt."""
+    return _decode(text)
