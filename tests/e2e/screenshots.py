@@ -281,7 +281,7 @@ def _special(page: Page, base: str, folder: Path, only: set[str]) -> None:
         page.goto(f"{base}/jobs/new?from=push-price-updates")
         _settle(page)
         page.get_by_role("button", name="Send test call").click()
-        page.get_by_test_id("trial").wait_for()
+        page.get_by_test_id("test-call").wait_for()
         page.wait_for_timeout(500)
         _keep(page, folder, "trial")
 

@@ -272,7 +272,7 @@ def test_a_test_call_sends_the_exact_target(
         page.get_by_role("button", name="Send test call").click()
     tried = json.loads(asked.value.post_data or "")
     assert text_of(tried["target"]) == text_of(node.get("/jobs/tried")["target"])
-    sent = page.get_by_test_id("trial").get_by_role("region", name="Request")
+    sent = page.get_by_test_id("test-call").get_by_role("region", name="Request")
     expect(sent).to_contain_text(f'"channel_id": {BIG}')
     expect(sent).to_contain_text('"price": 1.0')
 

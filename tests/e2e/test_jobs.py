@@ -83,7 +83,7 @@ def test_a_test_call_shows_the_whole_answer(
     page = look.open("/jobs/new")
     page.get_by_role("textbox", name="URL").fill(receiver.url("/status?code=418"))
     page.get_by_role("button", name="Send test call").click()
-    trial = page.get_by_test_id("trial")
+    trial = page.get_by_test_id("test-call")
     expect(trial).to_contain_text("HTTP 418")
     expect(trial).to_contain_text("as asked")
     expect(trial).to_contain_text("Tocsin-Attempt: 1")

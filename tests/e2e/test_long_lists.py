@@ -300,7 +300,7 @@ def test_filters_of_executions_find_nothing_quickly(visit: VisitFactory, stock: 
     _, page, traffic = opened(visit, stock, "/executions")
     traffic.forget()
     page.get_by_role("button", name="Skipped").click()
-    expect(page.locator("[data-execution]").first).to_contain_text("the run was missed")
+    expect(page.locator("[data-execution]").first).to_contain_text("noticed too late")
     page.get_by_role("button", name="Skipped").click()
     page.get_by_role("combobox", name="Error type").click()
     page.get_by_role("option", name="Host not found").click()

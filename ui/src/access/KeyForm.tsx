@@ -1,8 +1,9 @@
 import { MultiSelect, NativeSelect, TagsInput, TextInput } from "@mantine/core";
-import type { KeyIn, KeyOut } from "../api/schema";
-import { type Role, useSession } from "../api/session";
+import type { KeyOut } from "../api/schema";
+import { useSession } from "../api/session";
 import { Advanced, EditResource, InlineForm, type Resource } from "../forms";
 import { optionalText } from "../lib/fields";
+import { ROLE_OF, type Role } from "../lib/permissions";
 
 export type CreatedKey = KeyOut & { key: string };
 
@@ -12,20 +13,6 @@ const ROLES: Record<Role, string> = {
   editor: "Can also create, edit and delete resources.",
   admin: "Can also manage keys and read the audit log.",
 };
-
-const ACTIONS: NonNullable<KeyIn["actions"]> = [
-  "read",
-  "trigger",
-  "pause",
-  "resume",
-  "retry",
-  "cancel",
-  "ping",
-  "acknowledge",
-  "define",
-  "command",
-  "admin",
-];
 
 const NEW_KEY = {
   name: "",
@@ -41,7 +28,7 @@ const KEY: Resource<typeof NEW_KEY, CreatedKey> = {
   noun: "key",
   path: "/keys",
   queryKey: "keys",
-  role: "admin",
+  refusal: ({ refusal }) => refusal("admin"),
   toBody: (form) => ({
     name: form.name.trim(),
     role: form.role,
@@ -100,7 +87,7 @@ export function KeyForm({ onCreated }: { onCreated: (key: CreatedKey) => void })
               label="Actions"
               description="For a ping key, choose the operator role and the ping action. Saving command jobs requires the command action."
               placeholder={editor.form.actions.length ? "" : "The role's default actions"}
-              data={ACTIONS}
+              data={Object.keys(ROLE_OF)}
               {...editor.list("actions", 12)}
             />
             <TagsInput

@@ -10,7 +10,7 @@ const LIMIT: Resource<typeof NEW_LIMIT, LimitOut> = {
   path: "/limits",
   queryKey: "limits",
   readOnly: ["jobs"],
-  role: "admin",
+  refusal: ({ refusal }) => refusal("admin", { allTags: true, allNamespaces: true }),
   deletion: "Only the server's own limits will apply to this namespace.",
   toForm: ({ name, max_jobs, min_interval }) => ({
     name,

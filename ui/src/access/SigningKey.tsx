@@ -9,11 +9,12 @@ import { Guarded } from "../components/Guarded";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
 import { errorsAt } from "../lib/fields";
+import { ALL_TAGS } from "../lib/permissions";
 import { OneTimeSecretDialog } from "./OneTimeSecretDialog";
 
 /** The key that signs the namespace's calls: its status, and how to reveal or rotate it. */
 export function SigningKey() {
-  const refused = useSession().refusal("admin");
+  const refused = useSession().refusal("admin", ALL_TAGS);
   const [secret, setSecret] = useState<string>();
   const [rotating, setRotating] = useState(false);
   const { data, error, refetch } = useQuery({

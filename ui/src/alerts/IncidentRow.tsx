@@ -27,7 +27,7 @@ export function IncidentRow({ incident, current }: { incident: IncidentOut; curr
   const { refusal } = useSession();
   const { acknowledge } = useIncident(incident);
   usePageShortcuts(
-    current && open && refusal("operator") === null ? { a: () => acknowledge.mutate() } : {},
+    current && open && refusal("acknowledge") === null ? { a: () => acknowledge.mutate() } : {},
   );
   return (
     <li className="entry" data-incident={incident.number} data-current={current || undefined}>
@@ -81,7 +81,7 @@ export function IncidentActions({ incident }: { incident: IncidentOut }) {
           Acknowledged by {incident.acknowledged_by} <RelTime at={incident.acknowledged_at} />
         </span>
       ) : (
-        <Guarded reason={refusal("operator")}>
+        <Guarded reason={refusal("acknowledge")}>
           {(disabled) => (
             <Button
               disabled={disabled}

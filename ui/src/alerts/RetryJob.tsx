@@ -49,7 +49,7 @@ function RetryButton({ execution }: { execution: ExecutionOut }) {
     }),
   );
   return (
-    <Guarded reason={refusal("operator")}>
+    <Guarded reason={refusal("retry")}>
       {(disabled) => (
         <Button
           variant="default"

@@ -11,6 +11,7 @@ import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
+import { ALL_TAGS } from "../lib/permissions";
 import { useZone } from "../lib/prefs";
 import { compactTime, dateOf } from "../lib/time";
 import { abbreviateList } from "./scope";
@@ -29,7 +30,7 @@ interface Props {
 /** A menu that silences a job, a monitor or the subjects of an incident that are still down. */
 export function SilenceMenu({ target, subjects }: Props) {
   const zone = useZone();
-  const { refusal, tags } = useSession();
+  const { refusal } = useSession();
   const morning = useTicking(() => nextMorning(serverTime.now(), zone));
   const end = useEndSilences();
   const silence = useMutation({
@@ -93,7 +94,7 @@ export function SilenceMenu({ target, subjects }: Props) {
     ...subjects.map(({ name }) => ["name", name]),
   ]);
   return (
-    <Guarded reason={refusal("operator")}>
+    <Guarded reason={refusal("acknowledge")}>
       {(disabled) => (
         <Menu position="bottom-end" width={210} disabled={disabled}>
           <Menu.Target>
@@ -114,7 +115,7 @@ export function SilenceMenu({ target, subjects }: Props) {
               </Menu.Item>
             ))}
             <Menu.Item onClick={askWithNote}>With a note…</Menu.Item>
-            {refusal("editor") === null && tags === null && (
+            {refusal("define", ALL_TAGS) === null && (
               <>
                 <Menu.Divider />
                 <Menu.Item component={Link} to={`/silences/new?${custom}`}>

@@ -83,7 +83,7 @@ export function SilenceNote({
         </div>
       </div>
       {silence.quick && (
-        <Guarded reason={refusal("operator")}>
+        <Guarded reason={refusal("acknowledge")}>
           {(disabled) => (
             <Button
               variant="default"

@@ -5,6 +5,7 @@ import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { messageOf } from "../api/problem";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
+import { ALL_TAGS } from "../lib/permissions";
 import { testChannel } from "./queries";
 
 /** Sends a test notification with a channel's saved settings, and shows the result as a toast. */
@@ -35,7 +36,7 @@ export function TestButton({ name, save }: { name: string; save?: () => Promise<
   const test = useSendTest();
   const label = save ? "Save and send test" : "Send test";
   return (
-    <Guarded reason={refusal("editor")}>
+    <Guarded reason={refusal("define", ALL_TAGS)}>
       {(disabled) => (
         <Button
           variant="default"

@@ -2,10 +2,9 @@ import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { createContext, type ReactNode, useContext, useEffect, useMemo } from "react";
 import { SERVER_URL, SIGN_IN_PATH } from "../lib/base";
 import type { Connection } from "../lib/export";
+import { type Action, type Grant, type Reach, type Role, refusalOf } from "../lib/permissions";
 import { fetchJson, requestContext } from "./client";
 import { ApiError } from "./problem";
-
-export type Role = "viewer" | "operator" | "editor" | "admin";
 
 export interface SessionOut {
   auth: "on" | "off";
@@ -31,12 +30,10 @@ export interface Session {
   allNamespaces: boolean;
   /** The tags that the key is limited to; `null` if it is not. */
   tags: readonly string[] | null;
-  /** Returns `null` if the user has at least this role, or else a message that says why not. */
-  refusal: (required: Role) => string | null;
+  /** Returns `null` if the user may perform the action, or else a message that says why not. */
+  refusal: (action: Action, reach?: Reach) => string | null;
   signOut: () => Promise<void>;
 }
-
-const RANK: Record<Role, number> = { viewer: 0, operator: 1, editor: 2, admin: 3 };
 
 /** A localStorage key written on sign-out. Its `storage` event notifies the other tabs. */
 const SIGNED_OUT_KEY = "tocsin.signed-out";
@@ -110,21 +107,25 @@ export function SessionProvider({
   const roles = new Map(Object.entries(session.user?.roles ?? {}));
   const role = roles.get(namespace) ?? roles.get("*") ?? session.role;
 
-  const value = useMemo<Session>(
-    () => ({
+  const value = useMemo<Session>(() => {
+    const grant: Grant = {
+      role,
+      actions: session.user ? null : (session.actions ?? null),
+      tags: session.tags ?? null,
+      allNamespaces: session.user ? "*" in session.user.roles : session.namespace === "*",
+    };
+    return {
       auth: session.auth,
       role,
       keyName: (session.user ?? session.key)?.name ?? null,
       namespace,
       namespaces: [...new Set([namespace, ...(session.namespaces ?? [])])].sort(),
-      allNamespaces: session.user ? "*" in session.user.roles : session.namespace === "*",
-      tags: session.tags ?? null,
-      refusal: (required) =>
-        (RANK[role] ?? 0) >= RANK[required] ? null : `Requires the ${required} role`,
+      allNamespaces: grant.allNamespaces,
+      tags: grant.tags,
+      refusal: (action, reach) => refusalOf(grant, action, reach),
       signOut: () => signOut(session).then(() => client.clear()),
-    }),
-    [client, session, namespace, role],
-  );
+    };
+  }, [client, session, namespace, role]);
   return <Context value={value}>{children}</Context>;
 }
 

@@ -44,7 +44,7 @@ export function BulkRetry({ label, plan }: { label: string; plan: () => RetryPla
   const [opened, { open, close }] = useDisclosure();
   return (
     <>
-      <Guarded reason={refusal("operator")}>
+      <Guarded reason={refusal("retry")}>
         {(disabled) => (
           <Button
             variant="default"

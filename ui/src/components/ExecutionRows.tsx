@@ -192,7 +192,7 @@ function HeaderRow({ grid, withJob, sticky }: { grid: string; withJob: boolean; 
         <span role="columnheader">Scheduled</span>
         {!withJob && <span role="columnheader">Trigger</span>}
         <span role="columnheader" className="right">
-          Delay
+          Start delay
         </span>
         <span role="columnheader" className="right">
           Duration

@@ -55,7 +55,7 @@ export function FirstJob() {
         results. Create a sample job that writes a log line, or your own.
       </p>
       <div style={{ display: "flex", gap: 8, flexWrap: "wrap", marginBottom: 18 }}>
-        <Guarded reason={refusal("editor")}>
+        <Guarded reason={refusal("define")}>
           {(disabled) => (
             <Button
               leftSection={<IconSparkles size={15} aria-hidden="true" />}
@@ -67,7 +67,7 @@ export function FirstJob() {
             </Button>
           )}
         </Guarded>
-        <Guarded reason={refusal("editor")}>
+        <Guarded reason={refusal("define")}>
           {(disabled) => (
             <LinkButton
               variant="default"

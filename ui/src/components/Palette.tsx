@@ -67,7 +67,7 @@ export default function Palette({
 
   const go = (path: string) => () => void navigate(path);
   const commands: Command[] = [
-    ...(refusal("editor") === null
+    ...(refusal("define") === null
       ? [
           {
             id: "new",

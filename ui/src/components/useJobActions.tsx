@@ -6,6 +6,8 @@ import { Link } from "react-router";
 import { messageOf } from "../api/problem";
 import { jobMutations, queryKeys } from "../api/queries";
 import type { JobPauseIn } from "../api/schema";
+import { useSession } from "../api/session";
+import type { Action } from "../lib/permissions";
 import { count } from "../lib/text";
 import { askForNote } from "./askForNote";
 import { confirmIfAtMostOnce } from "./confirmIfAtMostOnce";
@@ -18,6 +20,16 @@ export interface JobRef {
 }
 
 export type JobAction = "trigger" | "pause" | "resume" | "skip" | "unskip" | "remove";
+
+/** The permission that each action requires. */
+export const PERMISSIONS: Record<JobAction, Action> = {
+  trigger: "trigger",
+  pause: "pause",
+  resume: "resume",
+  skip: "pause",
+  unskip: "resume",
+  remove: "define",
+};
 
 const PAST_LABELS: Record<JobAction, string> = {
   trigger: "triggered",
@@ -48,6 +60,7 @@ const PROGRESS_THRESHOLD = 20;
 /** Actions on one or more jobs. Reversible actions offer an undo instead of a confirmation. */
 export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef[]) => void) {
   const client = useQueryClient();
+  const { refusal } = useSession();
 
   async function refresh() {
     await Promise.all(
@@ -128,7 +141,8 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     execution: string | undefined,
   ) {
     const subject = done.length === 1 ? (done[0] as JobRef).name : count(done.length, "job");
-    const undo = UNDO[action];
+    const inverse = UNDO[action];
+    const undo = inverse && refusal(PERMISSIONS[inverse]) === null ? inverse : undefined;
     const id = `done-${Date.now()}`;
     notifications.show({
       id,
@@ -224,5 +238,5 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     });
   }
 
-  return { ask: confirmAndRun, run };
+  return { confirmAndRun, run };
 }

@@ -38,7 +38,7 @@ export function retrySummary({ retry, target }: JobForm): string {
 
 export function policySummary({ overlap, misfire, delivery }: JobForm): string {
   const guarantee = (delivery || "at_least_once").replaceAll("_", " ");
-  return `Overlap: ${overlap || "allow"} · missed runs: ${misfire.policy || "latest"} · ${guarantee}`;
+  return `Overlap: ${overlap || "allow"} · misfires: ${misfire.policy || "latest"} · ${guarantee}`;
 }
 
 export function RetryFields({ form, set, errors }: Props) {
@@ -147,7 +147,7 @@ export function PolicyFields({ form, set, errors }: Props) {
       />
       <NativeSelect
         style={{ gridColumn: "span 6" }}
-        label="Missed run policy"
+        label="Misfire policy"
         description={POLICY_HELP.misfire[(form.misfire.policy || "latest") as "latest"]}
         data={withCurrentValue(
           [
@@ -180,8 +180,8 @@ export function PolicyFields({ form, set, errors }: Props) {
       />
       <TextInput
         style={{ gridColumn: "span 6" }}
-        label="Grace period"
-        description="Runs delayed less than this still run."
+        label="Misfire threshold"
+        description="A run that is noticed later is a misfire."
         placeholder="One interval"
         value={form.misfire.grace}
         error={errorsAt(errors, "misfire.grace")}

@@ -4,6 +4,7 @@ import type { Resource } from "../forms";
 import { fromCron } from "../lib/cron";
 import { readJob } from "../lib/definition";
 import { definitionFrom, type JobForm, jobToForm } from "../lib/form";
+import { refusalToDefine } from "../targets/permissions";
 
 export const JOB: Resource<JobForm, JobOut> = {
   noun: "job",
@@ -20,5 +21,6 @@ export const JOB: Resource<JobForm, JobOut> = {
   secrets: ["target.auth.password", "target.auth.token"],
   // PUT would restart a job that has ended.
   patch: true,
+  refusal: ({ refusal }, form) => refusalToDefine(refusal, { [form.target.kind]: true }),
   page: (job) => `/jobs/${encodeURIComponent(job.name)}`,
 };

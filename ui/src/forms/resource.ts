@@ -1,6 +1,6 @@
 import { parse } from "lossless-json";
 import { send } from "../api/exact";
-import type { Role } from "../api/session";
+import type { Session } from "../api/session";
 import { applyDifference, type Definition, mergePatch } from "../lib/definition";
 import type { FieldError } from "../lib/fields";
 
@@ -41,8 +41,8 @@ export interface Resource<F, Out> {
   patch?: boolean;
   /** The page of one item; by default the list. */
   page?: (stored: Out) => string;
-  /** The role that may save; by default `editor`. */
-  role?: Role;
+  /** Why a user may not save a form, or `null`. The default requires `define` for all tags. */
+  refusal?: (session: Session, form: F) => string | null;
   /** The text of the delete confirmation. Without it, the form has no Delete button. */
   deletion?: string;
 }

@@ -6,6 +6,7 @@ import { ApiError } from "../api/problem";
 import { useSession } from "../api/session";
 import type { Definition } from "../lib/definition";
 import { errorsAt, type FieldError } from "../lib/fields";
+import { ALL_TAGS } from "../lib/permissions";
 import { randomUuid } from "../lib/uuid";
 import { type Draft, draftOf, editsOf, readDraft, withEdits, writeDraft } from "./drafts";
 import { type Resolution, saveMerged } from "./merge";
@@ -72,11 +73,11 @@ export function useEditor<F, Out extends Identified>(
   loaded: Stored<Out> | null,
 ) {
   const { resource, copy, variant = "", onSaved } = options;
-  const { namespace, refusal } = useSession();
+  const session = useSession();
   const client = useQueryClient();
   const navigate = useNavigate();
   const subject = loaded ? `${copy ? "copy" : "edit"}/${refOf(loaded)}` : `new/${variant}`;
-  const draftKey = `${namespace}${resource.path}/${subject}`;
+  const draftKey = `${session.namespace}${resource.path}/${subject}`;
   const [state, setState] = useState(() => initialState(options, loaded, readDraft(draftKey)));
   const [problem, setProblem] = useState<{ title: string; error: unknown } | null>(null);
   const [saving, setSaving] = useState(false);
@@ -175,7 +176,9 @@ export function useEditor<F, Out extends Identified>(
     setProblem,
     saving,
     /** Why this user may not save, or `null`. */
-    refusal: refusal(resource.role ?? "editor"),
+    refusal: resource.refusal
+      ? resource.refusal(session, form)
+      : session.refusal("define", ALL_TAGS),
     save,
     discard() {
       setState(initialState(options, latest.current));

@@ -44,7 +44,7 @@ export function TimelinePanel({ incident }: { incident: IncidentOut }) {
               <EventRow key={index} event={event} />
             ))}
           </ol>
-          {incident.closed_at === null && refusal("operator") === null && (
+          {incident.closed_at === null && refusal("acknowledge") === null && (
             <Button variant="subtle" color="gray" fullWidth onClick={askToAcknowledge}>
               Add a note
             </Button>

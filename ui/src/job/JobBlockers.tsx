@@ -7,7 +7,7 @@ import { useJobActions } from "../components/useJobActions";
 
 /** Banners for what keeps a job from running: a missing runner, a timed pause or a skipped run. */
 export function JobBlockers({ job }: { job: JobOut }) {
-  const canOperate = useSession().refusal("operator") === null;
+  const { refusal } = useSession();
   const { run } = useJobActions();
   return (
     <>
@@ -28,7 +28,7 @@ export function JobBlockers({ job }: { job: JobOut }) {
             </strong>{" "}
             <ClockTime at={job.paused_until} />
           </div>
-          {canOperate && (
+          {refusal("pause") === null && (
             <Button
               variant="default"
               onClick={() => void run("pause", [job], { quiet: true, pause: { until: null } })}
@@ -47,7 +47,7 @@ export function JobBlockers({ job }: { job: JobOut }) {
             </strong>{" "}
             <ClockTime at={job.skipped_fire_at} />
           </div>
-          {canOperate && (
+          {refusal("resume") === null && (
             <Button variant="default" onClick={() => void run("unskip", [job], { quiet: true })}>
               Do not skip
             </Button>

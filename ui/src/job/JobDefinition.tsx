@@ -113,7 +113,7 @@ export function JobDefinition({ job }: { job: Job }) {
               <dd>{job.notify_output.join(", ")}</dd>
             </>
           )}
-          <dt>Missed runs</dt>
+          <dt>Misfires</dt>
           <dd>
             {POLICY_HELP.misfire[job.misfire.policy]}{" "}
             <span className="dim mono">{job.misfire.policy}</span>

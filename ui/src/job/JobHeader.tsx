@@ -26,6 +26,7 @@ import { copyText } from "../lib/copy";
 import type { Job } from "../lib/definition";
 import { asCurl, asPython, asYaml } from "../lib/export";
 import { useZone } from "../lib/prefs";
+import { refusalToDefine } from "../targets/permissions";
 
 /** The header of a job's page, with its name, status and actions. */
 export function JobHeader({ job }: { job: Job }) {
@@ -33,20 +34,22 @@ export function JobHeader({ job }: { job: Job }) {
   const { refusal } = useSession();
   const connection = useConnection();
   const zone = useZone();
-  const { ask, run } = useJobActions((action) => {
+  const { confirmAndRun, run } = useJobActions((action) => {
     if (action === "remove") void navigate("/jobs");
   });
-  const canOperate = refusal("operator") === null;
+
   const paused = job.status === "paused";
   const pausable = paused || job.status === "active";
   const triggerable = job.status !== "cancelled";
   const path = `/jobs/${encodeURIComponent(job.name)}`;
-  const toggle = () => pausable && ask(paused ? "resume" : "pause", [job]);
+  const toggleAction = paused ? "resume" : "pause";
+  const toggle = () => pausable && confirmAndRun(toggleAction, [job]);
+  const defineRefusal = refusalToDefine(refusal, job.target);
   const managed = job.managed_by && `Edit it in the file of the runner ${job.managed_by}.`;
-  const editRefusal = refusal("editor") ?? managed ?? null;
+  const editRefusal = defineRefusal ?? managed ?? null;
   usePageShortcuts({
-    t: () => canOperate && triggerable && ask("trigger", [job]),
-    p: () => canOperate && toggle(),
+    t: () => refusal("trigger") === null && triggerable && confirmAndRun("trigger", [job]),
+    p: () => refusal(toggleAction) === null && toggle(),
     e: () => editRefusal === null && void navigate(`${path}/edit`),
   });
 
@@ -95,18 +98,18 @@ export function JobHeader({ job }: { job: Job }) {
         )}
       </div>
       <div className="actions">
-        <Guarded reason={refusal("operator")}>
+        <Guarded reason={refusal("trigger")}>
           {(disabled) => (
             <Button
               leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
               disabled={disabled || !triggerable}
-              onClick={() => ask("trigger", [job])}
+              onClick={() => confirmAndRun("trigger", [job])}
             >
               Trigger now
             </Button>
           )}
         </Guarded>
-        <Guarded reason={refusal("operator")}>
+        <Guarded reason={refusal(toggleAction)}>
           {(disabled) => (
             <Button
               variant="default"
@@ -147,7 +150,7 @@ export function JobHeader({ job }: { job: Job }) {
             </Button>
           </Menu.Target>
           <Menu.Dropdown>
-            {canOperate && (
+            {refusal("pause") === null && (
               <>
                 <Menu.Item
                   leftSection={<IconClockPause size={15} aria-hidden="true" />}
@@ -161,7 +164,7 @@ export function JobHeader({ job }: { job: Job }) {
                 <Menu.Item
                   leftSection={<IconPlayerSkipForward size={15} aria-hidden="true" />}
                   disabled={!job.next_fire_at || Boolean(job.skipped_fire_at)}
-                  onClick={() => ask("skip", [job])}
+                  onClick={() => confirmAndRun("skip", [job])}
                 >
                   Skip next run
                 </Menu.Item>
@@ -187,7 +190,7 @@ export function JobHeader({ job }: { job: Job }) {
             >
               Python
             </Menu.Item>
-            {refusal("editor") === null && (
+            {defineRefusal === null && (
               <>
                 <Menu.Divider />
                 <Menu.Item
@@ -200,7 +203,7 @@ export function JobHeader({ job }: { job: Job }) {
                 <Menu.Item
                   c="var(--bad)"
                   leftSection={<IconTrash size={15} aria-hidden="true" />}
-                  onClick={() => ask("remove", [job])}
+                  onClick={() => confirmAndRun("remove", [job])}
                 >
                   Delete
                 </Menu.Item>

@@ -11,14 +11,14 @@ import {
 import type { JobOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
-import type { JobAction } from "../components/useJobActions";
+import { type JobAction, PERMISSIONS } from "../components/useJobActions";
 import { count } from "../lib/text";
 
 const ACTIONS = [
-  ["pause", "Pause", <IconPlayerPause key="i" size={14} aria-hidden="true" />, "operator"],
-  ["resume", "Resume", <IconPlayerPlay key="i" size={14} aria-hidden="true" />, "operator"],
-  ["trigger", "Trigger", <IconPlayerTrackNext key="i" size={14} aria-hidden="true" />, "operator"],
-  ["remove", "Delete", <IconTrash key="i" size={14} aria-hidden="true" />, "editor"],
+  ["pause", "Pause", <IconPlayerPause key="i" size={14} aria-hidden="true" />],
+  ["resume", "Resume", <IconPlayerPlay key="i" size={14} aria-hidden="true" />],
+  ["trigger", "Trigger", <IconPlayerTrackNext key="i" size={14} aria-hidden="true" />],
+  ["remove", "Delete", <IconTrash key="i" size={14} aria-hidden="true" />],
 ] as const;
 
 /** The actions on all selected jobs. */
@@ -41,7 +41,7 @@ export function BulkBar({
       <strong className="num" role="status">
         {count(selected.length, "job")}
       </strong>
-      <Guarded reason={refusal("editor")}>
+      <Guarded reason={refusal("define")}>
         {(disabled) => (
           <Button
             color="dark.4"
@@ -60,11 +60,14 @@ export function BulkBar({
       >
         Copy to…
       </Button>
-      {ACTIONS.map(([action, label, icon, role]) => {
+      {ACTIONS.map(([action, label, icon]) => {
         const eligible = eligibleJobs(action, selected);
         const none = eligible.length === 0;
         return (
-          <Guarded key={action} reason={refusal(role) ?? (none ? NONE_ELIGIBLE[action] : null)}>
+          <Guarded
+            key={action}
+            reason={refusal(PERMISSIONS[action]) ?? (none ? NONE_ELIGIBLE[action] : null)}
+          >
             {(disabled) => (
               <Button
                 color={action === "remove" ? "red.8" : "dark.4"}

@@ -12,7 +12,8 @@ import { useEffect, useRef } from "react";
 import { Link } from "react-router";
 import type { JobOut } from "../api/schema";
 import { useSession } from "../api/session";
-import type { JobAction } from "../components/useJobActions";
+import { type JobAction, PERMISSIONS } from "../components/useJobActions";
+import { refusalToDefine } from "../targets/permissions";
 import { jobPath } from "./JobRow";
 
 export interface MenuTarget {
@@ -31,8 +32,9 @@ export function RowMenu({
   onAction: (action: JobAction, job: JobOut) => void;
 }) {
   const { refusal } = useSession();
-  const cannotOperate = refusal("operator") !== null;
+  const refuses = (action: JobAction) => refusal(PERMISSIONS[action]) !== null;
   const { job, button } = opened;
+  const skip = job.skipped_fire_at ? "unskip" : "skip";
   const box = useRef(button.getBoundingClientRect()).current;
   useEffect(() => {
     button.setAttribute("aria-expanded", "true");
@@ -61,10 +63,10 @@ export function RowMenu({
         />
       </Menu.Target>
       <Menu.Dropdown aria-label={`Actions for ${job.name}`}>
-        {cannotOperate && <Menu.Label>{refusal("operator")}</Menu.Label>}
+        {refuses("trigger") && refuses("pause") && <Menu.Label>{refusal("pause")}</Menu.Label>}
         <Menu.Item
           leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
-          disabled={cannotOperate || job.status === "cancelled"}
+          disabled={refuses("trigger") || job.status === "cancelled"}
           onClick={() => act("trigger")}
         >
           Trigger now
@@ -72,7 +74,7 @@ export function RowMenu({
         {job.status === "paused" ? (
           <Menu.Item
             leftSection={<IconPlayerPlay size={15} aria-hidden="true" />}
-            disabled={cannotOperate}
+            disabled={refuses("resume")}
             onClick={() => act("resume")}
           >
             Resume
@@ -80,7 +82,7 @@ export function RowMenu({
         ) : (
           <Menu.Item
             leftSection={<IconPlayerPause size={15} aria-hidden="true" />}
-            disabled={cannotOperate || job.status !== "active"}
+            disabled={refuses("pause") || job.status !== "active"}
             onClick={() => act("pause")}
           >
             Pause
@@ -88,12 +90,12 @@ export function RowMenu({
         )}
         <Menu.Item
           leftSection={<IconPlayerSkipForward size={15} aria-hidden="true" />}
-          disabled={cannotOperate || !(job.next_fire_at || job.skipped_fire_at)}
-          onClick={() => act(job.skipped_fire_at ? "unskip" : "skip")}
+          disabled={refuses(skip) || !(job.next_fire_at || job.skipped_fire_at)}
+          onClick={() => act(skip)}
         >
           {job.skipped_fire_at ? "Do not skip" : "Skip next run"}
         </Menu.Item>
-        {refusal("editor") === null && (
+        {refusalToDefine(refusal, job.target) === null && (
           <>
             <Menu.Divider />
             <Menu.Item

@@ -37,7 +37,7 @@ export function statusDisplay(status: string): { label: string; tone: Tone } {
 export function describeReason(reason: string | null): string {
   if (reason === null) return "";
   const known: Record<Reason, string> = {
-    misfire: "the run was missed",
+    misfire: "the scheduled time was noticed too late",
     overlap: "the previous run was still in progress",
     queue_full: "the queue was full",
     paused: "the job was paused",
@@ -55,7 +55,7 @@ export function describeReason(reason: string | null): string {
 /** A short label for a reason, for use in lists. */
 export function reasonLabel(reason: string): string {
   const known: Record<Reason, string> = {
-    misfire: "missed",
+    misfire: "misfire",
     overlap: "still running",
     queue_full: "queue full",
     paused: "job paused",
@@ -314,9 +314,9 @@ export const POLICY_HELP = {
     replace: "Cancel the previous run and start the new one.",
   },
   misfire: {
-    latest: "Run the latest missed run and skip older ones.",
-    all: "Catch up on missed runs, up to the maximum.",
-    skip: "Skip missed runs.",
+    latest: "Run the latest misfire and skip older ones.",
+    all: "Run all misfires, up to the maximum.",
+    skip: "Skip misfires.",
   },
   delivery: {
     at_least_once: "Retry if delivery is uncertain. Duplicates are possible.",

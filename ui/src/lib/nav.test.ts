@@ -11,7 +11,7 @@ it("shows only what the server has", () => {
 it("shows admin pages only to admins", () => {
   const has = new Set(["session", "keys", "secrets", "audit"]);
   expect(navFor(has, all).map((item) => item.path)).toContain("/keys");
-  const refuse = (needs: string) => (needs === "viewer" ? null : "no");
+  const refuse = (action: string) => (action === "read" ? null : "no");
   expect(navFor(has, refuse).map((item) => item.path)).not.toContain("/keys");
 });
 

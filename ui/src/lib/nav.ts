@@ -1,4 +1,4 @@
-import type { Role } from "../api/session";
+import { type Action, ALL_TAGS, type Reach } from "./permissions";
 
 export interface NavItem {
   path: string;
@@ -8,7 +8,8 @@ export interface NavItem {
   key: string;
   /** The server feature (`/api/v1/<feature>`) without which the item is hidden. */
   feature?: string;
-  needs?: Role;
+  /** The permission without which the item is hidden. */
+  needs?: [Action, Reach?];
   /** The path of another section that has no item of its own and highlights this one. */
   includes?: string;
 }
@@ -35,14 +36,21 @@ export const NAV: readonly NavItem[] = [
   { path: "/rules", label: "Rules", group: "Alerts", key: "r", feature: "rules" },
   { path: "/silences", label: "Silences", group: "Alerts", key: "q", feature: "silences" },
   { path: "/cluster", label: "Cluster", group: "System", key: "c" },
-  { path: "/keys", label: "API keys", group: "System", key: "k", feature: "keys", needs: "admin" },
+  {
+    path: "/keys",
+    label: "API keys",
+    group: "System",
+    key: "k",
+    feature: "keys",
+    needs: ["admin"],
+  },
   {
     path: "/secrets",
     label: "Secrets",
     group: "System",
     key: "s",
     feature: "secrets",
-    needs: "editor",
+    needs: ["define", ALL_TAGS],
   },
   {
     path: "/credentials",
@@ -50,7 +58,7 @@ export const NAV: readonly NavItem[] = [
     group: "System",
     key: "d",
     feature: "credentials",
-    needs: "editor",
+    needs: ["define", ALL_TAGS],
   },
   { path: "/limits", label: "Limits", group: "System", key: "x", feature: "limits" },
   {
@@ -59,7 +67,7 @@ export const NAV: readonly NavItem[] = [
     group: "System",
     key: "l",
     feature: "audit",
-    needs: "admin",
+    needs: ["admin", ALL_TAGS],
   },
 ];
 
@@ -93,14 +101,14 @@ const FEATURES_WITH_PAGE = new Set([
   "audit",
 ]);
 
-/** The sidebar items that the server's features and the user's role allow. */
+/** The sidebar items that the server's features and the user's permissions allow. */
 export function navFor(
   features: ReadonlySet<string>,
-  refusal: (needs: Role) => string | null,
+  refusal: (action: Action, reach?: Reach) => string | null,
 ): NavItem[] {
   return NAV.filter(
     (item) =>
       (!item.feature || (features.has(item.feature) && FEATURES_WITH_PAGE.has(item.feature))) &&
-      (!item.needs || refusal(item.needs) === null),
+      (!item.needs || refusal(...item.needs) === null),
   );
 }

@@ -73,7 +73,7 @@ describe("a call that was not interrupted", () => {
   it("has no unfinished phase", () => {
     const call = attempt({ connect_ms: 10, first_byte_ms: 90 }, { error_kind: null });
     expect(open(call)).toEqual([]);
-    expect(timingBreakdown(call)).toMatchObject({ untold: false, total: 1_000 });
+    expect(timingBreakdown(call)).toMatchObject({ interruptedInUnknownPhase: false, total: 1_000 });
     expect(timingBreakdown(call)?.parts.at(-1)).toMatchObject({ start: 100, length: 900 });
   });
 

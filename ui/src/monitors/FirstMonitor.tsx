@@ -16,7 +16,7 @@ export function FirstMonitor() {
         alerts you when it fails or does not report on time.
       </p>
       <div style={{ marginBottom: 18 }}>
-        <Guarded reason={refusal("editor")}>
+        <Guarded reason={refusal("define")}>
           {(disabled) => (
             <LinkButton
               to="/monitors/new"

@@ -22,10 +22,10 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
   );
   const paused = monitor.status === "paused";
   const editRoute = `${monitorPath(monitor)}/edit`;
-  const canOperate = refusal("operator") === null;
+  const toggleRefusal = refusal(paused ? "resume" : "pause");
   usePageShortcuts({
-    p: () => canOperate && (paused ? resume.mutate() : pause.mutate(null)),
-    e: () => refusal("editor") === null && void navigate(editRoute),
+    p: () => toggleRefusal === null && (paused ? resume.mutate() : pause.mutate(null)),
+    e: () => refusal("define") === null && void navigate(editRoute),
   });
   return (
     <>
@@ -46,7 +46,7 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
         </div>
         <div className="actions">
           {monitor.runs.length > 0 && (
-            <Guarded reason={refusal("operator")}>
+            <Guarded reason={refusal("cancel")}>
               {(disabled) => (
                 <Button
                   variant="default"
@@ -59,7 +59,7 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
               )}
             </Guarded>
           )}
-          <Guarded reason={refusal("operator")}>
+          <Guarded reason={toggleRefusal}>
             {(disabled) =>
               paused ? (
                 <Button
@@ -83,7 +83,7 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
             target={{ kind: "monitor", id: monitor.id }}
             subjects={[{ kind: "monitor", name: monitor.name }]}
           />
-          <Guarded reason={refusal("editor")}>
+          <Guarded reason={refusal("define")}>
             {(disabled) => (
               <LinkButton
                 variant="default"
@@ -95,7 +95,7 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
               </LinkButton>
             )}
           </Guarded>
-          {refusal("editor") === null && (
+          {refusal("define") === null && (
             <Menu position="bottom-end" width={180}>
               <Menu.Target>
                 <Button variant="default" px={8} aria-label="More">

@@ -177,6 +177,7 @@ export const MONITOR: Resource<MonitorForm, MonitorOut> = {
   toForm: monitorToForm,
   toBody: definitionOf,
   page: monitorPath,
+  refusal: ({ refusal }) => refusal("define"),
 };
 
 export type MonitorEditor = Editor<MonitorForm, MonitorOut>;

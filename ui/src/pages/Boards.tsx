@@ -8,6 +8,7 @@ import { useSession } from "../api/session";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { Loading } from "../components/Loading";
+import { ALL_TAGS } from "../lib/permissions";
 import { capitalize } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 
@@ -23,7 +24,7 @@ export default function Boards() {
           <div className="dim">Live tables of monitors in a Slack channel.</div>
         </div>
         <div className="actions">
-          <Guarded reason={refusal("editor")}>
+          <Guarded reason={refusal("define", ALL_TAGS)}>
             {(disabled) => (
               <LinkButton
                 to="/boards/new"

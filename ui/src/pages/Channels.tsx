@@ -10,6 +10,7 @@ import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
+import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 
 export default function Channels() {
@@ -29,7 +30,7 @@ export default function Channels() {
           <LinkButton to="/boards" variant="default">
             Slack boards
           </LinkButton>
-          <Guarded reason={refusal("editor")}>
+          <Guarded reason={refusal("define", ALL_TAGS)}>
             {(disabled) => (
               <LinkButton
                 to="/channels/new"

@@ -14,6 +14,7 @@ import { RelTime } from "../components/Time";
 import { CredentialForm } from "../credentials/CredentialForm";
 import { TYPES } from "../credentials/fields";
 import { CREDENTIALS, credentialsQuery } from "../credentials/query";
+import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
 
@@ -22,7 +23,7 @@ const ROW_BUTTON = { variant: "subtle", color: "gray", size: "compact-xs" };
 export default function Credentials() {
   useTitle("Credentials");
   const { data, error, refetch } = useQuery(credentialsQuery);
-  const refused = useSession().refusal("editor");
+  const refused = useSession().refusal("define", ALL_TAGS);
   // In the URL, so that the dialog and its draft return after a reload or a new sign-in.
   const [params, change] = useUrlState();
   const editing = params.get("edit") ?? undefined;

@@ -8,6 +8,7 @@ import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
+import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { digestsQuery } from "../reliability/queries";
 
@@ -29,7 +30,7 @@ export default function Digests() {
           </div>
         </div>
         <div className="actions">
-          <Guarded reason={refusal("editor")}>
+          <Guarded reason={refusal("define", ALL_TAGS)}>
             {(disabled) => (
               <LinkButton
                 to="/digests/new"

@@ -44,7 +44,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
   const testCall = useMutation({
     mutationFn: async () => tryJob(editor.validated()),
     onMutate: () => editor.setProblem(null),
-    onError: (error) => editor.setProblem({ title: "Could not send the test", error }),
+    onError: (error) => editor.setProblem({ title: "Could not send the test call", error }),
   });
   return (
     <FormPage
@@ -110,7 +110,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
       <Advanced title="Retries" summary={retrySummary(form)} plain>
         <RetryFields form={form} set={set} errors={errors} />
       </Advanced>
-      <Advanced title="Concurrency and missed runs" summary={policySummary(form)} plain>
+      <Advanced title="Concurrency and misfires" summary={policySummary(form)} plain>
         <PolicyFields form={form} set={set} errors={errors} />
       </Advanced>
       <Advanced title="Output" summary={form.notify_output.join(", ") || "Not sent"}>
@@ -145,7 +145,7 @@ function TestResult({ testCall }: { testCall: Awaited<ReturnType<typeof tryJob>>
     );
   }
   return (
-    <div ref={panel} data-testid="trial">
+    <div ref={panel} data-testid="test-call">
       <Panel title="Test call" flush>
         {attempt.error_kind && (
           <div style={{ padding: "0 14px 10px" }}>

@@ -282,7 +282,7 @@ function Actions({ execution }: { execution: ExecutionOut }) {
       >
         History
       </Button>
-      <Guarded reason={refusal("operator")}>
+      <Guarded reason={refusal(live ? "cancel" : "retry")}>
         {(disabled) =>
           live ? (
             <Button.Group>

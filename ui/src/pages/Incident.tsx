@@ -84,7 +84,7 @@ function IncidentView({ incident }: { incident: IncidentOut }) {
 function IncidentHeader({ incident }: { incident: IncidentOut }) {
   const { refusal } = useSession();
   const { acknowledge, closing, askToClose } = useIncident(incident);
-  const reason = refusal("operator");
+  const reason = refusal("acknowledge");
   const open = incident.closed_at === null;
   const down = incident.subjects.filter((subject) => subject.recovered_at === null);
   const downtime = useTicking(() => formatDowntime(incident, serverTime.now()));

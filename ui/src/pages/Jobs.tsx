@@ -34,7 +34,7 @@ export default function Jobs() {
   const totals = useQuery(statsQuery("1h", "1m"));
   const [selected, setSelected] = useState<ReadonlyMap<string, JobOut>>(new Map());
   // Jobs for which an action failed stay selected.
-  const { ask } = useJobActions((_, done) =>
+  const { confirmAndRun } = useJobActions((_, done) =>
     setSelected((before) => {
       const doneIds = new Set(done.map((job) => job.id));
       return new Map([...before].filter(([id]) => !doneIds.has(id)));
@@ -74,7 +74,7 @@ export default function Jobs() {
           >
             Copy…
           </Button>
-          <Guarded reason={refusal("editor")}>
+          <Guarded reason={refusal("define")}>
             {(disabled) => (
               <LinkButton
                 to="/jobs/new"
@@ -100,13 +100,13 @@ export default function Jobs() {
           selected={selected}
           onSelect={setSelected}
           onTag={(tag) => change({ tag: [...new Set([...filter.tags, tag])] })}
-          onAction={(action, job) => ask(action, [job])}
+          onAction={(action, job) => confirmAndRun(action, [job])}
         />
       )}
       {selected.size > 0 && (
         <BulkBar
           selected={[...selected.values()]}
-          onAction={ask}
+          onAction={confirmAndRun}
           onChange={() =>
             setDialog({ title: `Change ${selectionLabel}`, content: <BulkEdit names={names} /> })
           }

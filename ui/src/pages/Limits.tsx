@@ -18,10 +18,7 @@ export default function Limits() {
     queryKey: ["limits"],
     queryFn: () => fetchJson<LimitList>("GET", "/api/v1/limits"),
   });
-  const session = useSession();
-  const refused = session.allNamespaces
-    ? session.refusal("admin")
-    : "Requires an admin of all namespaces";
+  const refused = useSession().refusal("admin", { allTags: true, allNamespaces: true });
   const [params, change] = useUrlState();
   const editing = params.get("edit") ?? undefined;
   const isOpen = editing !== undefined || params.has("new");

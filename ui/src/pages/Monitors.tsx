@@ -37,7 +37,7 @@ export default function Monitors() {
           {all === undefined ? "" : `${filtered ? "Filtered from " : ""}${count(all, "monitor")}`}
         </span>
         <div className="actions">
-          <Guarded reason={refusal("editor")}>
+          <Guarded reason={refusal("define")}>
             {(disabled) => (
               <LinkButton
                 to="/monitors/new"

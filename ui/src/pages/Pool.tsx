@@ -8,6 +8,7 @@ import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
+import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { PoolActions, PoolPauseNote } from "../pools/PoolActions";
 import { describeLimits, poolPage, poolUsageQuery } from "../pools/query";
@@ -17,7 +18,7 @@ export default function Pool() {
   const { ref = "" } = useParams();
   useTitle(`${ref} · Pool`);
   const { data, error, refetch } = useQuery(poolUsageQuery(ref));
-  const refused = useSession().refusal("editor");
+  const refused = useSession().refusal("define", ALL_TAGS);
   if (error instanceof ApiError && error.status === 404) {
     return <NotFound what="pool" why={error.message} />;
   }

@@ -8,6 +8,7 @@ import { LinkButton } from "../components/LinkButton";
 import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
+import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import {
   describeLimits,
@@ -20,7 +21,7 @@ import {
 export default function Pools() {
   useTitle("Pools");
   const { data, error, refetch } = useQuery({ ...poolsQuery, refetchInterval: POLL_INTERVAL_MS });
-  const refused = useSession().refusal("editor");
+  const refused = useSession().refusal("define", ALL_TAGS);
   return (
     <>
       <div className="page-head">

@@ -22,13 +22,14 @@ import { LinkButton } from "../components/LinkButton";
 import { SkeletonLines } from "../components/Panel";
 import { saveMerged } from "../forms/merge";
 import { load } from "../forms/resource";
+import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 
 export default function Rules() {
   useTitle("Rules");
   const client = useQueryClient();
   const rules = useQuery(rulesQuery());
-  const refused = useSession().refusal("editor");
+  const refused = useSession().refusal("define", ALL_TAGS);
   const order = sortByPosition(rules.data?.items ?? []);
   const move = useMutation({
     mutationFn: async ({ index, by }: { index: number; by: -1 | 1 }) => {

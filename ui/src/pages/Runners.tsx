@@ -15,6 +15,7 @@ import { Guarded } from "../components/Guarded";
 import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
+import { ALL_TAGS } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
 import { HostSetup, SetupSteps } from "../runners/HostSetup";
@@ -35,7 +36,7 @@ export default function Runners() {
   useTitle("Runners");
   const { data, error, refetch } = useQuery(runnersQuery);
   const { refusal } = useSession();
-  const refused = refusal("admin");
+  const refused = refusal("admin", ALL_TAGS);
   const [params, change] = useUrlState();
   const editing = params.get("edit") ?? undefined;
   const close = () => change({ edit: null, new: null, setup: null });
@@ -60,7 +61,7 @@ export default function Runners() {
     ...mutationHandlers,
   });
   const actions = (runner: RunnerOut) => ({
-    ...(refusal("operator") === null && operatorActions(runner)),
+    ...(refusal(runner.drained ? "resume" : "pause", ALL_TAGS) === null && operatorActions(runner)),
     ...(refused === null && adminActions(runner)),
   });
   const operatorActions = (runner: RunnerOut): Record<string, () => void> =>

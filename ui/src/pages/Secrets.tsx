@@ -14,6 +14,7 @@ import { Guarded } from "../components/Guarded";
 import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
+import { ALL_TAGS } from "../lib/permissions";
 import { count } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
@@ -22,7 +23,7 @@ export default function Secrets() {
   useTitle("Secrets");
   const client = useQueryClient();
   const secrets = useQuery(secretsQuery());
-  const refused = useSession().refusal("editor");
+  const refused = useSession().refusal("define", ALL_TAGS);
   const [params, change] = useUrlState();
   const editing = params.get("edit") ?? undefined;
   const close = () => change({ edit: null, new: null });

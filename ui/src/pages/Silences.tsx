@@ -20,6 +20,7 @@ import { LinkButton } from "../components/LinkButton";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
+import { ALL_TAGS } from "../lib/permissions";
 import { useZone } from "../lib/prefs";
 import { capitalize } from "../lib/text";
 import { compactTime } from "../lib/time";
@@ -46,7 +47,7 @@ export default function Silences() {
           <div className="dim">Suppress alerts during maintenance or quiet hours.</div>
         </div>
         <div className="actions">
-          <Guarded reason={refusal("editor")}>
+          <Guarded reason={refusal("define", ALL_TAGS)}>
             {(disabled) => (
               <LinkButton
                 to="/silences/new"
@@ -145,7 +146,7 @@ function SilenceToggle({ silence, form }: { silence: SilenceOut; form: SilenceFo
   if (once && !silence.active) return null;
   const label = once ? "End now" : silence.enabled ? "Disable" : "Enable";
   return (
-    <Guarded reason={refusal("editor")}>
+    <Guarded reason={refusal("define", ALL_TAGS)}>
       {(disabled) => (
         <Button
           variant="default"

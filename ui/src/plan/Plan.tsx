@@ -52,7 +52,7 @@ export function Plan({ proposal }: { proposal: Proposal }) {
         </>
       ) : (
         <div style={{ display: "flex", gap: 12, alignItems: "center", flexWrap: "wrap" }}>
-          <Guarded reason={refusal("editor") ?? (changes ? null : "No changes to apply.")}>
+          <Guarded reason={refusal("define") ?? (changes ? null : "No changes to apply.")}>
             {(disabled) => (
               <Button disabled={disabled} loading={apply.isPending} onClick={() => apply.mutate()}>
                 Apply {count(changes, "change")}

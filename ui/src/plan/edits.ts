@@ -78,7 +78,7 @@ export const EDITS: readonly [Edit, ...Edit[]] = [
   fieldEdit("Jitter", "schedule.jitter", "5m"),
   fieldEdit("Maximum attempts", "retry.max_attempts", "5"),
   fieldEdit("Initial retry delay", "retry.initial", "30s"),
-  fieldEdit("Missed run policy", "misfire.policy", ["latest", "all", "skip"]),
+  fieldEdit("Misfire policy", "misfire.policy", ["latest", "all", "skip"]),
   fieldEdit("Overlap", "overlap", ["allow", "skip", "queue", "replace"]),
   fieldEdit("Delivery", "delivery", ["at_least_once", "at_most_once"]),
   {

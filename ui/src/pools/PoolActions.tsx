@@ -8,6 +8,7 @@ import { useSession } from "../api/session";
 import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { PauseNote } from "../components/PauseNote";
+import { ALL_TAGS } from "../lib/permissions";
 import { poolPath } from "./query";
 
 const onError = (error: unknown) =>
@@ -28,7 +29,8 @@ export function PoolPauseNote({ pool }: { pool: PoolOut }) {
 /** The buttons that pause, resume and purge a pool. */
 export function PoolActions({ pool }: { pool: PoolOut }) {
   const client = useQueryClient();
-  const refused = useSession().refusal("operator");
+  const { refusal } = useSession();
+  const toggle = pool.paused ? "resume" : "pause";
   const handlers = {
     onError,
     onSettled: () => client.invalidateQueries({ queryKey: ["pools"] }),
@@ -55,7 +57,7 @@ export function PoolActions({ pool }: { pool: PoolOut }) {
       danger: true,
       onConfirm: (note) => purge.mutate(note),
     });
-  const button = (label: string, onClick: () => void, reason = refused) => (
+  const button = (label: string, onClick: () => void, reason: string | null) => (
     <Guarded reason={reason}>
       {(disabled) => (
         <Button variant="default" disabled={disabled} onClick={onClick}>
@@ -66,14 +68,18 @@ export function PoolActions({ pool }: { pool: PoolOut }) {
   );
   return (
     <>
-      {pool.held_until && !pool.paused && button("Resume now", () => change.mutate("resume"))}
-      {button(pool.paused ? "Resume" : "Pause", () =>
-        change.mutate(pool.paused ? "resume" : "pause"),
+      {pool.held_until &&
+        !pool.paused &&
+        button("Resume now", () => change.mutate("resume"), refusal("resume", ALL_TAGS))}
+      {button(
+        pool.paused ? "Resume" : "Pause",
+        () => change.mutate(toggle),
+        refusal(toggle, ALL_TAGS),
       )}
       {button(
         "Purge backlog",
         askToPurge,
-        refused ?? (pool.waiting ? null : "No executions are waiting"),
+        refusal("cancel", ALL_TAGS) ?? (pool.waiting ? null : "No executions are waiting"),
       )}
     </>
   );

@@ -1,5 +1,6 @@
 import { Switch, TagsInput } from "@mantine/core";
 import { EditResource, InlineForm, NameInput, type Resource } from "../forms";
+import { ALL_TAGS } from "../lib/permissions";
 import { ALLOW_SCHEDULES, LABELS_HINT } from "./HostSetup";
 
 const NEW_RUNNER = { name: "", labels: [] as string[], allow_schedules: false };
@@ -20,7 +21,7 @@ const RUNNER: Resource<Form, Saved> = {
   toForm: ({ name, labels, allow_schedules }) => ({ name, labels, allow_schedules }),
   toBody: (form) => ({ ...form, name: form.name.trim() }),
   patch: true,
-  role: "admin",
+  refusal: ({ refusal }) => refusal("admin", ALL_TAGS),
 };
 
 /** Registers a runner, or changes the one with this name. */
