@@ -26,7 +26,7 @@ export function MonitorUptime({ monitor }: { monitor: MonitorOut }) {
       title="Uptime"
       aside={
         <Link className="link" to={link}>
-          {uptime === null ? "Reliability report" : `${formatRate(uptime)} in ${DAYS} days`}
+          {uptime === null ? "Reliability summary" : `${formatRate(uptime)} in ${DAYS} days`}
         </Link>
       }
     >
