@@ -16,7 +16,6 @@ COMMANDS = {
     r"tocsin import crontab\.txt .* --schedules-in-file ": "run by test_replace_cron.py",
     r"tocsin doctor": "its exit code depends on the machine; run by tests/cli/test_doctor.py",
     r"tocsin serve .*--(cluster|etcd) ": "needs other machines; only the options are checked",
-    r"tocsin cluster (status|join|leave)": "needs a cluster; only the options are checked",
 }
 
 BLOCKS = {

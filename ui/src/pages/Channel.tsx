@@ -94,7 +94,9 @@ function Failure({ channel }: { channel: ChannelOut }) {
       <div>
         <strong>{test ? "The last test failed." : "Delivery failed."}</strong> {channel.error}{" "}
         <span className="dim">
-          {test ? "Tests are not retried." : "An alert is retried until a day after its incident closes."}
+          {test
+            ? "Tests are not retried."
+            : "An alert is retried until a day after its incident closes."}
         </span>
       </div>
     </div>
