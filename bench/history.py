@@ -17,7 +17,7 @@ from tocsin.domain.codec import attempts_to_json
 from tocsin.domain.execution import ResponseExcerpt, State
 from tocsin.domain.planning import plan_fires
 from tocsin.store.port import ExecutionQuery
-from tocsin.store.postgres import PostgresStore, partitions
+from tocsin.store.postgres import PostgresStore
 from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.rows import dump_json
 
@@ -34,7 +34,7 @@ ATTEMPTS = dump_json(
 )
 
 FILL = """
-    INSERT INTO {table}
+    INSERT INTO executions
     SELECT (substr(t, 1, 8) || '-' || substr(t, 9, 4) || '-8000-8000-' ||
               lpad(to_hex(n), 12, '0'))::uuid,
            ('00000000-0000-7000-8000-' || lpad(to_hex(1 + n % {jobs}), 12, '0'))::uuid,
@@ -47,7 +47,7 @@ FILL = """
 
 
 def run(bench: Bench) -> list[Figure]:
-    """Measure each query before and after ``ANALYZE``, and then the removal of one day."""
+    """Measure each query before and after ``ANALYZE``, and then a batch of retention."""
     figures = Figures("history, PostgreSQL")
     url = bench.database()
     try:
@@ -72,9 +72,7 @@ async def _measure(bench: Bench, figures: Figures, url: str) -> None:
         await join(store)
         bench.say(f"history: writing {per_day * DAYS:,} executions")
         for day in range(today - DAYS * DAY, today, DAY):
-            await store._database.write(partial(partitions.create_partition, day=day))
             fill = FILL.format(
-                table=partitions._partition_name(day),
                 attempts=ATTEMPTS,
                 day=day,
                 rows=per_day,
@@ -90,8 +88,8 @@ async def _measure(bench: Bench, figures: Figures, url: str) -> None:
                     median = statistics.median([await _milliseconds(query) for _ in range(15)])
                     figures.add(f"{name}, {stage} ANALYZE", "ms", median)
             bench.server.execute("ANALYZE", database)
-        drop = partial(partitions.drop_partition, day=today - DAYS * DAY)
-        figures.add("drop a day", "ms", await _milliseconds(partial(store._database.write, drop)))
+        expire = partial(store.delete_history, before=today, limit=500)
+        figures.add("delete 500 executions", "ms", await _milliseconds(expire))
     finally:
         await store.close()
 

@@ -14,6 +14,7 @@ from tocsin.domain.deferral import Deferral, OnSilence
 from tocsin.domain.deferred import Phase, WorkerResult, assign_worker, finish, heartbeat
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
 from tocsin.domain.targets.http import HttpTarget
+from tocsin.store.sql import history
 from tocsin.store.sql.deferred_tables import deferred_attempts, output_chunks
 
 BEATING = {"deadline": "2h", "heartbeat_timeout": "1m"}
@@ -376,7 +377,7 @@ async def test_output_is_ordered_by_offset_across_attempts(lab):
     assert [item["attempt"] for item in page["items"]] == [1, 1, 2]
 
 
-async def test_the_beginning_and_end_of_long_output_are_kept_until_the_retention(lab):
+async def test_the_beginning_and_end_of_long_output_are_kept_until_the_retention(lab, monkeypatch):
     await lab.create({})
     execution, live = await lab.trigger(), await lab.trigger()
     sent = "".join(f"{number:07}\n" for number in range(256 * KIB))
@@ -388,8 +389,8 @@ async def test_the_beginning_and_end_of_long_output_are_kept_until_the_retention
     await lab.report("output", content="kept")
     store, before = lab.api.store, lab.now() + 3 * DAY
     assert await store.delete_run_history(before=before, limit=100) == 0
-    await store.delete_history(before=before, limit=100)
-    assert [await store.delete_run_history(before=before, limit=100) for _ in "abc"] == [100, 29, 0]
+    monkeypatch.setattr(history, "OUTPUT_BATCH", 50)
+    assert [await store.delete_history(before=before, limit=9) for _ in "abcd"] == [9, 9, 1, 0]
     for table in (output_chunks, deferred_attempts):
         count = select(func.count()).select_from(table)
         assert await store._db.read(lambda conn, count=count: conn.scalar(count)) == 1

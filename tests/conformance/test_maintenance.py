@@ -42,6 +42,7 @@ from tocsin.domain.counters import ExecutionCounters
 from tocsin.domain.execution import Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import DeliveryMode, Job, JobStatus, Misfire, MisfirePolicy, Overlap
+from tocsin.domain.retention import Retention
 from tocsin.domain.retry import RetryPolicy
 from tocsin.store.port import IdempotentRequest, Store
 
@@ -147,7 +148,7 @@ async def test_a_tombstone_waits_for_a_call_under_way(store: Store) -> None:
     await delete_all(store, FAR)
     assert (await view(store, gone)).job == gone
     await record(store, succeed(claimed, NOW))
-    await delete_all(store, FAR)
+    await store.trim_job_histories(now=FAR, default=Retention(executions=DAY), start=None, limit=9)
     assert await store.get_job("default", gone.id, now=FAR) is None
 
 

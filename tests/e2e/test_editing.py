@@ -36,6 +36,8 @@ COMMON = {
     "owner": "Team Billing",
     "links": [{"title": "Runbook", "url": "https://example.com/runbook"}],
     "notify_output": ["output"],
+    "retention": "400d",
+    "success_retention": "7d",
     "delivery": "at_most_once",
     "success": ["200-204", "404"],
     "tags": ["b", "a"],

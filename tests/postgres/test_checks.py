@@ -9,6 +9,7 @@ from dataclasses import replace
 import psycopg
 import pytest
 
+from tests.postgres.test_partitions import daily_partition
 from tests.released.releases import LATEST
 from tests.released.test_released import restored
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, fail, job, new_job, node
@@ -25,7 +26,7 @@ from tocsin.engine.lease import Lease
 from tocsin.engine.recorder import Recorder
 from tocsin.node import databases
 from tocsin.store import migrations
-from tocsin.store.postgres import PostgresNotifications, PostgresStore, partitions, schema
+from tocsin.store.postgres import PostgresNotifications, PostgresStore, schema
 
 pytestmark = pytest.mark.needs("postgres")
 
@@ -174,17 +175,16 @@ GRANTS = "GRANT ALL ON SCHEMA public TO {role}; GRANT ALL ON ALL TABLES IN SCHEM
 
 async def test_a_role_that_owns_nothing_warns_starts_and_deletes_history(url, store):
     day = NOW - NOW % DAY
-    await store._database.write(lambda conn: partitions.create_partition(conn, day))
+    sql(url, daily_partition(day))
     await record_failures(store, ["expired"])
     sql(url, "UPDATE executions SET state = 'failed', finished_at = fire_time")
-    ((newest,),) = sql(url, "SELECT max(tablename) FROM pg_tables WHERE tablename ~ 'ions_p'")
-    sql(url, f"DROP TABLE {newest}")
     limited = as_new_role(url, GRANTS)
     (finding,) = warnings(limited)
     assert (finding.code, finding.remedy[:19]) == ("ownership", "connect as postgres")
     other = PostgresStore(limited)
     await other.open()
     try:
+        assert not await other.reorganize()
         assert await other.delete_history(before=day + DAY, limit=10) == 1
     finally:
         await other.close()

@@ -9,7 +9,7 @@ from psycopg._queries import PostgresQuery
 from psycopg.adapt import Transformer
 from sqlalchemy import Connection
 
-from tests.postgres.test_partitions import OLD, ended, name
+from tests.postgres.test_partitions import OLD, ended
 from tests.support import watch_work
 from tests.support.build import (
     DAY,
@@ -33,8 +33,7 @@ from tocsin.domain.job import JobStatus, Overlap
 from tocsin.domain.planning import build_timer, plan_fires
 from tocsin.domain.settle import cancellation_reason
 from tocsin.store.port import ExecutionQuery, JobQuery, JobSort
-from tocsin.store.postgres import database, partitions
-from tocsin.store.postgres.arrays import array_literal
+from tocsin.store.postgres import database
 from tocsin.store.postgres.database import make_engine, transaction
 from tocsin.store.postgres.statements import PostgresStatements, raw_connection
 from tocsin.store.sql import counters, history, live
@@ -72,7 +71,7 @@ WHOLE = (
     "notices_due", "notices_queue", "watches_not_up", "incidents_open", "incidents_cause",
     # Joined to few rows; without statistics of the column PostgreSQL takes them for many.
     "incidents_pkey",
-    # On each day: what is live, what is claimed, what is queued.
+    # What is live, what is claimed, what is queued.
     "job_id_id_finished_at", "owner_state", "job_id_id_idx",
 )  # fmt: skip
 """Indexes that may be read from one end to the other."""
@@ -154,9 +153,6 @@ def plans(request: pytest.FixtureRequest) -> Iterator[Plans]:
     url = new_database()
     with make_engine(url).connect() as conn:
         raw_connection(conn).cursor_factory = Explaining
-        for number in range(DAYS):
-            with transaction(conn, "BEGIN"):
-                partitions.create_partition(conn, OLD + number * DAY)
         with transaction(conn, "BEGIN"):
             of = [new_job(one) for one in (OLD_JOB, QUEUEING, REPLACING)]
             of += [new_job(job(f"job-{n}", tags=("many",)), after=NOW + n) for n in range(MANY)]
@@ -171,7 +167,6 @@ def plans(request: pytest.FixtureRequest) -> Iterator[Plans]:
                 " 'job.create', 'job', n FROM generate_series(1, 2000) AS n"
             )
         if request.param == "with statistics":
-            # Also of the days to come, which are empty: so they look free to be read whole.
             raw_connection(conn).execute("VACUUM ANALYZE")
         yield Plans(conn, analyzed=request.param == "with statistics")
 
@@ -284,11 +279,10 @@ def test_a_claim_and_its_record_write_by_key(plans: Plans) -> None:
     if plans.analyzed and raw_connection(plans.conn).info.server_version < 160_000:
         # It knows that there are next to no incidents, and reads them all.
         plan = [one for one in plan if one.get("Index Name") != "incident_subjects_pkey"]
-    uses(without_full_reads(plan), "jobs_pkey", "executions_p")
+    uses(without_full_reads(plan), "jobs_pkey", "executions_default")
 
 
-def test_results_are_looked_for_in_the_days_of_their_ids(plans: Plans) -> None:
-    """The others are left out when the statement starts, whatever their number."""
+def test_results_are_found_by_their_ids(plans: Plans) -> None:
     rows = [execution(OLD_JOB, OLD + n, state=State.CLAIMED, owner="inc-a") for n in range(3)]
     ids = [one.id for one in rows]
     stored = [
@@ -303,11 +297,6 @@ def test_results_are_looked_for_in_the_days_of_their_ids(plans: Plans) -> None:
 
     for each in scans(without_full_reads(plans.of(work))):
         assert "id = ANY" in each["Index Cond"], each
-    # As it is executed: PostgreSQL tells only what it did not leave out.
-    looked = "EXPLAIN SELECT FROM executions WHERE id = ANY (%s::uuid[])"
-    with transaction(plans.conn, database.begin_write_sql()):
-        lines = raw_connection(plans.conn).execute(looked, (array_literal(ids),)).fetchall()
-    assert {name(OLD) in line for (line,) in lines if " on " in line} == {True}
 
 
 def test_no_row_of_a_batch_is_compared_with_all_others(plans: Plans) -> None:

@@ -15,18 +15,18 @@ from alembic.autogenerate import compare_metadata
 from alembic.config import Config
 from alembic.runtime.migration import MigrationContext
 
+from tests.postgres.test_partitions import daily_partition
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, job, new_job, node
 from tests.support.one_connection import Within, with_claim_schema
 from tests.support.postgres import PostgresServer, default_version, installed, shared_server
 from tests.support.refused import REFUSED
 from tocsin.cli.main import run
 from tocsin.domain.errors import InvalidInput, SchemaMismatch, StoreUnavailable
-from tocsin.domain.instant import DAY
 from tocsin.domain.job import JobStatus
 from tocsin.domain.planning import plan_fires
 from tocsin.store import migrations
 from tocsin.store.port import NewJob
-from tocsin.store.postgres import PostgresStore, check_schema, migrate, partitions
+from tocsin.store.postgres import PostgresStore, check_schema, migrate
 from tocsin.store.postgres.database import make_engine, transaction
 from tocsin.store.postgres.statements import PostgresStatements
 from tocsin.store.sql.all_tables import metadata
@@ -89,21 +89,6 @@ def _is_ours(name: str | None, kind: str, parents: object) -> bool:
     return kind != "table" or not str(name).startswith(("executions_", "tocsin_version"))
 
 
-def test_each_day_has_the_indexes_of_the_whole_table(server: PostgresServer) -> None:
-    url = server.create()
-    migrate(url)
-    shapes = look(
-        url,
-        "SELECT tablename, regexp_replace(indexdef, '^.* USING ', '') FROM pg_indexes "
-        "WHERE tablename LIKE 'executions%'",
-    )
-    by_table: dict[object, set[object]] = {}
-    for table, shape in shapes:
-        by_table.setdefault(table, set()).add(shape)
-    assert len(by_table) == 1 + 1 + 9, "the table, the default, yesterday to in seven days"
-    assert len({frozenset(one) for one in by_table.values()}) == 1
-
-
 async def test_what_an_older_program_stored_is_kept(server: PostgresServer) -> None:
     """Of before 0005: days with claims in them by another index, completed jobs in their rows."""
     url, fresh = server.create(), server.create()
@@ -118,9 +103,7 @@ async def test_what_an_older_program_stored_is_kept(server: PostgresServer) -> N
             config.set_main_option("script_location", str(Path(migrations.__file__).parent))
             config.attributes["connection"] = conn
             command.upgrade(config, "0004")
-        for day in (NOW - NOW % DAY, *partitions.missing_partition_days(conn)):
-            with transaction(conn, "BEGIN"):
-                assert partitions.create_partition(conn, day)
+        conn.exec_driver_sql(daily_partition(NOW))
         with transaction(conn, "BEGIN"):
             new = [new_job(running), new_job(once), NewJob(job=stored, timer=None)]
             Within(conn, statements).create_jobs(new, limits=NO_LIMITS)
@@ -135,7 +118,7 @@ async def test_what_an_older_program_stored_is_kept(server: PostgresServer) -> N
         "SELECT tablename, indexdef ~ 'owner, state' FROM pg_indexes "
         "WHERE tablename LIKE 'executions%' AND indexdef ~ 'owner'",
     )
-    assert len(shapes) == 1 + 1 + 1 + 9
+    assert len(shapes) == 3, "the table, the default partition and one day"
     assert all(in_order for _, in_order in shapes)
     store = PostgresStore(url)
     await store.open()

@@ -66,6 +66,8 @@ EXAMPLES = {
     ("job", "notify_output"): {"notify_output": ["mail"]},
     ("job", "owner"): {"owner": "ops"},
     ("job", "pool"): {"pool": "db"},
+    ("job", "retention"): {"retention": "90d"},
+    ("job", "success_retention"): {"success_retention": "2d"},
     ("job", "retry.on=exit"): {"retry": {"on": ["exit"]}},
     ("job", "retry.on=keyword"): {"retry": {"on": ["keyword"]}},
     ("job", "target.failure_keywords"): {"target": JOB["target"] | {"failure_keywords": ["error"]}},

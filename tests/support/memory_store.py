@@ -89,6 +89,7 @@ from tocsin.store.port import (
 )
 from tocsin.store.port.executions import KnownRetries
 from tocsin.store.port.maintenance import PendingWork, UpcomingFire
+from tocsin.store.sql.ids import min_id_at_time
 
 Hook: TypeAlias = Callable[[str], Awaitable[None]]
 """Awaited with the name of a method."""
@@ -189,6 +190,13 @@ class MemoryState:
             self._live[execution.job_id].discard(execution_id)
             if not self._live[execution.job_id]:
                 del self._live[execution.job_id]
+
+    def drop_tombstones(self) -> None:
+        with_history = {execution.job_id for execution in self.executions.values()}
+        for job in list(self.jobs.values()):
+            if job.status is JobStatus.DELETED and job.id not in with_history:
+                for table in (self.jobs, self.sizes, self.health, self.failing):
+                    self.drop(table, job.id)
 
     def _index(self, execution: Execution) -> None:
         if execution.live:
@@ -918,13 +926,16 @@ class MemoryStore(pools.MemoryPools, Unwatched):
 
     async def delete_history(self, *, before: Millis, limit: int) -> int:
         async with self._transaction("delete_history") as state:
+            position, end = state.facts.get("retention_position", ""), min_id_at_time(before)
             old = sorted(
                 execution.id
                 for execution in state.executions.values()
-                if execution.state.final and execution.fire_time < before
+                if execution.state.final and position < execution.id < end
             )[:limit]
             for one in old:
                 state.drop(state.executions, one)
+            reached = old[-1] if len(old) == limit else end
+            state.put(state.facts, "retention_position", max(position, reached))
             for place in [place for place in state.tallies if place[0] < before]:
                 state.drop(state.tallies, place)
             # The newest request stands for the present, which nobody tells.
@@ -932,14 +943,16 @@ class MemoryStore(pools.MemoryPools, Unwatched):
             for key, request in list(state.requests.items()):
                 if request.created_at < max(newest, before) - REQUESTS_KEPT:
                     state.drop(state.requests, key)
-            with_history = {execution.job_id for execution in state.executions.values()}
-            for job in list(state.jobs.values()):
-                if job.status is JobStatus.DELETED and job.id not in with_history:
-                    state.drop(state.jobs, job.id)
-                    state.drop(state.sizes, job.id)
-                    state.drop(state.health, job.id)
-                    state.drop(state.failing, job.id)
+            state.drop_tombstones()
             return len(old)
+
+    async def trim_job_histories(self, *, now, default, start, limit):
+        """The model knows only the server's retention of all executions."""
+        async with self._transaction("trim_job_histories") as state:
+            for one in list(state.executions.values()):
+                if one.state.final and one.fire_time < now - default.executions:
+                    state.drop(state.executions, one.id)
+            state.drop_tombstones()
 
     async def stats(
         self,

@@ -43,6 +43,12 @@ class Unwatched:
     async def delete_run_history(self, *, before, limit):
         return 0
 
+    async def successes_complete_since(self, job_id):
+        return 0
+
+    async def reorganize(self):
+        return False
+
     async def begin_rollups(self, *, now):
         return None
 

@@ -118,6 +118,8 @@ def test_every_field_of_a_definition_is_written() -> None:
     full = spec(
         pool="db",
         notify_output=("mail",),
+        retention=2,
+        success_retention=1,
         managed_by="db-1",
         owner="Ana",
         links=(Link(title="Runbook", url="https://example.com"),),

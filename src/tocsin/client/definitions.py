@@ -97,6 +97,8 @@ class JobFields(ScheduleFields, total=False):
     """Each has a ``title`` and a ``url``."""
     notify_output: Iterable[str]
     """Channels that get the output of each run that has any."""
+    retention: Duration | None
+    success_retention: Duration | None
     metadata: Mapping[str, Any]
 
 

@@ -114,7 +114,16 @@ def struct_codec(
 
 # Fields added after 0.1.0 are optional, so that existing jobs keep their stored text.
 spec_to_json, spec_from_json = struct_codec(
-    JobSpec, optional=("pool", "owner", "links", "notify_output", "managed_by")
+    JobSpec,
+    optional=(
+        "pool",
+        "owner",
+        "links",
+        "notify_output",
+        "retention",
+        "success_retention",
+        "managed_by",
+    ),
 )
 
 

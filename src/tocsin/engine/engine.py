@@ -39,7 +39,12 @@ from tocsin.engine.maintenance.monitor_deadlines import MonitorDeadlines
 from tocsin.engine.maintenance.outbox import Outbox
 from tocsin.engine.maintenance.overruns import OverrunDetector
 from tocsin.engine.maintenance.rescue import MIN_FORWARD_JUMP, OrphanRescuer
-from tocsin.engine.maintenance.retention import AuditRetention, ExecutionRetention, MonitorRetention
+from tocsin.engine.maintenance.retention import (
+    AuditRetention,
+    ExecutionRetention,
+    MonitorRetention,
+    repeat_until_done,
+)
 from tocsin.engine.maintenance.rewind import ClockRewind
 from tocsin.engine.maintenance.rollups import RollupUpdater
 from tocsin.engine.maintenance.zone_rules import ZoneRulesSync
@@ -174,7 +179,13 @@ class Engine:
         )
         self.rewind = ClockRewind(store=store, claimer=claimer)
         trusts = self.rewind.is_plausible_time
-        self.retention = ExecutionRetention(store=store, keep=options.retention, trusts=trusts)
+        self.retention = ExecutionRetention(
+            store=store,
+            keep=options.retention,
+            keep_successes=options.success_retention,
+            visit_interval=60 * options.retention_interval,
+            trusts=trusts,
+        )
         self.rollups = RollupUpdater(
             store=store,
             keep=options.retention,
@@ -261,6 +272,7 @@ class Engine:
                 step=self.deferred_timeouts.step,
             ),
             MaintenanceTask(name="retention", interval=cleanup, step=self._expire_executions),
+            MaintenanceTask(name="reorganize", interval=cleanup, step=self._reorganize),
             MaintenanceTask(name="reports", interval=cleanup, step=self.monitor_retention.step),
             MaintenanceTask(name="audit", interval=cleanup, step=self.audit_retention.step),
             MaintenanceTask(name="digests", has_work=self.digests.has_work, step=self.digests.step),
@@ -281,6 +293,9 @@ class Engine:
                 )
             )
         return tasks
+
+    async def _reorganize(self, _now: Millis) -> None:
+        await repeat_until_done(self._store.reorganize)
 
     async def _expire_executions(self, now: Millis) -> None:
         """Count executions for reliability reports, then delete the expired ones."""

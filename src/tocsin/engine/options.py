@@ -24,6 +24,7 @@ class EngineOptions:
     adopt_interval: Millis = 10_000
     shutdown_grace: Millis = 30_000
     retention: Millis = 30 * 86_400_000
+    success_retention: Millis | None = None
     audit_retention: Millis = 400 * 86_400_000
     monitor_retention: Millis = 30 * 86_400_000
     public_url: str = ""

@@ -74,6 +74,7 @@ def engine_options(settings: Settings, url: str, version: str) -> EngineOptions:
         adopt_interval=settings.adopt_interval,
         shutdown_grace=settings.shutdown_grace,
         retention=settings.retention,
+        success_retention=settings.success_retention,
         audit_retention=settings.audit_retention,
         monitor_retention=settings.monitor_retention,
         public_url=settings.public_url or url,

@@ -471,7 +471,15 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
 
     # --- History
     retention: Duration = Field(
-        30 * 86_400_000, ge=60_000, description="How long finished executions are kept."
+        30 * 86_400_000,
+        ge=60_000,
+        description="How long finished executions are kept, unless their job sets `retention`.",
+    )
+    success_retention: Duration | None = Field(
+        None,
+        ge=86_400_000,
+        description="A shorter retention for successful executions. Retries and each job's 50 "
+        "newest executions are exempt.",
     )
     finished_job_retention: Duration | None = Field(
         None,

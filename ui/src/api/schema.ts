@@ -4730,6 +4730,11 @@ export interface components {
              * @description A pool whose limits on concurrency and rate the job shares.
              */
             pool?: string | null;
+            /**
+             * Retention
+             * @description How long its executions are kept; 1 day to 10 years. Replaces both `TOCSIN_RETENTION` and `TOCSIN_SUCCESS_RETENTION`.
+             */
+            retention?: string | number | null;
             retry?: components["schemas"]["RetryIn"] | null;
             /** Schedule */
             schedule?: components["schemas"]["JobScheduleIn"] | null;
@@ -4738,6 +4743,11 @@ export interface components {
              * @description Which status codes are a success: `2xx`, `404`, `200-204`.
              */
             success?: string[] | null;
+            /**
+             * Success Retention
+             * @description A shorter time for successful executions; at least 1 day. Retries and the 50 newest executions are exempt.
+             */
+            success_retention?: string | number | null;
             /** Tags */
             tags?: string[] | null;
             target: components["schemas"]["TargetIn"];
@@ -4835,6 +4845,8 @@ export interface components {
             paused_until?: string | null;
             /** Pool */
             pool?: string;
+            /** Retention */
+            retention?: string;
             retry: components["schemas"]["RetryOut"];
             schedule: components["schemas"]["ScheduleOut"];
             /**
@@ -4845,6 +4857,8 @@ export interface components {
             status: components["schemas"]["JobStatus"];
             /** Success */
             success: string[];
+            /** Success Retention */
+            success_retention?: string;
             /** Tags */
             tags: string[];
             target: components["schemas"]["TargetOut"];
@@ -4923,6 +4937,11 @@ export interface components {
              * @description A pool whose limits on concurrency and rate the job shares.
              */
             pool?: string | null;
+            /**
+             * Retention
+             * @description How long its executions are kept; 1 day to 10 years. Replaces both `TOCSIN_RETENTION` and `TOCSIN_SUCCESS_RETENTION`.
+             */
+            retention?: string | number | null;
             retry?: components["schemas"]["RetryIn"] | null;
             /** Schedule */
             schedule?: components["schemas"]["JobScheduleIn"] | null;
@@ -4931,6 +4950,11 @@ export interface components {
              * @description Which status codes are a success: `2xx`, `404`, `200-204`.
              */
             success?: string[] | null;
+            /**
+             * Success Retention
+             * @description A shorter time for successful executions; at least 1 day. Retries and the 50 newest executions are exempt.
+             */
+            success_retention?: string | number | null;
             /** Tags */
             tags?: string[] | null;
             target?: components["schemas"]["TargetIn"] | null;
@@ -5002,6 +5026,11 @@ export interface components {
              * @description A pool whose limits on concurrency and rate the job shares.
              */
             pool?: string | null;
+            /**
+             * Retention
+             * @description How long its executions are kept; 1 day to 10 years. Replaces both `TOCSIN_RETENTION` and `TOCSIN_SUCCESS_RETENTION`.
+             */
+            retention?: string | number | null;
             retry?: components["schemas"]["RetryIn"] | null;
             /** Schedule */
             schedule?: components["schemas"]["JobScheduleIn"] | null;
@@ -5010,6 +5039,11 @@ export interface components {
              * @description Which status codes are a success: `2xx`, `404`, `200-204`.
              */
             success?: string[] | null;
+            /**
+             * Success Retention
+             * @description A shorter time for successful executions; at least 1 day. Retries and the 50 newest executions are exempt.
+             */
+            success_retention?: string | number | null;
             /** Tags */
             tags?: string[] | null;
             target: components["schemas"]["TargetIn"];

@@ -9,6 +9,7 @@ import { ClockTime } from "../components/Time";
 import type { Job } from "../lib/definition";
 import { asCurl, asJson, asPython, asYaml } from "../lib/export";
 import { POLICY_HELP } from "../lib/labels";
+import { describeRetention } from "../lib/retention";
 import { poolPage } from "../pools/query";
 import { kindOf, TARGETS } from "../targets";
 import { KEYWORDS } from "../targets/KeywordFields";
@@ -122,6 +123,12 @@ export function JobDefinition({ job }: { job: Job }) {
           <dd>
             {POLICY_HELP.delivery[job.delivery]} <span className="dim mono">{job.delivery}</span>
           </dd>
+          {describeRetention(job) && (
+            <>
+              <dt>Retention</dt>
+              <dd>{describeRetention(job)}</dd>
+            </>
+          )}
           <dt>Version</dt>
           <dd className="num">{job.version}</dd>
           <dt>Created</dt>

@@ -50,6 +50,8 @@ export interface JobForm extends ContactForm {
   pool: string;
   delivery: string;
   success: string[];
+  retention: string;
+  success_retention: string;
 }
 
 export const NEW_JOB: JobForm = {
@@ -79,6 +81,8 @@ export const NEW_JOB: JobForm = {
   pool: "",
   delivery: "",
   success: [],
+  retention: "",
+  success_retention: "",
 };
 
 /** The initial form values for an existing job. */
@@ -109,6 +113,8 @@ export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobFor
     pool: job.pool ?? "",
     delivery: job.delivery,
     success: [...job.success],
+    retention: job.retention ?? "",
+    success_retention: job.success_retention ?? "",
   };
 }
 
@@ -164,6 +170,8 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
     pool: optionalText(form.pool),
     delivery: optionalText(form.delivery),
     success: form.success.length ? form.success : undefined,
+    retention: optionalText(form.retention),
+    success_retention: optionalText(form.success_retention),
     owner: optionalText(form.owner),
     links: links.length ? links : undefined,
     notify_output: form.notify_output.length ? form.notify_output : undefined,

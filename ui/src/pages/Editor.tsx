@@ -1,4 +1,4 @@
-import { Button, TagsInput, Textarea } from "@mantine/core";
+import { Button, TagsInput, Textarea, TextInput } from "@mantine/core";
 import { IconSend } from "@tabler/icons-react";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useEffect, useRef } from "react";
@@ -19,6 +19,7 @@ import { TargetFields } from "../editor/TargetFields";
 import { Advanced, type Editor, EditResource, FormPage, NameInput, Section } from "../forms";
 import { jsonEqual } from "../lib/definition";
 import { type JobForm, NEW_JOB, scheduleFrom } from "../lib/form";
+import { describeRetention } from "../lib/retention";
 import { JobRehearsal } from "../rehearsal/JobRehearsal";
 import { TARGETS } from "../targets";
 
@@ -119,6 +120,20 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           description="These channels get the output of each run that has any, also after a success."
           data={channels.data?.items.map((channel) => channel.name) ?? []}
           {...editor.list("notify_output")}
+        />
+      </Advanced>
+      <Advanced title="Retention" summary={describeRetention(form) || "Server default"}>
+        <TextInput
+          label="Keep executions for"
+          description="From 1d to 10 years. Replaces the server's settings."
+          placeholder="Server default"
+          {...editor.input("retention")}
+        />
+        <TextInput
+          label="Keep successes for"
+          description="A shorter time. Retries and the 50 newest runs stay."
+          placeholder={form.retention || "Server default"}
+          {...editor.input("success_retention")}
         />
       </Advanced>
       <Advanced title="Owner and links" summary={form.owner || "Shown in alerts"}>

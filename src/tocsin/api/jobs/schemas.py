@@ -85,6 +85,8 @@ class JobOut(TypedDict):
     owner: NotRequired[str]
     links: NotRequired[list[LinkOut]]
     notify_output: NotRequired[list[str]]
+    retention: NotRequired[str]
+    success_retention: NotRequired[str]
     managed_by: NotRequired[
         Annotated[str, Field(description="The runner whose file defines it; edit the job there.")]
     ]

@@ -277,6 +277,16 @@ def create(
             autocompletion=complete_choices("at-least-once", "at-most-once"),
         ),
     ] = None,
+    retention: Annotated[
+        str | None,
+        _policy(
+            help="Keep its executions this long; '' for the server's settings.", metavar="DURATION"
+        ),
+    ] = None,
+    success_retention: Annotated[
+        str | None,
+        _policy(help="Delete successful executions sooner; '' to unset.", metavar="DURATION"),
+    ] = None,
     description: Description = None,
     owner: Annotated[
         str | None, _detail(help="Responsible person or team; '' for none.", metavar="TEXT")

@@ -77,6 +77,8 @@ OPTIONS = {
     "pool": "--pool",
     "delivery": "--delivery",
     "success": "--success",
+    "retention": "--retention",
+    "success_retention": "--success-retention",
     "description": "--description",
     "owner": "--owner",
     "links": "--link",
@@ -297,7 +299,7 @@ def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) 
         for parent in parents:
             part = part.setdefault(parent, {})
         part[name] = value
-    for name in ("pool", "owner"):
+    for name in ("pool", "owner", "retention", "success_retention"):
         if definition.get(name) == "":
             definition[name] = None
     if options["deferred"] == "off":

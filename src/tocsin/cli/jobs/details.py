@@ -81,6 +81,9 @@ def print_job(job: Item) -> None:
     if warning := job.get("warning"):
         table.add("Warning", Text(warning, style="yellow"))
     _add_policy_rows(table, job)
+    kept = (("retention", "executions"), ("success_retention", "successes"))
+    if retention := [f"{what} {job[field]}" for field, what in kept if job.get(field)]:
+        table.add("Retention", ", ".join(retention))
     if runner := job.get("managed_by"):
         table.add("Defined in", f"the file of the runner {runner}")
     if owner := job.get("owner"):

@@ -7,7 +7,8 @@ from functools import partial
 from tocsin.domain.access import ALL_NAMESPACES
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.audit import SYSTEM, AuditEntry, AuditSubject
-from tocsin.domain.instant import DAY, Millis, format_instant
+from tocsin.domain.instant import DAY, HOUR, Millis, format_instant
+from tocsin.domain.retention import Retention
 from tocsin.store.port import Store
 from tocsin.store.port.documents import DocumentKind
 
@@ -22,22 +23,50 @@ PAUSE = 0.05
 
 
 class ExecutionRetention:
-    """Deletes ended executions that are older than the retention."""
+    """Deletes ended executions that are older than their retention.
 
-    def __init__(self, *, store: Store, keep: Millis, trusts: Callable[[Millis], bool]) -> None:
+    Each step applies the server's retention. Once in ``visit_interval`` it also visits every job.
+    """
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        keep: Millis,
+        trusts: Callable[[Millis], bool],
+        keep_successes: Millis | None = None,
+        visit_interval: Millis = HOUR,
+    ) -> None:
         self._store = store
-        self._keep = keep
+        self._default = Retention(executions=keep, successes=keep_successes)
         self._trusts = trusts
         """Whether a clock reading is plausible."""
+        self._visit_interval = visit_interval
+        self._visited_at: Millis | None = None
+        self._next_job: str | None = None
+        """Where a visit that failed continues."""
 
     async def step(self, now: Millis) -> int:
-        """Delete expired executions; return their number."""
+        """Delete expired executions; return how many the server's retention has examined."""
         if not self._trusts(now):
             return 0
-        before = now - self._keep
-        count = await _delete_in_batches(partial(self._store.delete_history, before=before), BATCH)
-        await _delete_in_batches(partial(self._store.delete_run_history, before=before), RUN_BATCH)
+        store, before = self._store, now - self._default.executions
+        count = await _delete_in_batches(partial(store.delete_history, before=before), BATCH)
+        if self._visited_at is None:
+            await _delete_in_batches(partial(store.delete_run_history, before=before), RUN_BATCH)
+        if self._visited_at is None or abs(now - self._visited_at) >= self._visit_interval:
+            await self._visit_jobs(now)
+            self._visited_at = now
         return count
+
+    async def _visit_jobs(self, now: Millis) -> None:
+        while True:
+            self._next_job = await self._store.trim_job_histories(
+                now=now, default=self._default, start=self._next_job, limit=BATCH
+            )
+            if self._next_job is None:
+                return
+            await asyncio.sleep(PAUSE)
 
 
 class MonitorRetention:
@@ -116,3 +145,11 @@ async def _delete_in_batches(delete: Callable[..., Awaitable[int]], limit: int) 
         count += deleted
         await asyncio.sleep(PAUSE)
     return count + deleted
+
+
+async def repeat_until_done(batch: Callable[[], Awaitable[bool]]) -> None:
+    """Run batches, with pauses between them, until one returns ``False``."""
+    while True:
+        if not await batch():
+            return
+        await asyncio.sleep(PAUSE)

@@ -1,12 +1,12 @@
 """Keeps the daily counts of reliability reports up to date."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from functools import partial
 
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.reliability.period import Day, oldest_day_kept
-from tocsin.engine.maintenance.retention import PAUSE
+from tocsin.engine.maintenance.retention import PAUSE, repeat_until_done
 from tocsin.store.port.reliability import ROLL_UP_AFTER, ReliabilityStore
 
 BACKFILL_BATCH = 20_000
@@ -42,24 +42,17 @@ class RollupUpdater:
         store = self._store
         # The tags of a deleted one-off job are gone once its execution has expired.
         results = partial(store.roll_up_results, before=now - min(self._keep, ROLL_UP_AFTER))
-        await _repeat_until_done(partial(store.roll_up_uptime, now=now, keep=self._monitor_keep))
+        await repeat_until_done(partial(store.roll_up_uptime, now=now, keep=self._monitor_keep))
         if (since := await store.begin_rollups(now=now)) is not None:
             await asyncio.sleep(min(since + BACKFILL_DELAY - now, 2 * BACKFILL_DELAY) / SECOND)
             while await store.backfill_rollups(limit=BACKFILL_BATCH):
-                await _repeat_until_done(results)
+                await repeat_until_done(results)
                 await asyncio.sleep(PAUSE)
-        await _repeat_until_done(results)
+        await repeat_until_done(results)
         # A day later, because the last results of a week are rolled up after its end.
         if (yesterday := now // DAY - 1) != self._summed_before:
-            await _repeat_until_done(partial(store.roll_up_weeks, before=yesterday))
+            await repeat_until_done(partial(store.roll_up_weeks, before=yesterday))
             self._summed_before = yesterday
         if self._trusts(now) and (oldest := oldest_day_kept(now)) != self._expired_before:
             await store.expire_rollups(before=oldest)
             self._expired_before = oldest
-
-
-async def _repeat_until_done(batch: Callable[[], Awaitable[bool]]) -> None:
-    while True:
-        if not await batch():
-            return
-        await asyncio.sleep(PAUSE)

@@ -21,6 +21,7 @@ log = structlog.stdlib.get_logger("tocsin")
 _COMPARED = {
     *("egress_allow", "egress_deny", "egress_ports"),
     *("retention", "monitor_retention", "audit_retention", "finished_job_retention"),
+    "success_retention",
 }
 
 

@@ -9,6 +9,7 @@ import orjson
 from msgspec import convert
 from msgspec.structs import replace
 
+from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.job import (
@@ -18,13 +19,14 @@ from tocsin.domain.job import (
     MisfirePolicy,
 )
 from tocsin.domain.lifecycle import AT_GRACE, JobDefinition
+from tocsin.domain.retention import LONGEST_RETENTION, SHORTEST_RETENTION
 from tocsin.domain.retry import NETWORK_KINDS, RetryPolicy
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.parsing import drop_replaced_kind, parse_schedule_cached
 from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.registry import UnknownTarget
-from tocsin.services.common.durations import read_duration
+from tocsin.services.common.durations import read_duration, read_optional_duration
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.links import read_links
 from tocsin.services.common.validation import add_problem, drop_redundant_problems, validate_partial
@@ -111,6 +113,7 @@ def read_definition(
         "links": read_links(job.get("links"), problems),
         "notify_output": tuple(dict.fromkeys(job.get("notify_output") or ())),
         "metadata": read_metadata(job.get("metadata"), problems),
+        **_read_retention(job, problems),
     }
     if schema_problems or problems:
         raise InvalidInput([*schema_problems, *drop_redundant_problems(schema_problems, problems)])
@@ -175,6 +178,17 @@ def _read_retry(data: RetryIn | None, default: RetryPolicy, problems: Problems) 
             _filter_status_rules("retry.on", present["on"], problems, NETWORK_KINDS)
         )
     return replace(default, **present)
+
+
+def _read_retention(job: Mapping[str, Any], problems: Problems) -> dict[str, Millis | None]:
+    keep, successes = (
+        read_optional_duration(job, name, SHORTEST_RETENTION, LONGEST_RETENTION, problems)
+        for name in ("retention", "success_retention")
+    )
+    if keep and successes and successes > keep:
+        message = f"must not be longer than retention, which is {format_duration(keep)}"
+        add_problem(problems, "success_retention", message, "out_of_range")
+    return {"retention": keep, "success_retention": successes}
 
 
 def _read_success(

@@ -229,6 +229,20 @@ class JobIn(TypedDict, total=False):
         list[Annotated[str, Field(pattern=NAME_PATTERN, max_length=100)]] | None,
         Field(max_length=10, description="Channels that get the output of each run that has any."),
     ]
+    retention: Annotated[
+        Duration,
+        Field(
+            description="How long its executions are kept; 1 day to 10 years. Replaces both "
+            "`TOCSIN_RETENTION` and `TOCSIN_SUCCESS_RETENTION`."
+        ),
+    ]
+    success_retention: Annotated[
+        Duration,
+        Field(
+            description="A shorter time for successful executions; at least 1 day. Retries and "
+            "the 50 newest executions are exempt."
+        ),
+    ]
 
 
 @with_config(STRICT)

@@ -37,6 +37,7 @@ REVISIONS = (
     "0021",
     "0022",
     "0023",
+    "0024",
 )
 """All revision ids, oldest first."""
 

@@ -142,7 +142,7 @@ class DeferredStore(Protocol):
         """Return up to ``limit`` chunks of an execution's output, starting at byte ``offset``."""
 
     async def delete_run_history(self, *, before: Millis, limit: int) -> int:
-        """Delete the output and deferred attempts that deleted executions have left behind.
+        """Delete the output and deferred attempts that older releases have left behind.
 
         Covers executions fired before ``before``. Deletes up to ``limit`` rows; returns the count.
         """

@@ -8,6 +8,7 @@ from tocsin.domain.counters import ExecutionCounters
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.planning import Timer
+from tocsin.domain.retention import Retention
 from tocsin.domain.value import Value
 
 
@@ -113,10 +114,34 @@ class MaintenanceStore(Protocol):
     async def delete_history(self, *, before: Millis, limit: int) -> int:
         """Delete up to ``limit`` finished executions fired before an instant, oldest first.
 
-        Returns the count. Also deletes old per-minute counts, and idempotency keys 24 h older than
-        ``before`` or the newest key. Purges deleted jobs that have no executions left, checking the
-        oldest ``limit`` and the jobs whose executions were just deleted.
+        Continues where the last call ended, and passes over jobs with their own ``retention``;
+        what it leaves is for ``trim_job_histories``. Output is deleted with its execution.
+        Returns ``limit`` if more may remain, and else the number of executions that it examined.
+
+        Also deletes old per-minute counts, and idempotency keys 24 h older than ``before`` or the
+        newest key. Purges deleted jobs that have no executions left, checking the oldest ``limit``
+        and the jobs whose executions were just deleted.
         """
+
+    async def trim_job_histories(
+        self, *, now: Millis, default: Retention, start: str | None, limit: int
+    ) -> str | None:
+        """Apply each job's retention to up to ``limit`` jobs and as many of their executions.
+
+        Begins with the job id ``start``, and returns where to continue, or ``None`` at the end.
+        The retention of successes spares retries, and the ``NEWEST_KEPT`` executions of a job that
+        is not deleted.
+        """
+
+    async def successes_complete_since(self, job_id: str) -> Millis:
+        """Return the time from which no success of a job was deleted, or 0.
+
+        A period before it may have succeeded although no execution says so. The time stays when a
+        retention is raised. To draw a conclusion, read the executions first, and then this.
+        """
+
+    async def reorganize(self) -> bool:
+        """Do a short step of a migration that runs beside the nodes; return whether it did one."""
 
     async def stats(
         self,

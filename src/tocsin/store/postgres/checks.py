@@ -94,7 +94,7 @@ def _not_owner(name: str, owners: dict[str, str], user: str) -> Finding:
     return Finding(
         code="ownership",
         problem=f"{user} does not own the tables {list_names(owners)} in the database {name}, and "
-        "so can neither migrate them nor create and drop the daily partitions of the history",
+        "so cannot migrate them",
         remedy=f"connect as {list_names(set(owners.values()))}, or as an administrator run "
         f"ALTER TABLE NAME OWNER TO {user} for each",
     )

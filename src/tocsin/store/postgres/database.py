@@ -75,7 +75,9 @@ def begin_write_sql(stall: Millis = IDLE_TRANSACTION_TIMEOUT) -> str:
 
 BEGIN_READ = f"""BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
     SET LOCAL idle_in_transaction_session_timeout = 30000;
-    SET LOCAL enable_hashjoin = off;{_COMMON_SETTINGS.format(timeout=30_000)}"""
+    SET LOCAL enable_hashjoin = off;{_COMMON_SETTINGS.format(timeout=30_000)};
+    LOCK TABLE ONLY executions IN ACCESS SHARE MODE"""
+"""The lock precedes the snapshot, which would else miss rows that a merge of partitions moves."""
 
 
 def redact_dsn(url: str) -> str:

@@ -1,10 +1,10 @@
-"""Daily partitions of ``executions``.
+"""Merging of the daily partitions of ``executions`` that releases up to 0.2.0 created.
 
-The table is partitioned by id, which begins with the fire time. Each UTC day is created in advance
-and dropped when it expires. Other rows, such as old fires found after an outage, go to
-``executions_default``.
+Every statement locked and planned each of them. Now all rows belong in ``executions_default``; the
+table stays partitioned only because nodes of those releases attach partitions to it.
 
-Attaching and dropping lock the whole table, so they use a short lock timeout and retry later.
+Detaching locks the whole table, so a step waits briefly for the lock and moves few rows under it.
+A day with more rows is detached as ``executions_moving``, and emptied in batches.
 """
 
 from datetime import UTC, datetime
@@ -14,127 +14,124 @@ from psycopg.errors import InsufficientPrivilege, LockNotAvailable, QueryCancele
 from sqlalchemy import Connection
 
 from tocsin.domain.instant import DAY, Millis
+from tocsin.store.migrations import legacy
+from tocsin.store.postgres.arrays import array_literal
 from tocsin.store.postgres.errors import unwrap_driver_error
 from tocsin.store.postgres.statements import database_time, raw_connection
-from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.history import MOVING_UNTIL_KEY
+from tocsin.store.sql.metadata_keys import get_metadata, swap_metadata
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
-DAYS_AHEAD = 7
-"""Daily partitions to create in advance."""
+BATCH = 2_000
+"""Rows moved in one transaction."""
 
-LOCK_TIMEOUT = 100
+DAYS_AT_ONCE = 20
+"""Partitions dropped in one transaction. Each takes a dozen locks."""
+
+LOCK_TIMEOUT = 200
 """Milliseconds to wait for a lock on the table."""
 
-SCAN_TIMEOUT = 1_000
-"""Milliseconds allowed for scanning the default partition while the table is locked."""
-
-DEFAULT = "executions_default"
+MOVING = "executions_moving"
 _PREFIX = "executions_p"
 _LOCK = 7_308_604_895_131_414  # "execs"; serializes partition changes across nodes.
 
-_DAYS = """
+_DAYS = f"""
     SELECT c.relname FROM pg_inherits i JOIN pg_class c ON c.oid = i.inhrelid
-    WHERE i.inhparent = 'executions'::regclass ORDER BY c.relname"""
+    WHERE i.inhparent = 'executions'::regclass AND c.relname ~ '^{_PREFIX}[0-9]{{8}}$'
+    ORDER BY c.relname DESC"""  # noqa: S608  # a constant
 
 
-def list_partition_days(conn: Connection) -> list[Millis]:
-    """Return the start of each day that has a partition, oldest first."""
-    names = [str(row[0]) for row in raw_connection(conn).execute(_DAYS)]
-    return sorted(_partition_start(name) for name in names if name.startswith(_PREFIX))
+def merge_partitions(conn: Connection) -> bool:
+    """Do one step in a transaction of its own; return ``False`` if nothing can be done now.
 
-
-def missing_partition_days(conn: Connection) -> list[Millis]:
-    """Return the start of each day that still needs a partition."""
-    now = database_time(conn)
-    today = now - now % DAY
-    existing = set(list_partition_days(conn))
-    needed = [today + number * DAY for number in range(-1, DAYS_AHEAD + 1)]
-    return [day for day in needed if day not in existing]
-
-
-def create_partition(conn: Connection, day: Millis, *, patient: bool = False) -> bool:
-    """Create a day's partition of ``executions``; return whether it was created.
-
-    Sets short timeouts, and so needs its own transaction, unless ``patient`` is true. Returns
-    ``False`` if another node is changing partitions, the partition exists, or the default partition
-    already has rows of that day.
+    Newer days go first, because older ones may expire meanwhile.
     """
     driver = raw_connection(conn)
-    if not _try_lock_partitions(conn):
+    days = [str(row[0]) for row in driver.execute(_DAYS)]
+    if not (days or is_moving(conn)) or legacy.has_readers(conn):
         return False
-    name, start, end = _partition_name(day), min_id_at_time(day), min_id_at_time(day + DAY)
-    driver.execute(f"SET LOCAL lock_timeout = {0 if patient else LOCK_TIMEOUT}")
-    found = driver.execute("SELECT to_regclass(%s)", (name,)).fetchone()
-    stray_row = driver.execute(
-        f"SELECT 1 FROM {DEFAULT} WHERE id >= %s AND id < %s LIMIT 1",  # noqa: S608
-        (start, end),
-    ).fetchone()
-    if found != (None,) or stray_row is not None:
+    if driver.execute("SELECT pg_try_advisory_xact_lock(%s)", (_LOCK,)).fetchone() != (True,):
         return False
-    # Create, then attach: PARTITION OF would lock the parent table throughout.
-    driver.execute(f"CREATE TABLE {name} (LIKE executions INCLUDING ALL)")
-    driver.execute(f"SET LOCAL statement_timeout = {0 if patient else SCAN_TIMEOUT}")
-    driver.execute(
-        f"ALTER TABLE executions ATTACH PARTITION {name} FOR VALUES FROM ('{start}') TO ('{end}')"
-    )
-    return True
-
-
-def drop_partition(conn: Connection, day: Millis) -> bool:
-    """Drop a day's partition of ``executions``; call this in a separate transaction.
-
-    Returns ``False`` if the partition is gone or has unfinished executions, or if another node is
-    changing partitions.
-    """
-    driver = raw_connection(conn)
+    if is_moving(conn):
+        _continue_moving(conn)
+        return True
     # Another node may have been faster.
-    if (
-        not _try_lock_partitions(conn)
-        or day not in list_partition_days(conn)
-        or _has_unfinished_executions(conn, day)
-    ):
-        return False
-    name = _partition_name(day)
+    days = [str(row[0]) for row in driver.execute(_DAYS)]
     driver.execute(f"SET LOCAL lock_timeout = {LOCK_TIMEOUT}")
+    small, room, closed_before = list[str](), BATCH, database_time(conn) - DAY
+    for name in days:
+        count = f"SELECT count(*) FROM (SELECT FROM {name} LIMIT %s) AS few"  # noqa: S608
+        ((rows,),) = driver.execute(count, (room + 1,)).fetchall()
+        if rows <= room and len(small) < DAYS_AT_ONCE:
+            small.append(name)
+            room -= rows
+        elif small:
+            break
+        # Recent rows keep fire times from running twice, so they must never be out of sight.
+        elif _end_of_day(name) < closed_before:
+            _begin_moving(conn, name)
+            return True
+    for name in small:
+        driver.execute(f"ALTER TABLE executions DETACH PARTITION {name}")
+        _move_rows(conn, name, "true")
+        driver.execute(f"DROP TABLE {name}")
+    if small:
+        log.info("partitions.merged", left=len(days) - len(small))
+    return bool(small)
+
+
+def is_moving(conn: Connection) -> bool:
+    """Return whether some executions are in ``executions_moving``."""
+    return bool(get_metadata(conn, MOVING_UNTIL_KEY))
+
+
+def _begin_moving(conn: Connection, name: str) -> None:
+    """Detach a day, and at once put back the rows on which it depends what runs."""
+    driver = raw_connection(conn)
+    driver.execute("SET LOCAL statement_timeout = 0")
+    # A scan, so it precedes the lock. A past day gets no new retries.
+    retries = driver.execute(f"SELECT id FROM {name} WHERE retry_of IS NOT NULL").fetchall()  # noqa: S608
     driver.execute(f"ALTER TABLE executions DETACH PARTITION {name}")
-    if _has_unfinished_executions(conn, day):
-        # An execution was inserted between the check and the lock.
-        raise _PartitionInUse
-    driver.execute(f"DROP TABLE {name}")
-    return True
+    driver.execute(f"ALTER TABLE {name} RENAME TO {MOVING}")
+    _move_rows(conn, MOVING, "finished_at IS NULL")
+    _move_rows(conn, MOVING, "id = ANY (%s::uuid[])", array_literal(row[0] for row in retries))
+    swap_metadata(conn, MOVING_UNTIL_KEY, str(_end_of_day(name)))
+    log.info("partitions.moving", partition=name)
 
 
-class _PartitionInUse(Exception):
-    """Raised to roll back the drop of a partition that has unfinished executions."""
+def _continue_moving(conn: Connection) -> None:
+    batch = f"id = ANY (ARRAY(SELECT id FROM {MOVING} ORDER BY id LIMIT {BATCH}))"  # noqa: S608
+    if _move_rows(conn, MOVING, batch) < BATCH:
+        raw_connection(conn).execute(f"SET LOCAL lock_timeout = {LOCK_TIMEOUT}")
+        raw_connection(conn).execute(f"DROP TABLE {MOVING}")
+        swap_metadata(conn, MOVING_UNTIL_KEY, "")
+
+
+def _move_rows(conn: Connection, table: str, condition: str, *parameters: str) -> int:
+    """Move rows of a detached table to ``executions``; return how many it had."""
+    driver = raw_connection(conn)
+    # Its own columns: a migration may have added others since it was detached.
+    described = driver.execute(f"SELECT * FROM {table} LIMIT 0", prepare=False).description  # noqa: S608
+    columns = ", ".join(f'"{column.name}"' for column in described or ())
+    statement = f"""
+        WITH moved AS (DELETE FROM {table} WHERE {condition} RETURNING *),
+        added AS (INSERT INTO executions ({columns}) SELECT * FROM moved ON CONFLICT DO NOTHING)
+        SELECT count(*) FROM moved"""  # noqa: S608
+    ((count,),) = driver.execute(statement, parameters, prepare=False).fetchall()
+    return int(count)
 
 
 def is_tolerable_error(error: BaseException) -> bool:
-    """Return whether a failed partition change can be left for later.
+    """Return whether a failed step can be left for later.
 
-    A role that does not own the tables works without partitions, and is warned at the start.
+    A role that does not own the tables keeps the partitions, and is warned at the start.
     """
     return isinstance(
-        unwrap_driver_error(error),
-        LockNotAvailable | QueryCanceled | InsufficientPrivilege | _PartitionInUse,
+        unwrap_driver_error(error), LockNotAvailable | QueryCanceled | InsufficientPrivilege
     )
 
 
-def _try_lock_partitions(conn: Connection) -> bool:
-    return raw_connection(conn).execute(
-        "SELECT pg_try_advisory_xact_lock(%s)", (_LOCK,)
-    ).fetchone() == (True,)
-
-
-def _has_unfinished_executions(conn: Connection, day: Millis) -> bool:
-    query = f"SELECT 1 FROM {_partition_name(day)} WHERE finished_at IS NULL LIMIT 1"  # noqa: S608
-    return raw_connection(conn).execute(query).fetchone() is not None
-
-
-def _partition_name(day: Millis) -> str:
-    return f"{_PREFIX}{datetime.fromtimestamp(day / 1_000, UTC):%Y%m%d}"
-
-
-def _partition_start(name: str) -> Millis:
+def _end_of_day(name: str) -> Millis:
     day = datetime.strptime(name.removeprefix(_PREFIX), "%Y%m%d").replace(tzinfo=UTC)
-    return int(day.timestamp()) * 1_000
+    return int(day.timestamp()) * 1_000 + DAY

@@ -1,7 +1,7 @@
 """SQL for the per-fire and bulk statements on PostgreSQL.
 
 Batches are passed as one array per column. Updates by id repeat the ids in a separate array, which
-enables index lookups and partition pruning.
+enables index lookups.
 
 Reads for update lock their rows and skip rows locked by other nodes. A statement sees only earlier
 commits, so if a decision depends on a job's executions, one statement locks the job and the next
@@ -267,7 +267,7 @@ STORE_RESULTS = _store_results_sql(
     ", ".join(f"{name} = v.{name}" for name in RESULT_COLUMNS if name != "id"), RESULT_COLUMNS
 )
 STORE_SUCCESSES = _store_results_sql(_SET_SUCCESS, SUCCESS_COLUMNS)
-"""Parameters: column arrays, ids, first and last id (for partition pruning), row count.
+"""Parameters: column arrays, ids, first and last id, row count.
 
 Returns the stored ids, or null if all were stored.
 """

@@ -10,7 +10,6 @@ from sqlalchemy import Connection
 from tocsin.domain.errors import SchemaMismatch
 from tocsin.domain.findings import Finding, FindingReporter
 from tocsin.store import migrations
-from tocsin.store.postgres import partitions
 from tocsin.store.postgres.blockers import find_blockers, find_lock_holders
 from tocsin.store.postgres.checks import run_checks
 from tocsin.store.postgres.database import make_engine, redact_dsn, transaction
@@ -56,13 +55,6 @@ def migrate(url: str, report: FindingReporter = lambda _: None) -> bool:
                 changed = True
             else:
                 _wait_for_blockers(conn, report)
-        for day in partitions.missing_partition_days(conn):
-            try:
-                with transaction(conn, "BEGIN"):
-                    partitions.create_partition(conn, day)
-            except Exception as error:
-                if not partitions.is_tolerable_error(error):
-                    raise
         return changed
 
 

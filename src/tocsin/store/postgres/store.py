@@ -1,14 +1,9 @@
 """The PostgreSQL implementation of ``Store``."""
 
-from collections.abc import Callable
-
-from sqlalchemy import Connection
-
-from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.instant import Millis
 from tocsin.store.postgres import partitions
 from tocsin.store.postgres.database import IDLE_TRANSACTION_TIMEOUT, PostgresDatabase
 from tocsin.store.postgres.statements import PostgresStatements
-from tocsin.store.sql.history import delete_history
 from tocsin.store.sql.store import SqlStore
 
 
@@ -34,28 +29,11 @@ class PostgresStore(SqlStore):
         """Return the database server's time."""
         return await self._database.time()
 
-    async def delete_history(self, *, before: Millis, limit: int) -> int:
-        """Delete old executions, drop fully expired partitions and create upcoming ones."""
-        days = await self._database.read(partitions.list_partition_days)
-        for day in await self._database.read(partitions.missing_partition_days):
-            if day + DAY > before:
-                await self._try_partition_change(partitions.create_partition, day)
-        old = [day for day in days if day + DAY <= before]
-        for day in old:
-            await self._try_partition_change(partitions.drop_partition, day)
-        # Skip row deletes in the partly expired partition, which is dropped later.
-        partial = [day for day in days if day <= before < day + DAY]
-        return await self._database.write(
-            lambda conn: delete_history(
-                conn, before=before, limit=limit, rows_before=partial[0] if partial else before
-            )
-        )
-
-    async def _try_partition_change(
-        self, change: Callable[[Connection, Millis], bool], day: Millis
-    ) -> None:
+    async def reorganize(self) -> bool:
+        """Do a step of merging the daily partitions of older releases."""
         try:
-            await self._database.write(lambda conn: change(conn, day))
+            return await self._database.write(partitions.merge_partitions)
         except Exception as error:
             if not partitions.is_tolerable_error(error.__cause__ or error):
                 raise
+            return False

@@ -1,60 +1,219 @@
-"""Deletion of expired history in bounded batches."""
+"""Deletion of expired history in bounded batches.
+
+The server's retention walks the executions by id, which sorts by fire time, and stores its
+position. So it reads each row once, however many it has to leave. ``job_history.py`` deals with
+those later.
+"""
 
 from collections.abc import Mapping, Sequence
+from typing import Any
 
-from sqlalchemy import Connection, delete, exists, select, text
+from sqlalchemy import Connection, Row, bindparam, case, delete, select, text, tuple_, update
 
-from tocsin.domain.instant import Millis
+from tocsin.domain.duration import parse_duration
+from tocsin.domain.execution import State, fire_time_from_id
+from tocsin.domain.instant import DAY, Millis
+from tocsin.store.sql.deferred_tables import deferred_attempts, output_chunks
+from tocsin.store.sql.history_tables import history_marks
 from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.metadata_keys import get_metadata, lock_metadata, set_metadata
 from tocsin.store.sql.reliability.labels import archive_job_labels
 from tocsin.store.sql.requests import purge_requests
-from tocsin.store.sql.rows import parse_stored_tags
+from tocsin.store.sql.rows import load_json, parse_stored_tags
 from tocsin.store.sql.tables import DELETED, executions, health, job_tags, jobs, tallies, timers
+from tocsin.store.sql.upsert import upsert_rows
+
+POSITION_KEY = "retention_position"
+"""The id up to which the server's retention has examined the executions."""
+
+MOVING_UNTIL_KEY = "history_moving_until"
+"""While a migration has some executions out of sight, an instant after their fire times."""
+
+FIRST_ID = min_id_at_time(0)
+
+OUTPUT_BATCH = 200
+"""Rows of output, which are large, deleted in one transaction at most."""
+
+_IDS: Any = bindparam("ids", expanding=True)
 
 
-def delete_history(
-    conn: Connection, *, before: Millis, limit: int, rows_before: Millis | None = None
-) -> int:
-    """Delete finished executions fired before an instant, oldest first.
+def _of_mark(column: Any) -> Any:
+    # Not a join, for which PostgreSQL may read all marks.
+    mark = select(column).where(history_marks.c.job_id == jobs.c.id)
+    return mark.correlate(jobs).scalar_subquery()
 
-    With ``rows_before``, deletes only executions before that earlier time; the caller drops the
-    partitions of the rest. Ids sort by fire time, so a batch's cost is independent of history size.
-    """
-    old = conn.execute(
-        select(executions.c.id, executions.c.job_id)
-        .where(
-            executions.c.id < min_id_at_time(rows_before or before),
-            executions.c.finished_at.is_not(None),
-        )
-        .order_by(executions.c.id)
-        .limit(limit)
-    ).all()
-    for ids in sorted_chunks(row.id for row in old):
-        conn.execute(delete(executions).where(executions.c.id.in_(ids)))
+
+EXAMINED_ID = _of_mark(history_marks.c.examined_id)
+JOB_RETENTIONS = select(
+    jobs.c.id,
+    case((jobs.c.spec.contains('retention":"'), jobs.c.spec)).label("spec"),
+    _of_mark(history_marks.c.successes_since).label("successes_since"),
+    EXAMINED_ID.label("examined_id"),
+)
+"""Selects jobs with their mark, and with their definition if it may set a retention."""
+
+_RETENTIONS_BY_ID = JOB_RETENTIONS.where(jobs.c.id.in_(_IDS))
+_EXPIRED = (
+    select(executions.c.id, executions.c.job_id, executions.c.state)
+    .where(
+        executions.c.id > bindparam("after"),
+        executions.c.id < bindparam("end"),
+        executions.c.finished_at.is_not(None),
+    )
+    .order_by(executions.c.id)
+    .limit(bindparam("limit"))
+)
+_OUTPUT = (
+    select(*output_chunks.primary_key)
+    .where(output_chunks.c.execution_id.in_(_IDS))
+    .limit(bindparam("limit"))
+)
+_DELETE_OUTPUT = delete(output_chunks).where(output_chunks.c.execution_id.in_(_IDS))
+_DELETE_ATTEMPTS = delete(deferred_attempts).where(deferred_attempts.c.execution_id.in_(_IDS))
+_DELETE_EXECUTIONS = delete(executions).where(executions.c.id.in_(_IDS))
+_SUCCESSES_SINCE = select(history_marks.c.successes_since).where(
+    history_marks.c.job_id == bindparam("of")
+)
+OLDEST_OF_JOB = (
+    select(executions.c.id).where(executions.c.job_id == jobs.c.id).order_by(executions.c.id)
+).limit(1)
+_OLDEST_TOMBSTONES = (
+    select(jobs.c.id)
+    .where(text(DELETED))
+    .order_by(jobs.c.updated_at, jobs.c.id)
+    .limit(bindparam("limit"))
+)
+_UNUSED_TOMBSTONES = select(jobs.c.id, jobs.c.spec).where(
+    jobs.c.id.in_(_IDS), text(DELETED), OLDEST_OF_JOB.scalar_subquery().is_(None)
+)
+
+
+def load_successes_since(conn: Connection, job_id: str) -> Millis:
+    """Implement ``MaintenanceStore.successes_complete_since``."""
+    own: Millis | None = conn.scalar(_SUCCESSES_SINCE, {"of": job_id})
+    since = complete_since(get_metadata(conn, POSITION_KEY) or FIRST_ID) if own is None else own
+    return max(since, int(get_metadata(conn, MOVING_UNTIL_KEY) or 0))
+
+
+def complete_since(position: str) -> Millis:
+    """Return the first fire time of which a walk up to ``position`` has seen no execution."""
+    at = fire_time_from_id(position)
+    return at if position == min_id_at_time(at) else at + 1
+
+
+def own_retention(spec: str | None, field: str) -> Millis | None:
+    """Extract a retention from a stored job definition."""
+    try:
+        return parse_duration(own) if spec and (own := load_json(spec).get(field)) else None
+    except (ValueError, TypeError, AttributeError):
+        return None
+
+
+def lock_position(conn: Connection) -> str:
+    """Return the position of the server's retention, and keep other nodes from deleting."""
+    position = lock_metadata(conn, POSITION_KEY, "")
+    if not position:
+        position = _first_position(conn)
+        set_metadata(conn, POSITION_KEY, position, if_value="")
+    return position
+
+
+def _first_position(conn: Connection) -> str:
+    """Estimate how far older versions, which stored no position, have deleted."""
+    oldest = conn.scalar(select(executions.c.id).order_by(executions.c.id).limit(1))
+    installed_at = conn.scalar(select(jobs.c.created_at).order_by(jobs.c.id).limit(1))
+    if oldest is None or installed_at is None or fire_time_from_id(oldest) < installed_at + DAY:
+        return FIRST_ID
+    return min_id_at_time(fire_time_from_id(oldest))
+
+
+def delete_history(conn: Connection, *, before: Millis, limit: int) -> int:
+    """Implement ``MaintenanceStore.delete_history``."""
+    position, end = lock_position(conn), min_id_at_time(before)
+    old = conn.execute(_EXPIRED, {"after": position, "end": end, "limit": limit}).all()
+    found = [
+        job
+        for ids in sorted_chunks(row.job_id for row in old)
+        for job in conn.execute(_RETENTIONS_BY_ID, {"ids": ids})
+    ]
+    exempt = {job.id for job in found if own_retention(job.spec, "retention")}
+    expired = [row for row in old if row.job_id not in exempt]
+    if not delete_executions(conn, [row.id for row in expired]):
+        return limit
+    newest_success = {row.job_id: row.id for row in expired if row.state == State.SUCCEEDED.value}
+    marks = [
+        next_mark(job, position, deleted=newest_success.get(job.id))
+        for job in found
+        # An exempt job gets its mark before the position passes its first execution.
+        if job.id in (exempt if job.successes_since is None else newest_success)
+    ]
+    upsert_rows(conn, history_marks, marks)
+    reached = old[-1].id if len(old) == limit else end
+    if reached > position:
+        set_metadata(conn, POSITION_KEY, reached, if_value=position)
     conn.execute(delete(tallies).where(tallies.c.minute < before))
     purge_requests(conn, before)
-    _delete_tombstones(conn, [row.job_id for row in old], limit)
+    # The longest-deleted jobs may never have had an execution.
+    tombstones = conn.scalars(_OLDEST_TOMBSTONES, {"limit": limit})
+    delete_tombstones(conn, [*tombstones, *(row.job_id for row in expired)])
     return len(old)
 
 
-def _delete_tombstones(conn: Connection, touched: Sequence[str], limit: int) -> None:
-    """Purge deleted jobs that have no executions left.
+def next_mark(
+    job: Row[Any], position: str, *, deleted: str | None, examined: str | None = None
+) -> dict[str, object]:
+    """Return the mark of a job from ``JOB_RETENTIONS``, given its newest deleted success."""
+    since = complete_since(position) if job.successes_since is None else job.successes_since
+    return {
+        "job_id": job.id,
+        "successes_since": max(since, complete_since(deleted or FIRST_ID)),
+        "examined_id": examined or job.examined_id or FIRST_ID,
+    }
 
-    Checks the jobs in ``touched``, whose history was just trimmed, and also the longest-deleted
-    jobs, which may never have had an execution.
+
+def delete_executions(conn: Connection, ids: Sequence[str]) -> bool:
+    """Delete finished executions with their output and deferred attempts.
+
+    If they have too much output for one transaction, deletes a part of it and returns ``False``.
     """
-    without_history = ~exists().where(executions.c.job_id == jobs.c.id)
-    oldest = select(jobs.c.id).where(text(DELETED)).order_by(jobs.c.updated_at, jobs.c.id)
-    for ids in sorted_chunks([*conn.scalars(oldest.limit(limit)), *touched]):
-        unused = (jobs.c.id.in_(ids), text(DELETED), without_history)
-        if rows := conn.execute(select(jobs.c.id, jobs.c.spec).where(*unused)).all():
+    parts = [{"ids": part} for part in sorted_chunks(ids)]
+    few = {"limit": OUTPUT_BATCH + 1}
+    output = [tuple(row) for part in parts for row in conn.execute(_OUTPUT, part | few)]
+    if len(output) > OUTPUT_BATCH:
+        batch = output[:OUTPUT_BATCH]
+        chunks = _DELETE_OUTPUT.where(tuple_(*output_chunks.primary_key).in_(batch))
+        conn.execute(chunks, {"ids": sorted({execution_id for execution_id, _ in batch})})
+        return False
+    for part in parts:
+        if output:
+            conn.execute(_DELETE_OUTPUT, part)
+        conn.execute(_DELETE_ATTEMPTS, part)
+        conn.execute(_DELETE_EXECUTIONS, part)
+    return True
+
+
+def rewind_positions(conn: Connection, now: Millis) -> None:
+    """Take back what retention has recorded about times after ``now``."""
+    present, mark = min_id_at_time(now), history_marks.c
+    position = get_metadata(conn, POSITION_KEY)
+    if position is not None and position > present:
+        set_metadata(conn, POSITION_KEY, present, if_value=position)
+    marks = update(history_marks)
+    conn.execute(marks.where(mark.successes_since > now).values(successes_since=now))
+    conn.execute(marks.where(mark.examined_id > present).values(examined_id=FIRST_ID))
+
+
+def delete_tombstones(conn: Connection, job_ids: Sequence[str]) -> None:
+    """Purge those of the jobs that are deleted and have no executions left."""
+    for ids in sorted_chunks(job_ids):
+        if rows := conn.execute(_UNUSED_TOMBSTONES, {"ids": ids}).all():
             _purge_jobs(conn, {row.id: parse_stored_tags(row.spec) or set() for row in rows})
 
 
 def _purge_jobs(conn: Connection, tags_by_job: Mapping[str, set[str]]) -> None:
     ids = list(tags_by_job)
     archive_job_labels(conn, ids)
-    for column in (jobs.c.id, health.c.job_id, timers.c.job_id):
+    for column in (jobs.c.id, health.c.job_id, timers.c.job_id, history_marks.c.job_id):
         conn.execute(delete(column.table).where(column.in_(ids)))
     by_tag: dict[str, list[str]] = {}
     for job_id, tags in tags_by_job.items():

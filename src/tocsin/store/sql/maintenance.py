@@ -8,6 +8,7 @@ from typing_extensions import override
 from tocsin.domain.counters import ExecutionCounters
 from tocsin.domain.instant import Millis
 from tocsin.domain.planning import Timer
+from tocsin.domain.retention import Retention
 from tocsin.store.port import MaintenanceStore, Stats
 from tocsin.store.port.maintenance import UpcomingFire
 from tocsin.store.sql import counters
@@ -19,7 +20,8 @@ from tocsin.store.sql.base import (
     write_transaction,
 )
 from tocsin.store.sql.finishing_jobs import count_as_active, count_finishing_jobs
-from tocsin.store.sql.history import delete_history
+from tocsin.store.sql.history import delete_history, load_successes_since
+from tocsin.store.sql.job_history import trim_job_histories
 from tocsin.store.sql.metadata_keys import get_metadata, set_metadata
 from tocsin.store.sql.pending_work import load_pending_work
 from tocsin.store.sql.stats import (
@@ -115,6 +117,19 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
     @write_transaction
     def delete_history(self, conn: Connection, *, before: Millis, limit: int) -> int:
         return delete_history(conn, before=before, limit=limit)
+
+    @override
+    @write_transaction
+    def trim_job_histories(
+        self, conn: Connection, *, now: Millis, default: Retention, start: str | None, limit: int
+    ) -> str | None:
+        return trim_job_histories(conn, now=now, default=default, start=start, limit=limit)
+
+    successes_complete_since = read_method(load_successes_since)
+
+    @override
+    async def reorganize(self) -> bool:
+        return False
 
     @override
     @read_transaction

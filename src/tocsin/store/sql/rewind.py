@@ -23,6 +23,7 @@ from tocsin.store.port import Cursor, RewindPlanner
 from tocsin.store.sql import counters
 from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.deferred_rows import rewind_attempts
+from tocsin.store.sql.history import rewind_positions
 from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.pool_tables import pool_buckets, pool_entries, pool_states
@@ -122,6 +123,7 @@ def reset_future_timestamps(conn: Connection, statements: Statements, now: Milli
     rewind_attempts(conn, now)
     conn.execute(delete(tallies).where(tallies.c.minute > now))
     delete_future_rollups(conn, now)
+    rewind_positions(conn, now)
 
 
 class RewindTransaction:

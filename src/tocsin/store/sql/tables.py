@@ -177,7 +177,7 @@ executions = Table(
     Column("original_fire_time", BigInteger),
     # A `RunContext`.
     Column("context", Text),
-    # A table per day: see postgres/partitions.py.
+    # All rows are in one partition: see postgres/partitions.py.
     postgresql_partition_by="RANGE (id)",
 )
 Index("executions_job", executions.c.job_id, executions.c.id)

@@ -7,11 +7,11 @@ from contextlib import AbstractContextManager, closing, contextmanager
 from pathlib import Path
 from typing import Any, TypeAlias
 
-from sqlalchemy import Connection, NullPool, Table, create_engine
+from sqlalchemy import Connection, NullPool, Table, create_engine, inspect
 
-from tocsin.domain.errors import NotFound
+from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.findings import Finding
-from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.instant import Millis
 from tocsin.store.postgres import checks as postgres_checks
 from tocsin.store.postgres import database, partitions
 from tocsin.store.postgres import errors as postgres_errors
@@ -20,7 +20,6 @@ from tocsin.store.postgres.queries import ADVISORY_LOCK
 from tocsin.store.postgres.schema import MIGRATION_LOCK
 from tocsin.store.replicated.replica_file import open_reader
 from tocsin.store.sql.errors import translated_errors
-from tocsin.store.sql.tables import executions
 from tocsin.store.sqlite import checks as sqlite_checks
 from tocsin.store.sqlite import engine
 from tocsin.store.sqlite import errors as sqlite_errors
@@ -99,11 +98,17 @@ class PostgresEndpoint:
     def __init__(self, url: str) -> None:
         self.name = database.redact_dsn(url)
         self._engine = database.make_engine(url, prepare=False)
-        self._days: set[Millis] = set()
 
-    def read_transaction(self) -> AbstractContextManager[Connection]:
-        """Open a read-only snapshot."""
-        return self._transaction("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
+    @contextmanager
+    def read_transaction(self) -> Iterator[Connection]:
+        """Open a read-only snapshot; raises ``Conflict`` if it would lack some executions."""
+        with self._transaction("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY") as conn:
+            if inspect(conn).has_table(partitions.MOVING):
+                raise Conflict(
+                    f"in the database {self.name}, a day of history is being moved to another "
+                    f"table; let a node run until the table {partitions.MOVING} is gone"
+                )
+            yield conn
 
     @contextmanager
     def write_transaction(self) -> Iterator[Connection]:
@@ -140,20 +145,15 @@ class PostgresEndpoint:
                 yield batch
 
     def insert_rows(self, conn: Connection, table: Table, batch: Batch) -> None:
-        """Insert rows, creating daily partitions for executions as needed."""
+        """Insert a batch of rows into a table."""
         driver = postgres.raw_connection(conn)
-        with _translate_errors(self):
-            if table is executions:
-                fire_times = (int(row[0][:13].replace("-", ""), 16) for row in batch)
-                for day in {at - at % DAY for at in fire_times} - self._days:
-                    partitions.create_partition(conn, day, patient=True)
-                    self._days.add(day)
-            with (
-                driver.cursor() as cursor,
-                cursor.copy(f"COPY {_table_and_columns_sql(table)} FROM STDIN") as copy,
-            ):
-                for row in batch:
-                    copy.write_row(row)
+        with (
+            _translate_errors(self),
+            driver.cursor() as cursor,
+            cursor.copy(f"COPY {_table_and_columns_sql(table)} FROM STDIN") as copy,
+        ):
+            for row in batch:
+                copy.write_row(row)
 
 
 TransferEndpoint: TypeAlias = SqliteEndpoint | PostgresEndpoint

@@ -1,0 +1,35 @@
+"""How long executions are kept."""
+
+from dataclasses import dataclass
+
+from tocsin.domain.instant import DAY, Millis
+
+SHORTEST_RETENTION: Millis = DAY
+"""The limit for jobs and for successes.
+
+For a day, an execution answers a repeated idempotency key, and keeps its fire time from running
+again if the clock is set back.
+"""
+
+LONGEST_RETENTION: Millis = 3_660 * DAY
+
+NEWEST_KEPT = 50
+"""How many of a job's newest executions the retention of successes spares.
+
+Alerts, the last result and the recent success rate read no further back, and so see no gaps.
+"""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Retention:
+    """How long finished executions are kept after their fire time."""
+
+    executions: Millis
+    successes: Millis | None = None
+    """An earlier limit for successes. Retries are exempt: they mark a failure as repaired."""
+
+    def for_job(self, executions: Millis | None, successes: Millis | None) -> "Retention":
+        """Apply a job's own settings. Its ``retention`` replaces both of the server's."""
+        if executions is not None:
+            return Retention(executions=executions, successes=successes)
+        return Retention(executions=self.executions, successes=successes or self.successes)

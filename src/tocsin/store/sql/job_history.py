@@ -1,0 +1,136 @@
+"""Retention job by job: of successes, of jobs with their own, and of rows that ended too late.
+
+A job without anything to delete costs a few index lookups, whatever the size of its history.
+"""
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from sqlalchemy import Connection, Row, bindparam, func, literal, select
+
+from tocsin.domain.execution import State
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import JobStatus
+from tocsin.domain.retention import NEWEST_KEPT, Retention
+from tocsin.store.sql.columns import Id
+from tocsin.store.sql.history import (
+    EXAMINED_ID,
+    FIRST_ID,
+    JOB_RETENTIONS,
+    OLDEST_OF_JOB,
+    delete_executions,
+    delete_tombstones,
+    lock_position,
+    next_mark,
+    own_retention,
+)
+from tocsin.store.sql.history_tables import history_marks
+from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.tables import executions, jobs
+from tocsin.store.sql.upsert import upsert_rows
+
+_row = executions.c
+_JOBS = (
+    JOB_RETENTIONS.add_columns(jobs.c.status, OLDEST_OF_JOB.scalar_subquery().label("oldest_id"))
+    .where(jobs.c.id >= bindparam("start"))
+    .order_by(jobs.c.id)
+    .limit(bindparam("limit"))
+)
+_first_unexamined = OLDEST_OF_JOB.where(_row.id > func.coalesce(EXAMINED_ID, literal(FIRST_ID, Id)))
+_oldest_spared = (
+    select(_row.id)
+    .where(_row.job_id == jobs.c.id, _row.id < bindparam("present"))
+    .order_by(_row.id.desc())
+    .offset(NEWEST_KEPT - 1)
+    .limit(1)
+)
+_SUCCESS_RANGES = select(
+    jobs.c.id,
+    _first_unexamined.scalar_subquery().label("first"),
+    _oldest_spared.scalar_subquery().label("spared"),
+).where(jobs.c.id.in_(bindparam("ids", expanding=True)))
+_RANGE = (
+    select(_row.id, _row.state, _row.retry_of)
+    .where(
+        _row.job_id == bindparam("of"),
+        _row.id >= bindparam("first"),
+        _row.id < bindparam("end"),
+        _row.finished_at.is_not(None),
+    )
+    .order_by(_row.id)
+    .limit(bindparam("limit"))
+)
+
+
+class _Range(NamedTuple):
+    """Executions of one job, from the id ``first`` to before ``end``, that have expired."""
+
+    job: Row[Any]
+    first: str
+    end: str
+    only_successes: bool
+
+
+def trim_job_histories(
+    conn: Connection, *, now: Millis, default: Retention, start: str | None, limit: int
+) -> str | None:
+    """Implement ``MaintenanceStore.trim_job_histories``."""
+    position = lock_position(conn)
+    page = conn.execute(_JOBS, {"start": start or FIRST_ID, "limit": limit + 1}).all()
+    following = page[limit].id if len(page) > limit else None
+    page, room = page[:limit], limit
+    doomed: list[str] = []
+    newest_deleted: dict[str, str] = {}
+    marks: dict[str, dict[str, object]] = {}
+    for job, first, end, only_successes in _expired_ranges(conn, page, default, now):
+        bounds = {"of": job.id, "first": first, "end": end, "limit": room}
+        if not (rows := conn.execute(_RANGE, bounds).all()):
+            continue
+        successes = [
+            row.id
+            for row in rows
+            if row.state == State.SUCCEEDED.value and not (only_successes and row.retry_of)
+        ]
+        doomed += successes if only_successes else [row.id for row in rows]
+        examined = rows[-1].id if only_successes else None
+        if successes:
+            newest_deleted[job.id] = successes[-1]
+        if successes or examined:
+            deleted = newest_deleted.get(job.id)
+            marks[job.id] = next_mark(job, position, deleted=deleted, examined=examined)
+        if not (room := room - len(rows)):
+            following = job.id
+            break
+    if not delete_executions(conn, doomed):
+        return start or FIRST_ID
+    upsert_rows(conn, history_marks, list(marks.values()))
+    delete_tombstones(conn, [job.id for job in page if job.status == JobStatus.DELETED.value])
+    return following
+
+
+def _expired_ranges(
+    conn: Connection, page: Sequence[Row[Any]], default: Retention, now: Millis
+) -> list[_Range]:
+    """Return the ranges by job; that of a job's successes follows its other range."""
+    ranges: list[_Range] = []
+    windows: dict[str, _Range] = {}
+    for job in page:
+        if job.oldest_id is None:
+            continue
+        keep = default.for_job(
+            own_retention(job.spec, "retention"), own_retention(job.spec, "success_retention")
+        )
+        horizon = min_id_at_time(now - keep.executions)
+        if job.oldest_id < horizon:
+            ranges.append(_Range(job, job.oldest_id, horizon, only_successes=False))
+        if keep.successes and job.oldest_id < (end := min_id_at_time(now - keep.successes)):
+            windows[job.id] = _Range(job, horizon, end, only_successes=True)
+    for ids in sorted_chunks(windows):
+        parameters = {"ids": ids, "present": min_id_at_time(now + 1)}
+        for job_id, first, spared in conn.execute(_SUCCESS_RANGES, parameters):
+            window = windows[job_id]
+            is_deleted = window.job.status == JobStatus.DELETED.value
+            end = window.end if is_deleted else min(window.end, spared or FIRST_ID)
+            if first is not None and (first := max(first, window.first)) < end:
+                ranges.append(window._replace(first=first, end=end))
+    return sorted(ranges, key=lambda one: (one.job.id, one.first))
