@@ -9,6 +9,7 @@ import type { SubjectKind } from "../api/schema";
 import { useSession } from "../api/session";
 import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
+import { showActionToast } from "../components/showActionToast";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { ALL_TAGS } from "../lib/permissions";
@@ -42,30 +43,10 @@ export function SilenceMenu({ target, subjects }: Props) {
         }),
       ),
     onSuccess: ({ items }) => {
-      const id = `silence-${items[0]?.name}`;
       const until = compactTime(Date.parse(items[0]?.ends_at ?? ""), zone, serverTime.now());
-      notifications.show({
-        id,
-        autoClose: 8_000,
-        message: (
-          <div style={{ display: "flex", gap: 12 }}>
-            <span className="grow">
-              Alerts are silenced for{" "}
-              {abbreviateList(items.flatMap((created) => created.when.names))} until {until}.
-            </span>
-            <button
-              type="button"
-              className="sort"
-              style={{ fontWeight: 600, textDecoration: "underline" }}
-              onClick={() => {
-                notifications.hide(id);
-                end.mutate(items.map((created) => created.name));
-              }}
-            >
-              Undo
-            </button>
-          </div>
-        ),
+      const names = abbreviateList(items.flatMap((created) => created.when.names));
+      showActionToast(`Alerts are silenced for ${names} until ${until}.`, {
+        Undo: () => end.mutate(items.map((created) => created.name)),
       });
     },
     onError: (error) =>

@@ -14,6 +14,7 @@ import { count } from "../lib/text";
 import { formatMillis } from "../lib/time";
 import { Bands, BandsAbove, BandsBelow } from "./Bands";
 import { ErrorNote } from "./ErrorNote";
+import { NameLink } from "./NameLink";
 import { StateBadge } from "./State";
 import { ClockTime } from "./Time";
 import { useRowKeys } from "./useRowKeys";
@@ -241,12 +242,17 @@ const ExecutionRow = memo(function ExecutionRow(props: RowProps) {
 });
 
 function PhoneCells({ execution, withJob }: RowProps) {
+  const href = hrefOf(`/executions/${execution.id}`);
   return (
     <>
       <div className="cut" role="cell">
-        <a className="name cut strong" href={hrefOf(`/executions/${execution.id}`)}>
-          {withJob ? execution.job_name : <ClockTime at={execution.fire_time} />}
-        </a>
+        {withJob ? (
+          <NameLink className="strong" name={execution.job_name} href={href} />
+        ) : (
+          <a className="name cut strong" href={href}>
+            <ClockTime at={execution.fire_time} />
+          </a>
+        )}
         <span className="dim cut small" style={{ display: "block" }}>
           {withJob && <ClockTime at={execution.fire_time} />} {detailsText(execution)}
         </span>
@@ -272,9 +278,10 @@ function Cells({ execution, withJob }: RowProps) {
       </span>
       {withJob && (
         <span className="cut" role="cell">
-          <a className="name" href={hrefOf(`/jobs/${encodeURIComponent(execution.job_name)}`)}>
-            {execution.job_name}
-          </a>
+          <NameLink
+            name={execution.job_name}
+            href={hrefOf(`/jobs/${encodeURIComponent(execution.job_name)}`)}
+          />
         </span>
       )}
       <span role="cell">

@@ -12,7 +12,7 @@ export function NamespaceSelect() {
   if (namespaces.length === 1) {
     return namespace === DEFAULT_NAMESPACE ? null : (
       <div className="namespace only" data-tip="Namespace">
-        {icon} <span className="cut">{namespace}</span>
+        {icon} <span className="wrap">{namespace}</span>
       </div>
     );
   }
@@ -26,6 +26,8 @@ export function NamespaceSelect() {
       value={namespace}
       onChange={(value) => value && value !== namespace && switchNamespace(value, section)}
       allowDeselect={false}
+      title={namespace}
+      comboboxProps={{ width: 260, position: "bottom-start" }}
       searchable={namespaces.length > 10}
     />
   );

@@ -19,7 +19,7 @@ export function NodeList({ cluster }: { cluster: ClusterOut }) {
     <ul className="rows nodes">
       {sorted.slice(0, MAX_LISTED).map((node) => (
         <li key={node.incarnation}>
-          <span className="cut">{node.name}</span>
+          <span className="wrap">{node.name}</span>
           <LeaseBadge held={node.lease.state === "held"}>
             {node.lease.state === "held" ? "Healthy" : "Unreachable"}
           </LeaseBadge>

@@ -174,7 +174,7 @@ export default function Palette({
     }
   }
   const matchesName = (hit: SearchHitOut) =>
-    words.every((word) => hit.name.toLowerCase().includes(word));
+    words.every((word) => `${hit.kind} ${hit.name}`.toLowerCase().includes(word));
   const shown = [
     ...results.filter(matchesName).map(toCommand),
     ...matchingCommands,
@@ -238,13 +238,13 @@ export default function Palette({
             <Combobox.Option value={command.id} key={command.id}>
               <span style={{ display: "flex", alignItems: "center", gap: 10 }}>
                 <span style={{ display: "flex", opacity: 0.75 }}>{command.icon}</span>
-                <span className="cut">
-                  {command.label}{" "}
-                  <span style={{ opacity: 0.8, fontSize: "0.75rem" }}>{command.detail}</span>
+                <span className="command-text">
+                  <span className="wrap">{command.label}</span>{" "}
+                  <span className="cut">{command.detail}</span>
                 </span>
                 {command.hint && (
                   <span
-                    className="cut"
+                    className="wrap"
                     style={{
                       flex: "none",
                       maxWidth: "45%",

@@ -52,6 +52,7 @@ import { allZones, setZone, useZone } from "../lib/prefs";
 import { clockTime, LOCAL_ZONE } from "../lib/time";
 import { Logo } from "./Logo";
 import { ManualLink } from "./ManualLink";
+import { MissingNamespace } from "./MissingNamespace";
 import { NamespaceSelect } from "./NamespaceSelect";
 import { useShortcuts } from "./shortcuts";
 import { Tooltips } from "./Tooltips";
@@ -102,13 +103,7 @@ export function Shell() {
   // biome-ignore lint/correctness/useExhaustiveDependencies: the menu closes when the page changes
   useEffect(close, [pathname]);
 
-  const sidebar = (
-    <SidebarContent
-      items={items}
-      openPalette={() => setPalette(true)}
-      openHelp={() => setHelp(true)}
-    />
-  );
+  const sidebar = <SidebarContent items={items} openHelp={() => setHelp(true)} />;
   return (
     <>
       <a className="skip-link" href="#content">
@@ -137,12 +132,21 @@ export function Shell() {
         <aside className="side" aria-label="Sidebar">
           <div className="brand">
             <Logo /> Tocsin
+            <button
+              type="button"
+              className="side-button"
+              aria-label="Search"
+              onClick={() => setPalette(true)}
+            >
+              <IconSearch size={16} stroke={1.75} aria-hidden="true" /> <kbd>Ctrl K</kbd>
+            </button>
           </div>
           {!phone && <NamespaceSelect />}
           {sidebar}
         </aside>
         <main className="main" id="content" tabIndex={-1}>
           <ConnectionBanner />
+          <MissingNamespace />
           <div className="main-inner">
             <Suspense fallback={null}>
               <Outlet />
@@ -164,23 +168,12 @@ export function Shell() {
   );
 }
 
-function SidebarContent({
-  items,
-  openPalette,
-  openHelp,
-}: {
-  items: readonly NavItem[];
-  openPalette: () => void;
-  openHelp: () => void;
-}) {
+function SidebarContent({ items, openHelp }: { items: readonly NavItem[]; openHelp: () => void }) {
   const session = useSession();
   const { pathname } = useLocation();
   const groups = [...new Set(items.map((item) => item.group))];
   return (
     <>
-      <button type="button" className="side-button" onClick={openPalette}>
-        <IconSearch size={16} stroke={1.75} aria-hidden="true" /> Search <kbd>Ctrl K</kbd>
-      </button>
       <nav aria-label="Pages">
         {groups.map((group) => (
           <div key={group}>
@@ -210,9 +203,9 @@ function SidebarContent({
             API <span className="dim num">{serverVersion}</span>
           </a>
         </div>
-        <ZoneMenu />
         <div className="side-row">
-          <ThemeMenu />
+          <ZoneMenu />
+          <ThemeButton />
           <button
             type="button"
             className="side-button"
@@ -331,7 +324,7 @@ function ZoneMenu() {
   );
 }
 
-function ThemeMenu() {
+function ThemeButton() {
   const { colorScheme, setColorScheme } = useMantineColorScheme();
   const computed = useComputedColorScheme("light");
   const next = colorScheme === "auto" ? "light" : colorScheme === "light" ? "dark" : "auto";
@@ -350,8 +343,9 @@ function ThemeMenu() {
       className="side-button"
       onClick={() => setColorScheme(next)}
       aria-label={`Theme: ${name}. Switch to ${next === "auto" ? "system" : next}`}
+      data-tip={`Theme: ${name}`}
     >
-      {icon} Theme: {name}
+      {icon}
     </button>
   );
 }

@@ -1,16 +1,16 @@
 import { Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
-import { notifications } from "@mantine/notifications";
 import { useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { messageOf } from "../api/problem";
 import { jobMutations, queryKeys } from "../api/queries";
 import type { JobPauseIn } from "../api/schema";
 import { useSession } from "../api/session";
 import type { Action } from "../lib/permissions";
 import { count } from "../lib/text";
+import { applyToEach, describeSelection } from "./applyToEach";
 import { askForNote } from "./askForNote";
 import { confirmIfAtMostOnce } from "./confirmIfAtMostOnce";
+import { showActionToast } from "./showActionToast";
 
 export interface JobRef {
   id: string;
@@ -53,9 +53,6 @@ const UNDO: Partial<Record<JobAction, JobAction>> = {
   skip: "unskip",
   unskip: "skip",
 };
-const CONCURRENCY = 6;
-/** An action on more jobs than this shows a progress toast. */
-const PROGRESS_THRESHOLD = 20;
 
 /** Actions on one or more jobs. Reversible actions offer an undo instead of a confirmation. */
 export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef[]) => void) {
@@ -75,64 +72,26 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     );
   }
 
-  /** Applies the action to each job. Failures are reported in one toast, with the first error. */
+  /** Applies the action to each job. `quiet` omits the toast that confirms it. */
   async function run(
     action: JobAction,
     jobs: readonly JobRef[],
     { quiet = false, pause }: { quiet?: boolean; pause?: JobPauseIn } = {},
   ): Promise<void> {
-    const failures: { job: JobRef; error: unknown }[] = [];
-    const done: JobRef[] = [];
     let execution: string | undefined;
-    const queue = [...jobs];
-    const progress =
-      jobs.length > PROGRESS_THRESHOLD ? showProgressToast(action, jobs.length) : null;
-    await Promise.all(
-      Array.from({ length: Math.min(CONCURRENCY, queue.length) }, async () => {
-        for (let job = queue.shift(); job; job = queue.shift()) {
-          try {
-            const result = await (action === "pause"
-              ? jobMutations.pause(job.id, { until: job.paused_until ?? null, ...pause })
-              : jobMutations[action](job.id));
-            if (action === "trigger" && result) execution = result.id;
-            // A note or an undo repeats the pause, which must keep its end.
-            done.push(pause?.until ? { ...job, paused_until: pause.until } : job);
-          } catch (error) {
-            failures.push({ job, error });
-          }
-        }
-      }),
-    );
-    if (progress) notifications.hide(progress);
-    await refresh();
-    if (done.length > 0) {
-      onDone?.(action, done);
-      if (!quiet) showSuccessToast(action, done, execution);
-    }
-    const first = failures[0];
-    if (first) {
-      notifications.show({
-        color: "red",
-        autoClose: 12_000,
-        title:
-          failures.length === 1
-            ? `${first.job.name} was not ${PAST_LABELS[action]}`
-            : `${count(failures.length, "job")} were not ${PAST_LABELS[action]}`,
-        message: messageOf(first.error),
-      });
-    }
-  }
-
-  function showProgressToast(action: JobAction, jobCount: number): string {
-    const id = `doing-${Date.now()}`;
-    notifications.show({
-      id,
-      loading: true,
-      autoClose: false,
-      withCloseButton: false,
-      message: `${PROGRESS_LABELS[action]} ${count(jobCount, "job")}…`,
+    const labels = { noun: "job", progress: PROGRESS_LABELS[action], past: PAST_LABELS[action] };
+    const changed = await applyToEach(jobs, labels, async (job) => {
+      const result = await (action === "pause"
+        ? jobMutations.pause(job.id, { until: job.paused_until ?? null, ...pause })
+        : jobMutations[action](job.id));
+      if (action === "trigger" && result) execution = result.id;
     });
-    return id;
+    // A note or an undo repeats the pause, which must keep its end.
+    const done = changed.map((job) => (pause?.until ? { ...job, paused_until: pause.until } : job));
+    await refresh();
+    if (done.length === 0) return;
+    onDone?.(action, done);
+    if (!quiet) showSuccessToast(action, done, execution);
   }
 
   function showSuccessToast(
@@ -140,61 +99,31 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     done: readonly JobRef[],
     execution: string | undefined,
   ) {
-    const subject = done.length === 1 ? (done[0] as JobRef).name : count(done.length, "job");
-    const inverse = UNDO[action];
-    const undo = inverse && refusal(PERMISSIONS[inverse]) === null ? inverse : undefined;
-    const id = `done-${Date.now()}`;
-    notifications.show({
-      id,
-      autoClose: undo ? 8_000 : 5_000,
-      message: (
-        <Text size="sm" component="div" style={{ display: "flex", gap: 12 }}>
-          <span className="grow">
-            {subject} {PAST_LABELS[action]}
-          </span>
-          {action === "pause" && (
-            <button
-              type="button"
-              className="sort"
-              style={{ fontWeight: 600, textDecoration: "underline" }}
-              onClick={() => {
-                notifications.hide(id);
-                askForNote({
-                  title: `Note on the pause of ${subject}`,
-                  labels: { confirm: "Save" },
-                  onConfirm: (note) =>
-                    note && void run(action, done, { quiet: true, pause: { note } }),
-                });
-              }}
-            >
-              Add note
-            </button>
-          )}
-          {undo && (
-            <button
-              type="button"
-              className="sort"
-              style={{ fontWeight: 600, textDecoration: "underline" }}
-              onClick={() => {
-                notifications.hide(id);
-                void run(undo, done, { quiet: true });
-              }}
-            >
-              Undo
-            </button>
-          )}
-          {execution && done.length === 1 && (
-            <Link
-              className="link"
-              to={`/executions/${execution}`}
-              onClick={() => notifications.hide(id)}
-            >
-              View execution
-            </Link>
-          )}
-        </Text>
-      ),
-    });
+    const subject = describeSelection(done, "job");
+    const undo = UNDO[action];
+    const addNote = () =>
+      askForNote({
+        title: `Note on the pause of ${subject}`,
+        labels: { confirm: "Save" },
+        onConfirm: (note) => note && void run(action, done, { quiet: true, pause: { note } }),
+      });
+    showActionToast(
+      `${subject} ${PAST_LABELS[action]}`,
+      {
+        "Add note": action === "pause" && addNote,
+        Undo:
+          undo &&
+          refusal(PERMISSIONS[undo]) === null &&
+          (() => void run(undo, done, { quiet: true })),
+      },
+      (close) =>
+        execution &&
+        done.length === 1 && (
+          <Link className="link" to={`/executions/${execution}`} onClick={close}>
+            View execution
+          </Link>
+        ),
+    );
   }
 
   /** Runs the action, after confirmation for a deletion, a bulk trigger or an at-most-once job. */
@@ -205,7 +134,7 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
       void run(action, jobs);
       return;
     }
-    const subject = many ? count(jobs.length, "job") : (jobs[0] as JobRef).name;
+    const subject = describeSelection(jobs, "job");
     if (action === "trigger" && !many) {
       const delivery = jobs[0]?.delivery ?? "";
       confirmIfAtMostOnce(

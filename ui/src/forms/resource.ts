@@ -35,6 +35,8 @@ export interface Resource<F, Out> {
   toBody: (form: F, errors: FieldError[]) => object;
   /** The top-level fields that an edit replaces as a whole, such as a target of another kind. */
   replaces?: (initial: F, form: F) => string[];
+  /** The fields besides the name in which a duplicate differs from the original. */
+  duplicate?: (original: Out, name: string) => Partial<Out>;
   /** Dotted paths of inputs that hold secrets. */
   secrets?: readonly string[];
   /** Save with PATCH where a merge patch can express the change. */
@@ -49,7 +51,7 @@ export interface Resource<F, Out> {
 
 const READ_ONLY = ["id", "version", "created_at", "updated_at", "error"];
 
-function parseResponse<F, Out>(resource: Resource<F, Out>, text: string): Stored<Out> {
+export function parseResponse<F, Out>(resource: Resource<F, Out>, text: string): Stored<Out> {
   if (resource.read) return resource.read(text);
   const readOnly = new Set([...READ_ONLY, ...(resource.readOnly ?? [])]);
   const fields = Object.entries(parse(text) as Definition).filter(([name]) => !readOnly.has(name));

@@ -50,7 +50,8 @@ function initialState<F, Out extends Identified>(
   let base = stored;
   if (base && copy) {
     const name = `${base.name.slice(0, 95)}-copy`;
-    base = { ...base, name, definition: { ...base.definition, name } };
+    const changed = { ...resource.duplicate?.(base, name), name };
+    base = { ...base, ...changed, definition: { ...base.definition, ...changed } };
   }
   let initial = (base && resource.toForm?.(base)) ?? blank;
   const form = withEdits(initial, draft?.edits ?? [], "after");

@@ -2,6 +2,7 @@ import { IconDots } from "@tabler/icons-react";
 import { memo } from "react";
 import { SilenceMark } from "../alerts/Silenced";
 import type { ActiveSilenceOut, JobOut, JobRecentOut } from "../api/schema";
+import { NameLink } from "../components/NameLink";
 import { RecentResults } from "../components/RecentResults";
 import { RowCheckbox } from "../components/RowCheckbox";
 import { StateMark, StatusBadge } from "../components/State";
@@ -146,16 +147,10 @@ function Cells({
 function Name({ job, silence, handlers }: Pick<Props, "job" | "silence" | "handlers">) {
   return (
     <>
-      <div className="cut">
-        {job.status !== "active" && (
-          <span style={{ marginRight: 6 }}>
-            <StatusBadge status={job.status} />
-          </span>
-        )}
+      <div className="name-line">
+        {job.status !== "active" && <StatusBadge status={job.status} />}
         <SilenceMark silence={silence} />
-        <a className="name job-name" href={hrefOf(jobPath(job))}>
-          {job.name}
-        </a>
+        <NameLink className="job-name" name={job.name} href={hrefOf(jobPath(job))} />
       </div>
       <div className="cut small">
         {job.tags.slice(0, 3).map((tag) => (

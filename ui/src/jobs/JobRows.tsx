@@ -5,7 +5,7 @@ import { useSilences } from "../alerts/useSilences";
 import type { Chunks } from "../api/chunks";
 import type { JobOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
-import { RowCheckbox } from "../components/RowCheckbox";
+import { SelectAll, type Selection } from "../components/selection";
 import type { JobAction } from "../components/useJobActions";
 import { useRowKeys } from "../components/useRowKeys";
 import { useWindowRows } from "../components/useWindowRows";
@@ -15,7 +15,7 @@ import type { Sort } from "./query";
 import { type MenuTarget, RowMenu } from "./RowMenu";
 import { useRecent } from "./useRecent";
 
-const ROW_HEIGHT = 46;
+const ROW_HEIGHT = 50;
 const PHONE_ROW_HEIGHT = 64;
 
 /** The virtualized table of jobs. */
@@ -23,16 +23,14 @@ export function JobRows({
   list,
   sort,
   onSort,
-  selected,
-  onSelect,
+  selection,
   onTag,
   onAction,
 }: {
   list: Chunks<JobOut>;
   sort: Sort;
   onSort: (sort: Sort) => void;
-  selected: ReadonlyMap<string, JobOut>;
-  onSelect: (selected: ReadonlyMap<string, JobOut>) => void;
+  selection: Selection<JobOut>;
   onTag: (tag: string) => void;
   onAction: (action: JobAction, job: JobOut) => void;
 }) {
@@ -49,11 +47,7 @@ export function JobRows({
     "job",
     viewport.rows.map(({ index }) => list.at(index)?.id),
   );
-  const toggle = (job: JobOut) => {
-    const next = new Map(selected);
-    if (!next.delete(job.id)) next.set(job.id, job);
-    onSelect(next);
-  };
+  const { toggle } = selection;
   const currentRow = useRowKeys({
     length: list.count,
     scrollTo: (index) => viewport.scrollTo(index),
@@ -65,7 +59,7 @@ export function JobRows({
       const job = list.at(index);
       if (job) toggle(job);
     },
-    clear: () => onSelect(new Map()),
+    clear: selection.clear,
   });
 
   // Stable handlers keep the memoized rows from rendering again while scrolling.
@@ -84,7 +78,7 @@ export function JobRows({
 
   return (
     <div className="panel" role="table" aria-label="Jobs" aria-rowcount={list.count + 1}>
-      <HeaderRow list={list} sort={sort} onSort={onSort} selected={selected} onSelect={onSelect} />
+      <HeaderRow sort={sort} onSort={onSort} selection={selection} />
       <WindowRows
         list={list}
         viewport={viewport}
@@ -96,7 +90,7 @@ export function JobRows({
             recent={recent.get(job.id)}
             silence={silences.find((silence) => silence.subject_ids.includes(job.id))}
             index={position.index}
-            selected={selected.has(job.id)}
+            selected={selection.has(job)}
             current={position.index === currentRow}
             phone={viewport.phone}
             top={position.top}
@@ -119,32 +113,19 @@ export function JobRows({
 }
 
 function HeaderRow({
-  list,
   sort,
   onSort,
-  selected,
-  onSelect,
+  selection,
 }: {
-  list: Chunks<JobOut>;
   sort: Sort;
   onSort: (sort: Sort) => void;
-  selected: ReadonlyMap<string, JobOut>;
-  onSelect: (selected: ReadonlyMap<string, JobOut>) => void;
+  selection: Selection<JobOut>;
 }) {
-  const loaded = selected.size > 0 ? list.loaded() : [];
-  const all = loaded.length > 0 && loaded.every((job) => selected.has(job.id));
   return (
     <div role="rowgroup">
       <div className="vhead jobs-grid" role="row" aria-rowindex={1}>
         <span role="columnheader">
-          <RowCheckbox
-            label="Select all loaded jobs"
-            checked={all}
-            indeterminate={selected.size > 0 && !all}
-            onChange={() =>
-              onSelect(all ? new Map() : new Map(list.loaded().map((job) => [job.id, job])))
-            }
-          />
+          <SelectAll selection={selection} label="Select all loaded jobs" />{" "}
         </span>
         <SortableHeader field="name" label="Job" sort={sort} onSort={onSort} />
         <span role="columnheader">Schedule</span>

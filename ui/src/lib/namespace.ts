@@ -20,6 +20,10 @@ export function namespaceIn(path = globalThis.location?.pathname ?? ""): string 
   return PREFIX.exec(path.slice(BASE.length))?.[1] ?? null;
 }
 
+export function isNamespace(name: string): boolean {
+  return namespaceIn(hrefOf("/", name)) === name;
+}
+
 /** The `href` of a route, for links that the router does not render. */
 export function hrefOf(route: string, namespace = namespaceIn()): string {
   const prefix = namespace === null ? BASE : `${BASE}/ns/${namespace}`;
@@ -45,7 +49,7 @@ export function resolveNamespace(allows: (namespace: string) => boolean, fallbac
   if (requested !== null) url.searchParams.delete("namespace");
   const last = localStorage.getItem(LAST_USED_KEY);
   const namespace = [requested, last && allows(last) ? last : null].find(
-    (name) => name && namespaceIn(hrefOf("/", name)) === name,
+    (name) => name && isNamespace(name),
   );
   const href = hrefOf(routeOf(url.pathname), namespace ?? fallback) + url.search + url.hash;
   history.replaceState(null, "", href);

@@ -21,3 +21,16 @@ export function rate(perMinute: number): string {
   if (perMinute >= 10) return perMinute.toFixed(0);
   return perMinute.toFixed(1).replace(/\.0$/, "");
 }
+
+/** Names up to this length fit on one line everywhere. */
+const SHORT_NAME = 16;
+
+/** Splits a long name in two, after a separator if there is one near its middle. */
+export function splitName(name: string): [string, string] {
+  const characters = [...name];
+  if (characters.length <= SHORT_NAME) return [name, ""];
+  const middle = Math.ceil(characters.length / 2);
+  const nearby = [0, 1, -1, 2, -2, 3, -3, 4, -4, 5, -5, 6, -6].map((offset) => middle + offset);
+  const at = nearby.find((index) => /[-_. ]/.test(characters[index - 1] ?? "")) ?? middle;
+  return [characters.slice(0, at).join(""), characters.slice(at).join("")];
+}

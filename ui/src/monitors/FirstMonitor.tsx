@@ -3,11 +3,12 @@ import { useConnection, useSession } from "../api/session";
 import { Code } from "../components/Code";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
+import { execCommand } from "./snippets";
 
 /** The empty state for a namespace without monitors, with ways to create the first one. */
 export function FirstMonitor() {
   const { refusal } = useSession();
-  const { origin } = useConnection();
+  const connection = useConnection();
   return (
     <section className="panel" style={{ padding: "22px 22px 24px" }} aria-label="Get started">
       <h2 style={{ margin: "0 0 4px" }}>No monitors yet</h2>
@@ -32,7 +33,8 @@ export function FirstMonitor() {
         Or put this before the command of a cron job; the monitor is created automatically:
       </p>
       <Code
-        text={`tocsin exec --server ${origin} --monitor nightly-backup --cron "0 2 * * *" -- /opt/backup.sh`}
+        wrap
+        text={`${execCommand(connection)} --monitor nightly-backup --cron "0 2 * * *" -- /opt/backup.sh`}
         label="Command to create a monitor"
       />
     </section>

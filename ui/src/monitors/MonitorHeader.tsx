@@ -1,5 +1,12 @@
 import { Button, Menu } from "@mantine/core";
-import { IconBan, IconDots, IconPencil, IconPlayerPlay, IconTrash } from "@tabler/icons-react";
+import {
+  IconBan,
+  IconCopy,
+  IconDots,
+  IconPencil,
+  IconPlayerPlay,
+  IconTrash,
+} from "@tabler/icons-react";
 import { Link, useNavigate } from "react-router";
 import { SilenceMenu } from "../alerts/SilenceMenu";
 import type { MonitorOut } from "../api/schema";
@@ -103,6 +110,13 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
                 </Button>
               </Menu.Target>
               <Menu.Dropdown>
+                <Menu.Item
+                  component={Link}
+                  to={`/monitors/new?from=${encodeURIComponent(monitor.name)}`}
+                  leftSection={<IconCopy size={15} aria-hidden="true" />}
+                >
+                  Duplicate
+                </Menu.Item>
                 <Menu.Item
                   c="var(--bad)"
                   leftSection={<IconTrash size={15} aria-hidden="true" />}

@@ -1,10 +1,13 @@
-import { memo, useEffect, useMemo, useRef } from "react";
+import { memo, useCallback, useEffect, useRef } from "react";
 import { useNavigate } from "react-router";
 import { SilenceMark } from "../alerts/Silenced";
 import { useSilences } from "../alerts/useSilences";
 import type { Chunks } from "../api/chunks";
 import type { ActiveSilenceOut, MonitorOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
+import { NameLink } from "../components/NameLink";
+import { RowCheckbox } from "../components/RowCheckbox";
+import { SelectAll, type Selection } from "../components/selection";
 import { RelTime, useTicking } from "../components/Time";
 import { useRowKeys } from "../components/useRowKeys";
 import { useWindowRows } from "../components/useWindowRows";
@@ -17,15 +20,17 @@ import { HealthBadge } from "./HealthBadge";
 import { describeHealth, healthDisplay } from "./labels";
 import { monitorPath } from "./paths";
 
-const ROW_HEIGHT = 48;
+const ROW_HEIGHT = 50;
 const PHONE_ROW_HEIGHT = 58;
 
 /** The virtualized table of monitors. */
 export function MonitorRows({
   list,
+  selection,
   onTag,
 }: {
   list: Chunks<MonitorOut>;
+  selection: Selection<MonitorOut>;
   onTag: (tag: string) => void;
 }) {
   const navigate = useNavigate();
@@ -46,17 +51,26 @@ export function MonitorRows({
       const monitor = list.at(index);
       if (monitor) void navigate(monitorPath(monitor));
     },
+    toggle: (index) => {
+      const monitor = list.at(index);
+      if (monitor) selection.toggle(monitor);
+    },
+    clear: selection.clear,
   });
-  // A stable callback keeps the memoized rows from rendering again while scrolling.
-  const latest = useRef(onTag);
+  // Stable callbacks keep the memoized rows from rendering again while scrolling.
+  const latest = useRef({ onTag, selection });
   useEffect(() => {
-    latest.current = onTag;
+    latest.current = { onTag, selection };
   });
-  const tag = useMemo(() => (name: string) => latest.current(name), []);
+  const filterByTag = useCallback((tag: string) => latest.current.onTag(tag), []);
+  const toggle = useCallback((monitor: MonitorOut) => latest.current.selection.toggle(monitor), []);
   return (
     <div className="panel" role="table" aria-label="Monitors" aria-rowcount={list.count + 1}>
       <div role="rowgroup">
         <div className="vhead monitors-grid" role="row" aria-rowindex={1}>
+          <span role="columnheader">
+            <SelectAll selection={selection} label="Select all loaded monitors" />
+          </span>
           <span role="columnheader">Health</span>
           <span role="columnheader">Monitor</span>
           <span role="columnheader" className="wide">
@@ -81,7 +95,9 @@ export function MonitorRows({
             {...position}
             current={position.index === current}
             phone={viewport.phone}
-            onTag={tag}
+            selected={selection.has(monitor)}
+            onToggle={toggle}
+            onTag={filterByTag}
           />
         )}
       />
@@ -95,11 +111,13 @@ interface RowProps extends RowPosition {
   silence: ActiveSilenceOut | undefined;
   current: boolean;
   phone: boolean;
+  selected: boolean;
+  onToggle: (monitor: MonitorOut) => void;
   onTag: (tag: string) => void;
 }
 
 const Row = memo(function Row(props: RowProps) {
-  const { monitor, silence, index, top, height, current, phone, onTag } = props;
+  const { monitor, silence, index, top, height, current, phone, selected, onToggle, onTag } = props;
   return (
     <div
       role="row"
@@ -107,21 +125,34 @@ const Row = memo(function Row(props: RowProps) {
       className="vrow monitors-grid"
       style={rowStyle({ top, height })}
       data-current={current || undefined}
+      data-selected={selected}
       data-monitor={monitor.name}
     >
+      {!phone && (
+        <span role="cell">
+          <RowCheckbox
+            checked={selected}
+            onChange={() => onToggle(monitor)}
+            label={`Select ${monitor.name}`}
+          />
+        </span>
+      )}
       <span role="cell">
         <HealthBadge health={monitor.health} />
       </span>
       <div className="cut" role="cell">
-        <div className="cut">
+        <div className="name-line">
           <SilenceMark silence={silence} />
-          <a className="name job-name" href={hrefOf(monitorPath(monitor))}>
-            {monitor.title || monitor.name}
-          </a>{" "}
-          {!phone &&
-            monitor.tags.slice(0, 3).map((tag) => (
-              <span key={tag}>
+          <NameLink
+            className="job-name"
+            name={monitor.title || monitor.name}
+            href={hrefOf(monitorPath(monitor))}
+          />
+          {!phone && (
+            <span className="cut name-tags">
+              {monitor.tags.slice(0, 3).map((tag) => (
                 <button
+                  key={tag}
                   type="button"
                   className="tag"
                   tabIndex={-1}
@@ -129,9 +160,10 @@ const Row = memo(function Row(props: RowProps) {
                   aria-label={`Filter by tag ${tag}`}
                 >
                   {tag}
-                </button>{" "}
-              </span>
-            ))}
+                </button>
+              ))}
+            </span>
+          )}
         </div>
         <Subtitle monitor={monitor} />
       </div>

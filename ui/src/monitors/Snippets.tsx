@@ -8,13 +8,14 @@ import { crontabOf, snippetsFor } from "./snippets";
 
 /** Copyable code that reports to the monitor, for several platforms. */
 export function Snippets({ monitor }: { monitor: MonitorOut }) {
-  const { origin } = useConnection();
+  const { origin, namespace } = useConnection();
   const snippets = snippetsFor({
     name: monitor.name,
     ping: monitor.ping_url,
     cron: crontabOf(monitor.schedule),
     timezone: monitor.schedule?.timezone ?? "Etc/UTC",
     origin,
+    namespace,
   });
   const [label, setLabel] = useState(snippets[0]?.label ?? "");
   const selected = snippets.find((snippet) => snippet.label === label);

@@ -177,6 +177,8 @@ export const MONITOR: Resource<MonitorForm, MonitorOut> = {
   toForm: monitorToForm,
   toBody: definitionOf,
   page: monitorPath,
+  // Pings by slug must not reach the duplicate, and lists show the title instead of the name.
+  duplicate: ({ title }, name) => ({ slug: name, title: title && `${title.slice(0, 90)} (copy)` }),
   refusal: ({ refusal }) => refusal("define"),
 };
 

@@ -10,6 +10,7 @@ const written = (more = {}) =>
     cron: "0 2 * * 1-5",
     timezone: "Europe/Berlin",
     origin: "https://tocsin.example",
+    namespace: "payments",
     ...more,
   });
 
@@ -32,7 +33,9 @@ it("inserts the ping URL and the schedule", () => {
     "PowerShell",
   ]);
   for (const { label, text } of written()) {
-    expect(text).toContain(label === "tocsin exec" ? "--monitor nightly.import" : PING);
+    expect(text).toContain(
+      label === "tocsin exec" ? "--namespace payments --monitor nightly.import" : PING,
+    );
     expect(text).not.toMatch(/undefined|null,|\$\{(?!\{)/);
   }
   expect(written()[0]?.text).toMatch(/^0 2 \* \* 1-5 curl .*\/start; .*\/\$\?$/);

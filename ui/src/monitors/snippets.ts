@@ -10,6 +10,7 @@ export interface SnippetContext {
   timezone: string;
   /** The server's URL. */
   origin: string;
+  namespace: string;
 }
 
 export interface Snippet {
@@ -24,6 +25,11 @@ const CURL = 'curl -fsS -m 10 --retry 5 -d "" -o /dev/null';
 const COMMAND = "/path/to/command";
 const HIDDEN = "https://…/ping/…";
 
+/** The start of a `tocsin exec` command. The key or the environment may select another namespace. */
+export function execCommand({ origin, namespace }: { origin: string; namespace: string }): string {
+  return `tocsin exec --server ${origin} --namespace ${namespace}`;
+}
+
 type Template = (
   context: SnippetContext & { ping: string; cron: string },
 ) => Omit<Snippet, "label">;
@@ -34,13 +40,13 @@ const TEMPLATES: Record<string, Template> = {
     text: `${cron} ${CURL} ${ping}/start; ${COMMAND}; ${CURL} ${ping}/$?`,
   }),
 
-  "tocsin exec": ({ name, cron, origin }) => ({
+  "tocsin exec": ({ name, cron, ...connection }) => ({
     hint: "Also sends heartbeats, the exit status and the last output. The command runs even if Tocsin is down.",
     text: `# once, as the user of the crontab
-tocsin login --server ${origin}
+tocsin login --server ${connection.origin}
 
 # then in each line
-${cron} tocsin exec --server ${origin} --monitor ${name} -- ${COMMAND}`,
+${cron} ${execCommand(connection)} --monitor ${name} -- ${COMMAND}`,
   }),
 
   systemd: ({ name, ping }) => ({

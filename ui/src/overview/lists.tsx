@@ -19,7 +19,7 @@ export function NextRuns({ runs }: { runs: readonly NextFire[] }) {
     <ul className="rows">
       {runs.slice(0, LIST_LENGTH).map((run) => (
         <li key={run.job_id}>
-          <Link className="name cut" to={`/jobs/${encodeURIComponent(run.job_name)}`}>
+          <Link className="name wrap" to={`/jobs/${encodeURIComponent(run.job_name)}`}>
             {run.job_name}
           </Link>
           <span className="end">
@@ -56,7 +56,7 @@ export function Missed() {
       {missed.data.items.map((execution: ExecutionOut) => (
         <li key={execution.id}>
           <StateMark state={execution.state} />
-          <Link className="name cut" to={`/executions/${execution.id}`}>
+          <Link className="name wrap" to={`/executions/${execution.id}`}>
             {execution.job_name}
           </Link>
           <span

@@ -1,17 +1,17 @@
-import { Button, Modal } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
-import { useIsMutating, useQuery } from "@tanstack/react-query";
-import { type ReactNode, useMemo, useState } from "react";
+import { useQuery } from "@tanstack/react-query";
+import { useMemo, useState } from "react";
 import { useChunks } from "../api/chunks";
 import { jobChunks, statsQuery } from "../api/queries";
-import type { JobOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { FirstJob } from "../components/FirstJob";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
+import { useSelection } from "../components/selection";
 import { useJobActions } from "../components/useJobActions";
-import { BulkBar } from "../jobs/BulkBar";
+import { JobBulkBar } from "../jobs/JobBulkBar";
 import { JobRows } from "../jobs/JobRows";
 import { JobToolbar } from "../jobs/JobToolbar";
 import { OrderSelect } from "../jobs/OrderSelect";
@@ -19,9 +19,8 @@ import { isFiltered, parseFilter, type Sort, toQuery } from "../jobs/query";
 import { count } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
-import { BulkEdit } from "../plan/BulkEdit";
 import { Copy } from "../plan/Copy";
-import { APPLY_MUTATION_KEY } from "../plan/Plan";
+import { PlanDialog, type PlanDialogContent } from "../plan/PlanDialog";
 
 /** The job list, with filters and bulk actions. */
 export default function Jobs() {
@@ -32,20 +31,10 @@ export default function Jobs() {
   const filtered = isFiltered(filter);
   const list = useChunks(jobChunks(toQuery(filter)));
   const totals = useQuery(statsQuery("1h", "1m"));
-  const [selected, setSelected] = useState<ReadonlyMap<string, JobOut>>(new Map());
+  const selection = useSelection(list);
   // Jobs for which an action failed stay selected.
-  const { confirmAndRun } = useJobActions((_, done) =>
-    setSelected((before) => {
-      const doneIds = new Set(done.map((job) => job.id));
-      return new Map([...before].filter(([id]) => !doneIds.has(id)));
-    }),
-  );
-
-  const [dialog, setDialog] = useState<{ title: string; content: ReactNode }>();
-  const applying = useIsMutating({ mutationKey: APPLY_MUTATION_KEY }) > 0;
-  const names = [...selected.values()].map((job) => job.name);
-  const selectionLabel = count(names.length, "job");
-
+  const { confirmAndRun } = useJobActions((_, done) => selection.remove(done));
+  const [dialog, setDialog] = useState<PlanDialogContent>();
   const onSort = (sort: Sort) => change({ sort: sort === "name" ? null : sort });
   const counts = totals.data?.jobs;
   const total = counts
@@ -97,35 +86,13 @@ export default function Jobs() {
           list={list}
           sort={filter.sort}
           onSort={onSort}
-          selected={selected}
-          onSelect={setSelected}
+          selection={selection}
           onTag={(tag) => change({ tag: [...new Set([...filter.tags, tag])] })}
           onAction={(action, job) => confirmAndRun(action, [job])}
         />
       )}
-      {selected.size > 0 && (
-        <BulkBar
-          selected={[...selected.values()]}
-          onAction={confirmAndRun}
-          onChange={() =>
-            setDialog({ title: `Change ${selectionLabel}`, content: <BulkEdit names={names} /> })
-          }
-          onCopy={() =>
-            setDialog({ title: `Copy ${selectionLabel}`, content: <Copy names={names} /> })
-          }
-          onClear={() => setSelected(new Map())}
-        />
-      )}
-      <Modal
-        opened={dialog !== undefined}
-        title={dialog?.title}
-        size={720}
-        centered={false}
-        closeOnClickOutside={false}
-        onClose={() => applying || setDialog(undefined)}
-      >
-        {dialog?.content}
-      </Modal>
+      <JobBulkBar selection={selection} onAction={confirmAndRun} />
+      <PlanDialog dialog={dialog} onClose={() => setDialog(undefined)} />
     </>
   );
 }

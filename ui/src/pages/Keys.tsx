@@ -5,6 +5,7 @@ import { IconPlus, IconRefresh, IconTrash } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { type CreatedKey, KeyForm } from "../access/KeyForm";
+import { NewNamespace } from "../access/NewNamespace";
 import { OneTimeSecretDialog } from "../access/OneTimeSecretDialog";
 import { UserSessions } from "../access/UserSessions";
 import { fetchJson } from "../api/client";
@@ -56,6 +57,7 @@ export default function Keys() {
       <div className="page-head">
         <h1>API keys</h1>
         <div className="actions">
+          <NewNamespace />
           <Guarded reason={refusal("admin")}>
             {(disabled) => (
               <Button
@@ -127,7 +129,7 @@ export default function Keys() {
                             onClick={() =>
                               confirm(
                                 `Rotate ${key.name}?`,
-                                "This creates a new secret. The old one stays valid for 24 hours.",
+                                "This gives the key a new value. The old one stays valid for 24 hours.",
                                 "Rotate",
                                 () => rotate.mutate(key),
                               )

@@ -1,5 +1,5 @@
 import { TagsInput, Textarea, TextInput } from "@mantine/core";
-import { useParams } from "react-router";
+import { useParams, useSearchParams } from "react-router";
 import { Panel } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
@@ -14,19 +14,23 @@ import { SuccessCriteriaFields } from "../monitors/SuccessCriteriaFields";
 import "../monitors/monitors.css";
 
 export default function MonitorEditorPage() {
+  const { ref } = useParams();
+  const [params] = useSearchParams();
+  const original = ref ? undefined : (params.get("from") ?? undefined);
   return (
-    <EditResource resource={MONITOR} name={useParams().ref} blank={NEW_MONITOR}>
-      {(editor) => <MonitorForm editor={editor} />}
+    <EditResource resource={MONITOR} name={ref ?? original} blank={NEW_MONITOR} copy={!!original}>
+      {(editor) => <MonitorForm editor={editor} title={original && `Duplicate ${original}`} />}
     </EditResource>
   );
 }
 
-function MonitorForm({ editor }: { editor: MonitorEditor }) {
+function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string }) {
   const { form, set } = editor;
   const preview = useSchedulePreview(scheduleFrom(form));
   return (
     <FormPage
       editor={editor}
+      title={title}
       aside={
         <>
           {form.scheduled && (

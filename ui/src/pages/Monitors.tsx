@@ -6,17 +6,19 @@ import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
+import { useSelection } from "../components/selection";
 import { count } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
 import { FirstMonitor } from "../monitors/FirstMonitor";
 import { isFiltered, parseFilter, toQuery } from "../monitors/filter";
+import { MonitorBulkBar } from "../monitors/MonitorBulkBar";
 import { MonitorRows } from "../monitors/MonitorRows";
 import { MonitorToolbar } from "../monitors/MonitorToolbar";
 import "../monitors/monitors.css";
 import { monitorChunks, monitorCountQuery } from "../monitors/queries";
 
-/** The monitor list, with unhealthy monitors first. */
+/** The monitor list, with filters and bulk actions. */
 export default function Monitors() {
   useTitle("Monitors");
   const [params, change] = useUrlState();
@@ -24,6 +26,7 @@ export default function Monitors() {
   const { refusal } = useSession();
   const filtered = isFiltered(filter);
   const list = useChunks(monitorChunks(toQuery(filter)));
+  const selection = useSelection(list);
   const counts = useQuery(monitorCountQuery());
   const all =
     counts.data &&
@@ -60,11 +63,13 @@ export default function Monitors() {
           ) : (
             <MonitorRows
               list={list}
+              selection={selection}
               onTag={(tag) => change({ tag: [...new Set([...filter.tags, tag])] })}
             />
           )}
         </>
       )}
+      <MonitorBulkBar selection={selection} />
     </>
   );
 }

@@ -1,5 +1,6 @@
 import { IconCheck } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
+import { NewNamespace } from "../access/NewNamespace";
 import { byUrgency, describeCondition, incidentTitle } from "../alerts/format";
 import { IncidentMark } from "../alerts/Severity";
 import { SilenceMark } from "../alerts/Silenced";
@@ -32,6 +33,9 @@ export default function Namespaces() {
           <div className="dim" role="status">
             {items && `${count(items.length, "namespace")}, ${count(open, "open incident")}`}
           </div>
+        </div>
+        <div className="actions">
+          <NewNamespace />
         </div>
       </div>
       <div className="grid">

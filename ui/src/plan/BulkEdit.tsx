@@ -4,31 +4,32 @@ import { useState } from "react";
 import type { StepOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
-import { EDITS } from "./edits";
+import { EDITS, MONITOR_EDITS } from "./edits";
 import { APPLY_MUTATION_KEY, Plan } from "./Plan";
-import { hasEnded, readJobs } from "./reading";
+import { type BulkKind, hasEnded, readNamed } from "./reading";
 import { requestPlan } from "./requests";
 
-/** Changes one setting of several jobs, after showing a plan. */
-export function BulkEdit({ names }: { names: readonly string[] }) {
+/** Changes one setting of several jobs or monitors, after showing a plan. */
+export function BulkEdit({ kind, names }: { kind: BulkKind; names: readonly string[] }) {
   const { namespace } = useSession();
-  const [edit, setEdit] = useState(EDITS[0]);
+  const edits = kind === "job" ? EDITS : MONITOR_EDITS;
+  const [edit, setEdit] = useState(edits[0]);
   const [values, setValues] = useState(["", ""]);
   const [first = "", second = ""] = values.map((value) => value.trim());
   const applying = useIsMutating({ mutationKey: APPLY_MUTATION_KEY }) > 0;
   const plan = useMutation({
     mutationFn: async () => {
-      const jobs = await readJobs(names, namespace);
-      const edited = jobs
-        .filter((job) => !hasEnded(job))
-        .map((job) => edit.change(job.definition, first, second));
-      const proposal = await requestPlan({ jobs: edited }, namespace);
+      const items = await readNamed(kind, names, namespace);
+      const edited = items
+        .filter((item) => !hasEnded(item))
+        .map((item) => edit.change(item.definition, first, second));
+      const proposal = await requestPlan({ [`${kind}s`]: edited }, namespace);
       const planned = new Map(proposal.steps.map((step) => [step.name, step]));
       // Use the versions that were read for the edit, so that later changes cause a conflict.
-      const steps = jobs.map(({ name, version, status }): StepOut => {
+      const steps = items.map(({ name, version, status }): StepOut => {
         const step = planned.get(name);
         if (step) return { ...step, version };
-        return { kind: "job", name, version, action: "refuse", warning: `This job is ${status}.` };
+        return { kind, name, version, action: "refuse", warning: `This job is ${status}.` };
       });
       return { ...proposal, steps };
     },
@@ -47,11 +48,11 @@ export function BulkEdit({ names }: { names: readonly string[] }) {
         <NativeSelect
           style={{ gridColumn: "span 4" }}
           label="Setting"
-          data={EDITS.map((choice) => choice.label)}
+          data={edits.map((choice) => choice.label)}
           data-autofocus
           value={edit.label}
           onChange={(event) => {
-            setEdit(EDITS[event.currentTarget.selectedIndex] ?? edit);
+            setEdit(edits[event.currentTarget.selectedIndex] ?? edit);
             setValues(["", ""]);
           }}
         />

@@ -8,13 +8,13 @@ import { download } from "../lib/download";
 import { yamlOf } from "../lib/export";
 import { parseFile, type Resources } from "./file";
 import { APPLY_MUTATION_KEY, Plan } from "./Plan";
-import { hasEnded, readExport, readJobs, readSections } from "./reading";
+import { type BulkKind, hasEnded, readExport, readNamed, readSections } from "./reading";
 import { requestPlan } from "./requests";
 
 const DIRECTIONS = ["To a namespace", "To a file", "From a file"] as const;
 
-/** Copies the named jobs, or the whole namespace, to another namespace or to or from a file. */
-export function Copy({ names }: { names?: readonly string[] }) {
+/** Copies the named resources, or the whole namespace, to another namespace or to or from a file. */
+export function Copy({ kind = "job", names }: { kind?: BulkKind; names?: readonly string[] }) {
   const { namespace: currentNamespace, namespaces } = useSession();
   const [direction, setDirection] = useState<(typeof DIRECTIONS)[number]>(DIRECTIONS[0]);
   const [targetNamespace, setTargetNamespace] = useState("");
@@ -30,9 +30,11 @@ export function Copy({ names }: { names?: readonly string[] }) {
       return parseFile(new Uint8Array(await file.arrayBuffer()), await readSections());
     }
     if (!names) return readExport(currentNamespace);
-    const jobs = (await readJobs(names, currentNamespace)).filter((job) => !hasEnded(job));
+    const items = (await readNamed(kind, names, currentNamespace)).filter(
+      (item) => !hasEnded(item),
+    );
     return {
-      jobs: jobs.map(({ status, definition }) =>
+      [`${kind}s`]: items.map(({ status, definition }) =>
         status === "paused" ? { ...definition, status } : definition,
       ),
     };
@@ -40,9 +42,9 @@ export function Copy({ names }: { names?: readonly string[] }) {
   const plan = useMutation({
     mutationFn: async () => {
       const resources = await read();
-      if (paused && resources.jobs) {
-        resources.jobs = resources.jobs.map((job) => ({ ...job, status: "paused" }));
-      }
+      const items = resources[`${kind}s`];
+      if (paused && items)
+        resources[`${kind}s`] = items.map((item) => ({ ...item, status: "paused" }));
       if (direction !== "To a file") return requestPlan(resources, namespace);
       const text = await yamlOf(resources);
       download(`${currentNamespace}.yaml`, new Blob([text], { type: "application/yaml" }));
@@ -74,7 +76,9 @@ export function Copy({ names }: { names?: readonly string[] }) {
         <span className="dim">
           {importing
             ? "An export from another server, or a file for tocsin apply. Resources that it does not list are not changed."
-            : `${names ? "The selected jobs" : `The jobs, monitors and configuration of ${currentNamespace}`}, without secret values, history and jobs that have ended.`}
+            : kind === "monitor"
+              ? "The selected monitors, without history. Each copy gets its own ping URL."
+              : `${names ? "The selected jobs" : `The jobs, monitors and configuration of ${currentNamespace}`}, without secret values, history and jobs that have ended.`}
           {direction === "To a file" &&
             " To import the file, choose Copy > From a file on the Jobs page."}
         </span>
@@ -101,7 +105,11 @@ export function Copy({ names }: { names?: readonly string[] }) {
           />
         )}
         <Switch
-          label="Create jobs paused to avoid duplicate calls"
+          label={
+            kind === "job"
+              ? "Create jobs paused to avoid duplicate calls"
+              : "Create monitors paused until their programs report to them"
+          }
           checked={paused}
           onChange={(event) => setPaused(event.currentTarget.checked)}
         />

@@ -10,6 +10,7 @@ import { Guarded } from "../components/Guarded";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { READ_ONLY } from "../lib/definition";
 import { count } from "../lib/text";
+import { MONITORS } from "../monitors/queries";
 import { Findings } from "../rehearsal/Findings";
 import { MAX_REHEARSED_JOBS, rehearsalQuery } from "../rehearsal/queries";
 import { applyPlan, isChange, keyOf, type Proposal } from "./requests";
@@ -25,7 +26,7 @@ const ACTIONS = [
   { action: "keep", tone: "quiet", planned: "unchanged", done: "unchanged" },
 ] as const;
 
-/** Shows the server's plan and its effect on fire times, applies it, and shows the results. */
+/** Shows the server's plan and its effect on scheduled times, applies it, and shows the results. */
 export function Plan({ proposal }: { proposal: Proposal }) {
   const { steps, namespace, warnings } = proposal;
   const client = useQueryClient();
@@ -34,7 +35,7 @@ export function Plan({ proposal }: { proposal: Proposal }) {
     mutationKey: APPLY_MUTATION_KEY,
     mutationFn: () => applyPlan(proposal),
     onSettled: () => {
-      for (const key of [queryKeys.jobs, queryKeys.job, queryKeys.stats]) {
+      for (const key of [queryKeys.jobs, queryKeys.job, queryKeys.stats, MONITORS]) {
         void client.invalidateQueries({ queryKey: [key] });
       }
     },

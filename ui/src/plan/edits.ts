@@ -2,7 +2,7 @@ import { isNumber, LosslessNumber } from "lossless-json";
 import type { Definition } from "../lib/definition";
 import { allZones } from "../lib/prefs";
 
-/** A change that can be applied to many jobs at once. */
+/** A change that can be applied to many jobs or monitors at once. */
 export interface Edit {
   label: string;
   /** The values that the user enters, each with an example or a list of choices. */
@@ -11,7 +11,7 @@ export interface Edit {
 }
 
 const objectAt = (job: Definition, name: string) => (job[name] ?? {}) as Definition;
-const tags = (job: Definition) => (job.tags ?? []) as string[];
+const listAt = (item: Definition, name: string) => (item[name] ?? []) as string[];
 
 /** Merges `change` into a nested object. Targets without a URL are left unchanged. */
 function mergeInto(job: Definition, name: string, change: Definition): Definition {
@@ -44,6 +44,40 @@ const NO_KIND = { cron: undefined, oncalendar: undefined, every: undefined, at: 
 const TAG = [{ label: "Tag", example: "reports" }];
 const HEADER = { label: "Header", example: "X-Team" };
 
+const SCHEDULE_EDITS: readonly Edit[] = [
+  {
+    label: "Cron expression",
+    inputs: [{ label: "New value", example: "0 3 * * *" }],
+    change: (item, cron) => mergeInto(item, "schedule", { ...NO_KIND, anchor: undefined, cron }),
+  },
+  {
+    label: "Interval",
+    inputs: [{ label: "New value", example: "15m" }],
+    change: (item, every) => mergeInto(item, "schedule", { ...NO_KIND, every }),
+  },
+  {
+    label: "Time zone",
+    inputs: [{ label: "New value", example: "", choices: allZones() }],
+    change: (item, timezone) => (item.schedule ? mergeInto(item, "schedule", { timezone }) : item),
+  },
+];
+
+const TAG_EDITS: readonly Edit[] = [
+  {
+    label: "Add a tag",
+    inputs: TAG,
+    change: (item, tag) => ({ ...item, tags: [...new Set([...listAt(item, "tags"), tag])] }),
+  },
+  {
+    label: "Remove a tag",
+    inputs: TAG,
+    change: (item, tag) => ({
+      ...item,
+      tags: listAt(item, "tags").filter((other) => other !== tag),
+    }),
+  },
+];
+
 export const EDITS: readonly [Edit, ...Edit[]] = [
   fieldEdit("Timeout", "target.timeout", "2m"),
   {
@@ -64,31 +98,44 @@ export const EDITS: readonly [Edit, ...Edit[]] = [
     change: setHeader,
   },
   { label: "Remove a header", inputs: [HEADER], change: (job, name) => setHeader(job, name) },
-  {
-    label: "Cron expression",
-    inputs: [{ label: "New value", example: "0 3 * * *" }],
-    change: (job, cron) => mergeInto(job, "schedule", { ...NO_KIND, anchor: undefined, cron }),
-  },
-  {
-    label: "Interval",
-    inputs: [{ label: "New value", example: "15m" }],
-    change: (job, every) => mergeInto(job, "schedule", { ...NO_KIND, every }),
-  },
-  fieldEdit("Time zone", "schedule.timezone", allZones()),
+  ...SCHEDULE_EDITS,
   fieldEdit("Jitter", "schedule.jitter", "5m"),
   fieldEdit("Maximum attempts", "retry.max_attempts", "5"),
   fieldEdit("Initial retry delay", "retry.initial", "30s"),
   fieldEdit("Misfire policy", "misfire.policy", ["latest", "all", "skip"]),
   fieldEdit("Overlap", "overlap", ["allow", "skip", "queue", "replace"]),
   fieldEdit("Delivery", "delivery", ["at_least_once", "at_most_once"]),
-  {
-    label: "Add a tag",
-    inputs: TAG,
-    change: (job, tag) => ({ ...job, tags: [...new Set([...tags(job), tag])] }),
-  },
-  {
-    label: "Remove a tag",
-    inputs: TAG,
-    change: (job, tag) => ({ ...job, tags: tags(job).filter((other) => other !== tag) }),
-  },
+  ...TAG_EDITS,
 ];
+
+const CHANNEL = [{ label: "Channel", example: "ops" }];
+
+export const MONITOR_EDITS: readonly [Edit, ...Edit[]] = [
+  fieldEdit("Grace period", "grace", "15m"),
+  fieldEdit("Maximum duration", "longest_run", "2h"),
+  fieldEdit("Failure threshold", "failures", "3"),
+  fieldEdit("Missed run threshold", "misses", "2"),
+  ...SCHEDULE_EDITS,
+  {
+    label: "Owner",
+    inputs: [{ label: "New value", example: "ops@example.com" }],
+    change: (monitor, owner) => ({ ...monitor, owner }),
+  },
+  {
+    label: "Add a channel",
+    inputs: CHANNEL,
+    change: (monitor, name) => ({
+      ...monitor,
+      channels: [...new Set([...listAt(monitor, "channels"), name])],
+    }),
+  },
+  { label: "Remove a channel", inputs: CHANNEL, change: removeChannel },
+  ...TAG_EDITS,
+];
+
+/** Without its last channel, a monitor follows the rules again. An empty list would mute it. */
+function removeChannel(monitor: Definition, name: string): Definition {
+  if (!listAt(monitor, "channels").includes(name)) return monitor;
+  const channels = listAt(monitor, "channels").filter((other) => other !== name);
+  return { ...monitor, channels: channels.length > 0 ? channels : undefined };
+}

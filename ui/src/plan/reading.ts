@@ -2,11 +2,23 @@ import { parse, stringify } from "lossless-json";
 import { api, unwrap } from "../api/client";
 import { send } from "../api/exact";
 import { isMissing } from "../api/problem";
-import { type Job, readJob } from "../lib/definition";
+import { parseResponse, type Stored } from "../forms/resource";
+import { readJob } from "../lib/definition";
+import { MONITOR } from "../monitors/form";
 import type { Resources } from "./file";
 
+/** The kinds of resource whose lists have bulk actions. */
+export type BulkKind = "job" | "monitor";
+
+type Defined = Stored<{ name: string; version: number; status: string }>;
+
+const PARSERS: Record<BulkKind, (text: string) => Defined> = {
+  job: readJob,
+  monitor: (text) => parseResponse(MONITOR, text),
+};
+
 const CONCURRENCY = 6;
-/** Up to this many jobs are read one by one; for more, all are listed. */
+/** Up to this many resources are read one by one; for more, all are listed. */
 const MAX_LOOKUPS = 300;
 
 /** The sections that a file can have. */
@@ -19,37 +31,41 @@ export async function readExport(namespace: string): Promise<Resources> {
   return (parse(await send("get", "/export", { namespace })) as { resources: Resources }).resources;
 }
 
-/** The jobs with these names that still exist. */
-export async function readJobs(names: readonly string[], namespace: string): Promise<Job[]> {
+/** The jobs or monitors with these names that still exist. */
+export async function readNamed(
+  kind: BulkKind,
+  names: readonly string[],
+  namespace: string,
+): Promise<Defined[]> {
   if (names.length > MAX_LOOKUPS) {
     const wanted = new Set(names);
-    return (await listJobs(namespace)).filter((job) => wanted.has(job.name));
+    return (await readAll(kind, namespace)).filter((item) => wanted.has(item.name));
   }
   const read = (name: string) =>
-    send("get", `/jobs/${encodeURIComponent(name)}`, { namespace }).then(
-      (text) => [readJob(text)],
+    send("get", `/${kind}s/${encodeURIComponent(name)}`, { namespace }).then(
+      (text) => [PARSERS[kind](text)],
       (error) => (isMissing(error) ? [] : Promise.reject(error)),
     );
-  const found: Job[] = [];
+  const found: Defined[] = [];
   for (let start = 0; start < names.length; start += CONCURRENCY) {
     found.push(...(await Promise.all(names.slice(start, start + CONCURRENCY).map(read))).flat());
   }
   return found;
 }
 
-async function listJobs(namespace: string): Promise<Job[]> {
-  const found: Job[] = [];
+async function readAll(kind: BulkKind, namespace: string): Promise<Defined[]> {
+  const found: Defined[] = [];
   const query = new URLSearchParams("limit=500");
   for (;;) {
-    const text = await send("get", `/jobs?${query}`, { namespace });
+    const text = await send("get", `/${kind}s?${query}`, { namespace });
     const page = parse(text) as { items: unknown[]; next_cursor?: string | null };
-    found.push(...page.items.map((item) => readJob(stringify(item) ?? "")));
+    found.push(...page.items.map((item) => PARSERS[kind](stringify(item) ?? "")));
     if (!page.next_cursor) return found;
     query.set("cursor", page.next_cursor);
   }
 }
 
 /** Whether a job is completed or cancelled. Saving such a job would restart it. */
-export function hasEnded({ status }: Job): boolean {
+export function hasEnded({ status }: Defined): boolean {
   return status === "completed" || status === "cancelled";
 }

@@ -95,6 +95,7 @@ function Chip({ text, remove }: { text: string; remove: () => void }) {
     <button
       type="button"
       className="chip filter-chip"
+      data-tip={text}
       aria-label={`Remove filter ${text}`}
       onClick={remove}
     >
