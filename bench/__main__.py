@@ -16,6 +16,7 @@ from bench import (
     commands,
     create,
     fairness,
+    growth,
     history,
     https,
     idle,
@@ -27,6 +28,7 @@ from bench import (
     runners,
     scaling,
     simple_targets,
+    sustained,
     takeover,
     ui,
     versions,
@@ -71,6 +73,20 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
         f"pg-{name}": (partial(https.run, name=name, postgres=True), f"{name} on PostgreSQL")
         for name in https.WORKLOADS
     },
+    **{
+        name: (partial(sustained.run, name=name), f"the highest rate on an aged database, {title}")
+        for name, title in sustained.WORKLOADS.items()
+    },
+    **{
+        f"pg-{name}": (partial(sustained.run, name=name, postgres=True), "the same on PostgreSQL")
+        for name in sustained.WORKLOADS
+    },
+    "age": (growth.age, "400 days of history against one: idle, the UI's requests, fires"),
+    "pg-age": (partial(growth.age, postgres=True), "the same on PostgreSQL"),
+    "active-jobs": (growth.active_jobs, "CPU per fire of 1,000,000 recurring jobs against 1,000"),
+    "pg-active-jobs": (partial(growth.active_jobs, postgres=True), "the same on PostgreSQL"),
+    "footprint": (idle.footprint, "memory of an idle node with 1,000 jobs"),
+    "pg-footprint": (partial(idle.footprint, postgres=True), "the same on PostgreSQL"),
     "simple-targets": (simple_targets.run, "another client's wait at HTTPS servers of few workers"),
     "scaling": (scaling.run, "the same burst among 1,000 .. 1,000,000 other jobs"),
     "pg-scaling": (scaling.on_postgres, "the same on PostgreSQL, with 1, 2 and 4 processes"),
@@ -93,17 +109,21 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "profile-steady": (profiles.steady, "the same at 1,000 fires a second, on SQLite"),
     "pg-profile-steady": (profiles.steady_on_postgres, "the same, on PostgreSQL"),
 }
-ASKED_FOR = frozenset(name for name in WORKLOADS if "profile" in name or "versions" in name)
-"""These do not run by default: they need the right to inspect a process, or another version."""
+ASKED_FOR = frozenset(
+    name
+    for name in WORKLOADS
+    if name.removeprefix("pg-").startswith(("profile", "versions", "sustained", "age"))
+)
+"""These do not run by default: they take long, inspect a process or need another version."""
 
 
 def main() -> None:
     """Parse the command line and measure."""
-    listing = "\n".join(f"  {name:17} {text}" for name, (_, text) in WORKLOADS.items())
+    listing = "\n".join(f"  {name:18} {text}" for name, (_, text) in WORKLOADS.items())
     parser = argparse.ArgumentParser(
         prog="python -m bench",
         description="Measures Tocsin from outside: real processes, a real receiver.",
-        epilog=f"workloads (all but versions and profiles by default):\n{listing}\n\n"
+        epilog=f"workloads (by default not sustained, age, versions, profile):\n{listing}\n\n"
         "How to read it: bench/README.md",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
@@ -132,7 +152,7 @@ def main() -> None:
         action="append",
         default=[],
         metavar="N",
-        help="jobs in the store for scaling, beside 1,000 to compare with; can be repeated",
+        help="jobs for scaling and active-jobs, beside 1,000 to compare with; can be repeated",
     )
     parser.add_argument(
         "--processes",
@@ -143,8 +163,10 @@ def main() -> None:
         help="processes for pg-burst and pg-scaling (1, 2 and 4); can be repeated",
     )
     parser.add_argument(
-        "--baseline", type=Path, metavar="PROGRAM", help="another version's tocsin, for versions"
+        "--baseline", metavar="VERSION", help="for versions: a commit, or the path of a tocsin"
     )
+    parser.add_argument("--program", metavar="VERSION", help="measure this commit or tocsin")
+    sustained.add_options(parser)
     options = parser.parse_args()
     unknown = [name for name in options.workloads if name not in WORKLOADS]
     if unknown:
@@ -165,7 +187,9 @@ def main() -> None:
             runs=options.runs or (1 if options.quick else 3),
             env=env,
             jobs=options.jobs,
-            baseline=options.baseline and options.baseline.absolute(),
+            baseline=options.baseline and versions.program(options.baseline, Path(home)),
+            program=options.program and versions.program(options.program, Path(home)),
+            **sustained.sizes(options),
             flamegraphs=options.flamegraphs,
             sizes=tuple(sorted(options.size)),
             processes=tuple(options.processes),

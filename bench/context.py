@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import os
+import shutil
 import sys
 import tempfile
 import time
@@ -10,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
+from typing import Any
 
 from tests.support.postgres import PostgresServer, installed
 from tests.support.process import Receiver, Tocsin
@@ -22,6 +24,9 @@ from bench.nodes import Cluster, PostgresNode
 
 AnyReceiver = Receiver | Nginx
 """What is called; both note every arrival."""
+
+MASTER_KEY = base64.b64encode(os.urandom(32)).decode()
+"""Without one, a node on PostgreSQL has no secrets and signs no call."""
 
 
 @dataclass(kw_only=True)
@@ -43,6 +48,16 @@ class Bench:
     """Jobs of a burst; ``None``: as it is."""
     baseline: Path | None = None
     """The ``tocsin`` program of the version to compare with."""
+    program: Path | None = None
+    """The ``tocsin`` program to measure, if not this one."""
+    seconds: int = 300
+    """The length of a sustained run."""
+    rate: int | None = None
+    """Its calls per second; ``None`` for the highest that holds."""
+    executions: int = 5_000_000
+    """The size of the history of 400 days."""
+    built: dict[Any, Any] = field(default_factory=dict)
+    """The databases with history that exist so far."""
     _began: float = field(default_factory=time.monotonic)
 
     @property
@@ -72,21 +87,30 @@ class Bench:
         network: Network | None = None,
         prefix: Sequence[str] = (),
         program: Path | None = None,
+        template: Path | str | None = None,
+        env: Mapping[str, str] | None = None,
     ) -> Iterator[Cluster]:
         """A node with an empty SQLite file, or nodes on an empty PostgreSQL database; all ready.
 
         Each of the nodes may consist of several processes. ``prefix`` precedes their command, and
-        ``program`` is the ``tocsin`` of another version, which creates its own tables.
+        ``program`` is the ``tocsin`` of another version, which creates its own tables. With
+        ``template``, the database is a copy of that file or of the database of that name.
         """
-        # Without a master key a node on PostgreSQL has no secrets, and signs no call.
-        env = {"TOCSIN_SECRET_KEY": base64.b64encode(os.urandom(32)).decode(), **self.env}
+        program = program or self.program
+        env = {"TOCSIN_SECRET_KEY": MASTER_KEY, **(env or {}), **self.env}
         env |= network.env if network else {}
         prefix = (*prefix, *(network.prefix if network else ()))
         with self.directory() as directory:
             if not postgres:
                 cluster = Cluster([Tocsin(directory, env=env, prefix=prefix)])
+                if template:
+                    shutil.copy(template, cluster.first.database)
+                    os.sync()
             else:
-                url = self.server.create() if program else self.database()
+                if template:
+                    url = self._copy_database(str(template))
+                else:
+                    url = self.server.create() if program else self.database()
                 options = ("--processes", str(processes)) if processes > 1 else ()
                 made = [
                     PostgresNode(
@@ -120,6 +144,13 @@ class Bench:
     def database(self) -> str:
         """The URL of a new database with empty tables."""
         return self.server.create(template=self._template)
+
+    def _copy_database(self, template: str) -> str:
+        name = f"copy_{time.monotonic_ns()}"
+        # Since version 15, a copy goes through the write-ahead log by default.
+        strategy = "STRATEGY FILE_COPY" if min(installed()) >= 15 else ""
+        self.server.execute(f'CREATE DATABASE {name} TEMPLATE "{template}" {strategy}')
+        return self.server.url(name)
 
     @cached_property
     def _template(self) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from tests.support.process import Tocsin
 
-from bench import load
+from bench import browsing, load
 from bench.context import Bench
 from bench.create import batch_requests
 from bench.nodes import Cluster
@@ -72,6 +72,27 @@ def on_postgres(bench: Bench) -> list[Figure]:
             figures.add(measure, unit, value, baseline_name="empty node", baseline=base[measure])
         results += figures.all() if size else []
     return results
+
+
+def footprint(bench: Bench, *, postgres: bool = False) -> list[Figure]:
+    """Measure the memory of a node after its first start, with jobs, and after some use."""
+    figures = Figures("resident memory of an idle node" + ", PostgreSQL" * postgres)
+    with bench.cluster(postgres=postgres) as cluster:
+        node = cluster.first
+
+        def add(when: str) -> None:
+            _settle(bench, node)
+            figures.add(when, "MB", node.memory_bytes() / 1e6)
+
+        add("first start")
+        _create(node, 1_000, "idle")
+        node.terminate()
+        node.start()
+        add("restarted with 1,000 jobs")
+        for path in browsing.requests(node.get("/jobs", limit=1)["items"][0]["id"]).values():
+            browsing.get(node, path)
+        add("after the UI's requests")
+    return figures.all()
 
 
 def _on_postgres(bench: Bench, cluster: Cluster, seconds: int) -> dict[str, float]:

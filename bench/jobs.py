@@ -6,6 +6,7 @@ The peers' programs import this too, so it needs nothing but the standard librar
 import hashlib
 import json
 from collections.abc import Sequence
+from dataclasses import dataclass
 from enum import Flag, auto
 from typing import Any
 
@@ -87,3 +88,38 @@ def target(origin: str, number: int, mix: Sequence[Extra] = MIX) -> dict[str, An
     if "headers" in one:
         made["headers"] = one["headers"]
     return made
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Steady:
+    """Calls at even intervals. Recurring jobs take turns with them."""
+
+    rate: int
+    start: int
+    """When the first call is due."""
+    seconds: int
+    period: int = 10
+    """Seconds between two calls of a recurring job."""
+
+    @property
+    def end(self) -> int:
+        """The instant after the last call."""
+        return self.start + 1_000 * self.seconds
+
+    @property
+    def calls(self) -> int:
+        """How many calls there are."""
+        return self.rate * self.seconds
+
+    @property
+    def recurring_jobs(self) -> int:
+        """How many recurring jobs make them."""
+        return self.rate * self.period
+
+    def due(self, number: int) -> int:
+        """When a call is due."""
+        return self.start + number * 1_000 // self.rate
+
+    def call_number(self, job: int, fire: int) -> int:
+        """Which call a recurring job makes at one of its fire times."""
+        return job + (fire - self.start) // (1_000 * self.period) * self.recurring_jobs

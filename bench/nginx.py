@@ -88,6 +88,11 @@ def read_line(line: str) -> Arrival:
     )
 
 
+def fire_time(execution_id: str) -> int | None:
+    """The fire time in a logged execution id; ``None`` for the call of another scheduler."""
+    return None if execution_id == "-" else int(execution_id[:8] + execution_id[9:13], 16)
+
+
 CLOSING = "/closing"
 """A path after whose answer the connection is closed."""
 
@@ -254,6 +259,15 @@ class Nginx:
         """Every request until now, in the order in which they were answered."""
         self._mark()
         return list(read_log(self.log_path))
+
+    def calls(self) -> Iterator[tuple[int, int, int | None]]:
+        """The job, arrival and Tocsin's fire time of each call; fast enough for millions."""
+        self._mark()
+        with self.log_path.open(encoding="utf-8") as lines:
+            for line in lines:
+                at, execution_id, rest = line.split("\t", 2)
+                if job := rest.partition("?job=")[2].partition("&")[0]:
+                    yield int(job), int(at.replace(".", "")), fire_time(execution_id)
 
     def _mark(self) -> None:
         """Wait until what has arrived until now is in the log."""

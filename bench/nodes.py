@@ -65,9 +65,18 @@ class Cluster:
         return 0.0 if self.server is None else tree_cpu_seconds(self.server.pid)
 
     def query(self, sql: str, *values: Any) -> list[tuple[Any, ...]]:
-        """All rows of a query on PostgreSQL."""
+        """All rows of a query."""
+        if self.server is None:
+            with self.first.rows().connection() as file:
+                return [tuple(row) for row in file.execute(sql, values)]
         with psycopg.connect(self.url, autocommit=True) as connection:
             return connection.execute(sql.encode(), values or None).fetchall()
+
+    def settle(self) -> None:
+        """Do now what PostgreSQL would do by itself some time after many jobs were created."""
+        if self.server is not None:
+            self.server.execute("VACUUM (ANALYZE) jobs, timers, audit", self.url.rpartition("/")[2])
+            self.server.execute("CHECKPOINT")
 
     @contextlib.contextmanager
     def anything_left(self, until: int) -> Iterator[Callable[[], bool]]:
@@ -86,7 +95,8 @@ class Cluster:
             def left() -> bool:
                 found = connection.execute(
                     f"SELECT EXISTS (SELECT 1 FROM timers WHERE fire_at <= {until:d}) "
-                    "OR EXISTS (SELECT 1 FROM executions WHERE finished_at IS NULL)"
+                    "OR EXISTS (SELECT 1 FROM executions WHERE finished_at IS NULL "
+                    f"AND fire_time <= {until:d})"
                 ).fetchone()
                 assert found is not None
                 return bool(found[0])
@@ -116,17 +126,20 @@ def tree_cpu_seconds(pid: int) -> float:
     for path in Path("/proc").glob("[0-9]*/stat"):
         with contextlib.suppress(OSError):
             # The second field is the name in brackets and may hold anything; the 4th is the
-            # parent, the 14th to 17th are utime, stime, cutime and cstime.
+            # parent, the 16th and 17th are cutime and cstime.
             fields = path.read_text().rpartition(")")[2].split()
             one = int(path.parent.name)
-            ticks[one] = sum(int(field) for field in fields[11:15])
+            ticks[one] = sum(int(field) for field in fields[13:15])
             parents.setdefault(int(fields[1]), []).append(one)
-    total, todo = 0, [pid]
+    total, todo = 0.0, [pid]
     while todo:
         one = todo.pop()
-        total += ticks.get(one, 0)
+        total += ticks.get(one, 0) / TICKS
+        with contextlib.suppress(OSError):
+            # Finer than the ticks of 10 ms. The id is made as clock_getcpuclockid(3) makes it.
+            total += time.clock_gettime((~one << 3) | 2)
         todo += parents.get(one, [])
-    return total / TICKS
+    return total
 
 
 def sleep_until(instant_ms: float) -> None:

@@ -1,18 +1,17 @@
-"""CPU time beside another version of Tocsin.
-
-The speed of a virtual machine varies by a third within a minute, which hides a difference of a few
-percent between two runs. So both versions do the same work at the same time, on one core.
-"""
+"""CPU time beside another version of Tocsin, databases included."""
 
 import contextlib
-import os
+import shlex
+import subprocess
+import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
+from pathlib import Path
 
 import orjson
 from tests.support.process import now_ms, wait_until
 
-from bench import burst, create, lateness
+from bench import burst, create, lateness, pairs
 from bench.context import AnyReceiver, Bench
 from bench.jobs import MIX
 from bench.nodes import Cluster, sleep_until
@@ -22,20 +21,41 @@ STEADY_JOBS = 500
 """Jobs of each version that fire every second."""
 
 
+def program(version: str, home: Path) -> Path:
+    """The ``tocsin`` at a path, or that of a commit, which runs with this one's packages."""
+    if Path(version).is_file():
+        return Path(version).absolute()
+    folder = home / f"version-{version.replace('/', '-')}"
+    folder.mkdir(exist_ok=True)
+    git = ["git", "-C", Path(__file__).parents[1], "archive", version, "src"]
+    archive = subprocess.run(git, stdout=subprocess.PIPE, check=False)
+    if archive.returncode:
+        raise SystemExit(f"{version} is neither a file nor a commit")
+    subprocess.run(["tar", "-xC", folder], input=archive.stdout, check=True)
+    subprocess.run([sys.executable, "-m", "compileall", "-q", folder], check=True)
+    source, python = shlex.quote(str(folder / "src")), shlex.quote(sys.executable)
+    script = folder / "tocsin"
+    script.write_text(f'#!/bin/sh\nPYTHONPATH={source} exec {python} -m tocsin "$@"\n')
+    script.chmod(0o755)
+    return script
+
+
 def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
     """Compare bursts, batch creation, idle CPU and a steady load with ``--baseline``."""
     if bench.baseline is None:
-        raise SystemExit("name the other version's program: --baseline /path/to/bin/tocsin")
+        raise SystemExit("name the other version: --baseline COMMIT, or the path of its tocsin")
     figures = Figures("beside another version" + ", PostgreSQL" * postgres)
     seconds = 5 if bench.quick else 15
-    prefix = ("taskset", "--cpu-list", str(max(os.sched_getaffinity(0))))
     for number in range(bench.runs):
         bench.say(f"versions {number + 1}/{bench.runs}")
         with contextlib.ExitStack() as stack:
             receiver = stack.enter_context(bench.receiver())
+            other = stack.enter_context(pairs.with_own_server(bench))
             pair = [
-                stack.enter_context(bench.cluster(postgres=postgres, prefix=prefix, program=one))
-                for one in (None, bench.baseline)
+                stack.enter_context(
+                    run.cluster(postgres=postgres, prefix=pairs.ONE_CORE, program=of)
+                )
+                for run, of in ((bench, None), (other, bench.baseline))
             ]
 
             def add(measure: str, unit: str, values: Sequence[float]) -> None:
@@ -45,9 +65,11 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
             for kind in ("at", "cron"):
                 add(f"CPU per {kind} job in batches", "µs", _batches(pair, kind, bench.burst_size))
             time.sleep(3)  # Checkpoints and garbage collection follow the batches.
-            idle = _cpu_during(pair, lambda: time.sleep(seconds))
-            add("CPU while those jobs wait", "%", [100 * one / seconds for one in idle])
-            add("CPU per fire under a steady load", "µs", _steady(pair, receiver, seconds))
+            add("CPU while those jobs wait", "%", pairs.idle_percent(pair, seconds))
+            for cluster in pair:
+                cluster.create(lateness.definitions(receiver, STEADY_JOBS, now_ms()))
+            steady = pairs.cpu_per_fire(pair, STEADY_JOBS, 2 * seconds)
+            add("CPU per fire under a steady load", "µs", steady)
     return figures.all()
 
 
@@ -66,7 +88,7 @@ def _burst(pair: Sequence[Cluster], receiver: AnyReceiver, jobs: int) -> list[fl
             with cluster.anything_left(instant) as left:
                 wait_until(lambda: not left(), "all fires are recorded")
 
-    return [1e6 * one / jobs for one in _cpu_during(pair, wait)]
+    return [1e6 * one / jobs for one in pairs.cpu_during(pair, wait)]
 
 
 def _batches(pair: Sequence[Cluster], kind: str, burst_size: int) -> list[float]:
@@ -80,24 +102,4 @@ def _batches(pair: Sequence[Cluster], kind: str, burst_size: int) -> list[float]
                     "/api/v1/jobs:batch", content=body, headers={"content-type": "application/json"}
                 ).raise_for_status()
 
-    return [1e6 * one / len(jobs) for one in _cpu_during(pair, send)]
-
-
-def _steady(pair: Sequence[Cluster], receiver: AnyReceiver, seconds: int) -> list[float]:
-    for cluster in pair:
-        cluster.create(lateness.definitions(receiver, STEADY_JOBS, now_ms()))
-    time.sleep(3)
-    used = _cpu_during(pair, lambda: time.sleep(seconds))
-    return [1e6 * one / (STEADY_JOBS * seconds) for one in used]
-
-
-def _cpu_during(pair: Sequence[Cluster], work: Callable[[], None]) -> list[float]:
-    """The CPU seconds that each node uses during ``work``."""
-    before = [_cpu_seconds(cluster.first.pid) for cluster in pair]
-    work()
-    return [_cpu_seconds(one.first.pid) - cpu for one, cpu in zip(pair, before, strict=True)]
-
-
-def _cpu_seconds(pid: int) -> float:
-    """A process's CPU time in nanosecond steps; ``/proc/PID/stat`` counts in steps of 10 ms."""
-    return time.clock_gettime((~pid << 3) | 2)  # As clock_getcpuclockid(3) makes the id.
+    return [1e6 * one / len(jobs) for one in pairs.cpu_during(pair, send)]

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from bench import https, nginx
+from bench import nginx, sustained
 from bench.context import Bench
 from bench.peers.others import (
     APScheduler,
@@ -74,7 +74,9 @@ def _options() -> argparse.Namespace:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("--only", metavar="PEER,…", help="which of them (all)")
-    parser.add_argument("--workloads", metavar="NAME,…", help=f"of {', '.join(WORKLOADS)} (all)")
+    parser.add_argument(
+        "--workloads", metavar="NAME,…", help=f"of {', '.join(WORKLOADS)} (all but sustained)"
+    )
     parser.add_argument("--quick", action="store_true", help="smaller and shorter: a first look")
     parser.add_argument(
         "--runs", type=int, help=f"runs of each but {', '.join(sorted(ONCE))} (3; 1 with --quick)"
@@ -105,9 +107,11 @@ def _options() -> argparse.Namespace:
     parser.add_argument(
         "--dir", type=Path, help="where files are made (by default the temporary directory)"
     )
+    sustained.add_options(parser)
     options = parser.parse_args()
     options.only = _names(parser, options.only, PEERS)
-    options.workloads = _names(parser, options.workloads, WORKLOADS)
+    usual = ",".join(name for name in WORKLOADS if name not in sustained.WORKLOADS)
+    options.workloads = _names(parser, options.workloads or usual, WORKLOADS)
     options.settings = _settings(parser, options.set)
     return options
 
@@ -150,6 +154,7 @@ def _measure(options: argparse.Namespace) -> Results:
             quick=options.quick,
             jobs=options.jobs,
             runs=options.runs or (1 if options.quick else 3),
+            **sustained.sizes(options),
         )
         for name in options.only:
             peer = PEERS[name]
@@ -186,7 +191,7 @@ def _rounds(
                 continue
             bench.say(f"{number + 1}/{bench.runs} {name}: {workload}")
             given = options.settings.get(name, {})
-            chosen = peer.options(given, https=workload in https.WORKLOADS)
+            chosen = peer.options(given, https="https" in workload)
             with _noted(result, f"{workload}, run {number + 1}"):
                 result.add(WORKLOADS[workload](peer, bench, chosen))
             took[name, workload] = time.monotonic() - began

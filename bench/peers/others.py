@@ -163,6 +163,7 @@ class Procrastinate(Peer):
 
 class _OnNode(Peer):
     program: ClassVar[str]
+    sustains = True
 
     @contextlib.contextmanager
     def open(self, setup: Setup) -> Iterator[Running]:
@@ -178,7 +179,15 @@ class _OnNode(Peer):
             ]
             for worker in workers:
                 worker.wait_ready()
-            yield Running(control=control, schedulers=workers, stores=stores, needs_calls=True)
+
+            def settle() -> None:
+                if url := store.get("postgres"):
+                    for statement in ("VACUUM (ANALYZE)", "CHECKPOINT"):
+                        setup.bench.server.execute(statement, url.rpartition("/")[2])
+
+            yield Running(
+                control=control, schedulers=workers, stores=stores, needs_calls=True, settle=settle
+            )
 
     def _store(self, setup: Setup, stack: contextlib.ExitStack) -> tuple[dict[str, Any], list[int]]:
         url, stores = _database(setup, stack)

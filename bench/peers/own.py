@@ -8,13 +8,14 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, ClassVar
 
 import orjson
 from tests.support.process import rfc3339
 
-from bench import load
-from bench.jobs import target
+from bench import aged, load
+from bench.jobs import Steady, target
 from bench.nginx import Nginx
 from bench.nodes import Cluster
 from bench.peers.peer import Created, Peer, Seconds, Setup
@@ -26,6 +27,19 @@ BATCH = 1_000
 
 WHENEVER = 2**53
 """An instant after all: whatever is asked for is asked of all jobs."""
+
+
+def recurring_jobs(steady: Steady, origins: Sequence[str]) -> Iterator[list[dict[str, Any]]]:
+    """The jobs that make a steady load, in batches."""
+    for first in range(0, steady.recurring_jobs, BATCH):
+        yield [
+            {
+                "name": f"steady-{number}",
+                "schedule": {"every": f"{steady.period}s", "anchor": rfc3339(steady.due(number))},
+                "target": target(origins[number % len(origins)], number),
+            }
+            for number in range(first, min(first + BATCH, steady.recurring_jobs))
+        ]
 
 
 @dataclass(kw_only=True)
@@ -83,6 +97,21 @@ class OwnRunning:
             count=min(count, answers * (1 if how == "single" else BATCH)), seconds=result.seconds
         )
 
+    def jobs_for(self, steady: Steady) -> int:
+        """How many jobs ``create_steady`` creates."""
+        return steady.recurring_jobs
+
+    def create_steady(self, steady: Steady, origins: Sequence[str]) -> None:
+        """Create recurring jobs."""
+        for jobs in recurring_jobs(steady, origins or [self.receiver.url("")]):
+            self.cluster.create(jobs)
+        self.cluster.settle()
+
+    def behind(self, until: int) -> bool:
+        """Whether something that was due before ``until`` is still to be called or recorded."""
+        with self.cluster.anything_left(until - 1) as left:
+            return left()
+
     def schedule(self, jobs: int, base: int, *, spread: bool) -> None:
         """Let jobs fire every second from an instant on."""
         self.cluster.create(
@@ -115,6 +144,10 @@ class OwnRunning:
         """What the nodes and their database have used."""
         return self.cluster.cpu_seconds() + self.cluster.database_cpu_seconds()
 
+    def store_cpu_seconds(self) -> float:
+        """What the database server has used."""
+        return self.cluster.database_cpu_seconds()
+
     def memory_mb(self) -> tuple[float, float]:
         """Of the nodes, and of the database server."""
         server = self.cluster.server
@@ -131,6 +164,7 @@ class Tocsin(Peer):
     title = "Tocsin, SQLite"
     seconds = Seconds.SPREAD
     creation_rate = 4_000
+    sustains = True
     postgres: ClassVar[bool] = False
     note = "durable; each call recorded with its timings"
 
@@ -138,10 +172,9 @@ class Tocsin(Peer):
     def open(self, setup: Setup) -> Iterator[OwnRunning]:  # type: ignore[override]
         """A node as it is out of the box."""
         processes = setup.options.get("processes", 1)
+        start = partial(aged.cluster, setup.bench) if setup.aged else setup.bench.cluster
         with (
-            setup.bench.cluster(
-                postgres=self.postgres, processes=processes, network=setup.network
-            ) as cluster,
+            start(postgres=self.postgres, processes=processes, network=setup.network) as cluster,
             cluster.anything_left(WHENEVER) as left,
         ):
             yield OwnRunning(cluster=cluster, receiver=setup.receiver, left=left)

@@ -2,7 +2,7 @@
 
 import contextlib
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 from pathlib import Path
@@ -10,7 +10,7 @@ from typing import Any, ClassVar
 
 from bench.context import Bench
 from bench.hosts import Network
-from bench.jobs import calls
+from bench.jobs import Steady, calls
 from bench.nginx import Nginx
 from bench.nodes import tree_cpu_seconds
 from bench.peers.program import PeerError, Program, memory_mb
@@ -40,6 +40,8 @@ class Setup:
     """How many fire every second, for those that are told so at their start."""
     network: Network | None = None
     """Set if the jobs call HTTPS hosts instead of the receiver."""
+    aged: bool = False
+    """Whether Tocsin starts with 400 days of history; the others always start empty."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -61,6 +63,8 @@ class Running:
     at_once: dict[str, int] = field(default_factory=lambda: {"single": 32, "batch": 4})
     needs_calls: bool = False
     """Whether commands bring the calls of their jobs; programs in Python make them themselves."""
+    settle: Callable[[], None] = lambda: None
+    """Does now what its store would do by itself some time after many jobs were created."""
 
     def create(
         self,
@@ -86,6 +90,31 @@ class Running:
             calls=self._calls(first, count, origins),
         )
         return Created(count=answer["created"], seconds=answer["seconds"])
+
+    def jobs_for(self, load: Steady) -> int:
+        """How many jobs ``create_steady`` creates."""
+        return load.calls
+
+    def create_steady(self, load: Steady, origins: Sequence[str]) -> None:
+        """Create a one-off job for each call, so that no recurrence has to be worked out."""
+        for first in range(0, load.calls, 50_000):
+            jobs = calls(first, min(50_000, load.calls - first), origins)
+            for number, job in enumerate(jobs, first):
+                job["at"] = load.due(number)
+            self.control.ask(
+                "create",
+                count=len(jobs),
+                calls=jobs,
+                how="batch",
+                seconds=None,
+                at_once=self.at_once["batch"],
+                batch=1_000,
+            )
+        self.settle()
+
+    def behind(self, until: int) -> bool:
+        """Whether something is left of a steady load that ended at ``until``."""
+        return self.anything_left()
 
     def schedule(self, jobs: int, base: int, *, spread: bool) -> None:
         """Let jobs fire every second from an instant on, each at an offset of its own or not."""
@@ -113,6 +142,10 @@ class Running:
         """What the scheduler and its store have used; not what created the jobs."""
         return sum(tree_cpu_seconds(pid) for pid in [*self.scheduler_pids(), *self.stores])
 
+    def store_cpu_seconds(self) -> float:
+        """What its store has used, where that is a server."""
+        return sum(tree_cpu_seconds(pid) for pid in self.stores)
+
     def memory_mb(self) -> tuple[float, float]:
         """Of the scheduler, and of its store where that is a server."""
         return (
@@ -139,6 +172,8 @@ class Peer(ABC):
     """Whether it has a call that creates many jobs."""
     slow: ClassVar[bool] = False
     """Whether one run is enough where time is short: it is far behind, and takes long."""
+    sustains: ClassVar[bool] = False
+    """Whether it takes part in the sustained workloads, which only the fastest do."""
     creation_rate: ClassVar[int] = 1_000
     """Jobs per second that it creates for sure: says how far ahead an instant has to be."""
     defaults: ClassVar[dict[str, Any]] = {}

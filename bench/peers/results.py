@@ -8,7 +8,7 @@ from pathlib import Path
 from statistics import median
 from typing import Any
 
-from bench import https
+from bench import https, sustained
 from bench.report import number
 
 COUNTED = ("_missing", "_double")
@@ -124,11 +124,15 @@ def report(results: Results) -> str:
             (f"HTTPS, {one.title}", _https_heads(name), partial(_https_row, name))
             for name, one in https.WORKLOADS.items()
         ),
+        *(
+            (f"Sustained, {title}", _SUSTAINED_HEADS, partial(_sustained_row, name))
+            for name, title in sustained.WORKLOADS.items()
+        ),
     ):
         shown = [(peer, row(peer, results.peers)) for peer in peers]
         # Not everything is measured each time; what failed is shown empty, and told below.
         rows = [cells for peer, cells in shown if set(cells[1:]) != {NOTHING} or peer.errors]
-        if rows:
+        if any(set(cells[1:]) != {NOTHING} for cells in rows):
             parts.append(f"### {heading}\n\n{markdown(heads, rows)}")
     failures = [f"* **{peer.title}**: {error}" for peer in peers for error in peer.errors]
     if failures:
@@ -252,6 +256,25 @@ def _https_row(workload: str, peer: PeerResult, _: Mapping[str, PeerResult]) -> 
     keys = [*_https_measures(workload), "missing", "double"]
     values = [_value(peer, f"{workload}_{key}") for key in keys]
     return [peer.title, *values, _runs(peer, f"{workload}_p50")]
+
+
+_SUSTAINED_HEADS = [
+    "", "calls/s", "to best peer", "CPU µs/call", "to best peer", "store's µs", "p50 ms", "p99 ms",
+    "deleted",
+]  # fmt: skip
+
+
+def _sustained_row(
+    workload: str, peer: PeerResult, all_of_them: Mapping[str, PeerResult]
+) -> list[str]:
+    cells = [peer.title]
+    others = [one for name, one in all_of_them.items() if not name.startswith("tocsin")]
+    for key, best in ((f"{workload}_rate", max), (f"{workload}_cpu_us", min)):
+        value = peer.shown(key)
+        base = best(filter(None, (one.shown(key) for one in others)), default=None)
+        cells += [_value(peer, key), f"{value / base:.2f}" if value and base else NOTHING]
+    rest = ("store_us", "p50", "p99", "deleted")
+    return [*cells, *(_value(peer, f"{workload}_{key}") for key in rest)]
 
 
 def _value(peer: PeerResult, name: str) -> str:

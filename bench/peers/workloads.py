@@ -13,7 +13,7 @@ from urllib.parse import parse_qs, urlsplit
 from tests.support.process import now_ms, wait_until
 from tests.support.receiver import Arrival
 
-from bench import https
+from bench import https, sustained
 from bench.context import Bench
 from bench.nginx import Nginx
 from bench.nodes import sleep_until
@@ -322,7 +322,15 @@ def over_https(name: str, peer: Peer, bench: Bench, options: Mapping[str, Any]) 
     return {f"{name}_{measure}": value for measure, value in found.items()}
 
 
-ONCE = {"together", "idle"}
+def sustain(name: str, peer: Peer, bench: Bench, options: Mapping[str, Any]) -> Values:
+    """One of the workloads of ``bench.sustained``."""
+    if not peer.sustains:
+        return {}
+    found = sustained.measure(name, peer, bench, options)
+    return {f"{name}_{measure}": value for measure, value in found.items()}
+
+
+ONCE = {"together", "idle", *sustained.WORKLOADS}
 """What is measured in the first run only: it takes long, and varies little."""
 
 WORKLOADS = {
@@ -332,4 +340,5 @@ WORKLOADS = {
     "create": create,
     "idle": idle,
     **{name: functools.partial(over_https, name) for name in https.WORKLOADS},
+    **{name: functools.partial(sustain, name) for name in sustained.WORKLOADS},
 }

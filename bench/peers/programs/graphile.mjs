@@ -38,7 +38,7 @@ async function control () {
       return create(
         command,
         job => utils.addJob('call', job, { runAt }),
-        jobs => utils.addJobs(jobs.map(job => ({ identifier: 'call', payload: job, runAt })))
+        jobs => utils.addJobs(jobs.map(job => ({ identifier: 'call', payload: job, runAt: job.at ? new Date(job.at) : runAt })))
       )
     },
     left: async () => {

@@ -37,7 +37,7 @@ async function control () {
       return create(
         command,
         job => boss.send('calls', job, { startAfter }),
-        jobs => boss.insert('calls', jobs.map(job => ({ data: job, startAfter })))
+        jobs => boss.insert('calls', jobs.map(job => ({ data: job, startAfter: job.at ? new Date(job.at) : startAfter })))
       )
     },
     left: async () => {
