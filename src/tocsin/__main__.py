@@ -34,7 +34,10 @@ def main() -> None:
     # Hardly anything of what is loaded ends before the process does: looking through it again and
     # again is a sixth of the time until the program does something.
     gc.set_threshold(500_000)
-    from tocsin.cli.main import main as run
+    if sys.argv[1:2] == ["serve"]:
+        from tocsin.cli.host.serve import main as run
+    else:
+        from tocsin.cli.main import main as run
 
     try:
         run()

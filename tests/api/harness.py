@@ -5,14 +5,12 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
-from unittest.mock import patch
 
 import httpx
 from starlette.requests import Request
 
 from tests.support import build
 from tests.support.build import HOUR, NOW
-from tests.support.lazy_route import LazyRoute
 from tocsin.api.app import create_api
 from tocsin.api.auth.authenticator import Authenticator, Caller, anonymous_caller
 from tocsin.api.auth.loopback import LoopbackAuthenticator
@@ -228,8 +226,7 @@ def make_api(
         ingest_ping=services.pings.ingest,
         **options,
     )
-    with patch("tocsin.api.app.Route", LazyRoute):
-        transport = httpx.ASGITransport(app=create_api(context))
+    transport = httpx.ASGITransport(app=create_api(context))
     client = httpx.AsyncClient(
         transport=transport, base_url="http://tocsin.test", headers=dict(headers or {})
     )

@@ -2,7 +2,7 @@
 
 A fork is a process like any other, with its own arguments, environment, signals and exit code.
 It differs in what the interpreter and the kernel fix at ``exec``: the hash seed, ``PYTHON…``
-variables, and the command line that ``ps`` shows. A node also builds each route at its first use.
+variables, and the command line that ``ps`` shows.
 """
 
 import atexit
@@ -128,8 +128,6 @@ def _main() -> None:
     gc.disable()
     for name in PRELOADED:
         importlib.import_module(name)
-    lazy_route = importlib.import_module("tests.support.lazy_route")
-    sys.modules["tocsin.api.app"].Route = lazy_route.LazyRoute
     del sys.path[0]  # The checkout, which `tocsin` would not search.
     # Results that every start would compute again, and that no setting changes.
     sys.modules["tocsin.cli.main"]._build_root_command()

@@ -19,7 +19,7 @@ from tocsin.api.executions import routes as executions
 from tocsin.api.http import problems
 from tocsin.api.http.direct import DirectRouteMiddleware, direct_routes
 from tocsin.api.http.openapi import openapi_document
-from tocsin.api.http.routing import Route
+from tocsin.api.http.routing import LazyRoute
 from tocsin.api.jobs import puts, rehearsals, schedules, trials
 from tocsin.api.jobs import routes as jobs
 from tocsin.api.monitors import checks, schedulers
@@ -146,7 +146,7 @@ def create_api(context: ApiContext) -> FastAPI:
             {"name": "system", "description": "Health, statistics, nodes and events."},
         ],
     )
-    app.router.route_class = Route
+    app.router.route_class = LazyRoute
     app.state.authenticator = context.authenticator
     app.state.public_url = context.public_url
     app.add_middleware(DirectRouteMiddleware, routes=lambda: direct_routes(app))

@@ -1,4 +1,4 @@
-"""The ``tocsin`` entry point, which registers all commands and maps errors to exit codes.
+"""The ``tocsin`` entry point, which registers all commands.
 
 Commands import their dependencies lazily, so ``tocsin --help`` and the client commands never load
 the engine, the database or the web framework.
@@ -18,8 +18,7 @@ from tocsin.cli.alerts import settings as alert_settings
 from tocsin.cli.apply import command as apply_command
 from tocsin.cli.apply import export
 from tocsin.cli.cluster import members, nodes, status
-from tocsin.cli.common.failure import CommandFailed, ExitCode
-from tocsin.cli.common.groups import HELP_OPTIONS, AliasGroup, hide_flag_metavars, suggest_option
+from tocsin.cli.common.groups import HELP_OPTIONS, AliasGroup, hide_flag_metavars
 from tocsin.cli.common.identity import clear_identity_options, set_identity_options
 from tocsin.cli.common.identity_options import (
     Key,
@@ -27,9 +26,8 @@ from tocsin.cli.common.identity_options import (
     add_identity_options,
     with_identity_options,
 )
+from tocsin.cli.common.running import run_command
 from tocsin.cli.discover import command as discover
-from tocsin.cli.display.output import error_console
-from tocsin.cli.display.terminal import discard_output
 from tocsin.cli.exec import command as exec_command
 from tocsin.cli.executions import commands as executions
 from tocsin.cli.host import config, database, doctor, migrate, runner, serve, version
@@ -57,10 +55,7 @@ class _RootGroup(AliasGroup):
 
     def resolve_command(self, ctx: Any, args: list[str]) -> tuple[Any, Any, list[str]]:
         name, command, rest = super().resolve_command(ctx, args)
-        if name == "serve":
-            command = serve.build_serve_command()
-            hide_flag_metavars(command)
-        return name, command, rest
+        return name, serve.build_serve_command() if name == "serve" else command, rest
 
 
 app = typer.Typer(
@@ -161,7 +156,7 @@ def _show_help(
             break
         path.append(word)
         command = command.get_command(None, word)
-    raise typer.Exit(_run_command([*path, "--help"]))
+    raise typer.Exit(run([*path, "--help"]))
 
 
 def main() -> None:
@@ -170,18 +165,8 @@ def main() -> None:
 
 
 def run(args: Sequence[str]) -> int:
-    """Run a command and return its exit code.
-
-    Errors are printed on standard error; only bugs produce a traceback.
-    """
-    _replace_unencodable_characters()
-    exit_code = _run_command(args)
-    for stream in (sys.stdout, sys.stderr):
-        try:
-            stream.flush()
-        except BrokenPipeError:  # Python would report it at exit
-            discard_output(stream)
-    return exit_code
+    """Run a command and return its exit code."""
+    return run_command(_build_root_command(), args)
 
 
 @cache
@@ -189,55 +174,3 @@ def _build_root_command() -> Any:
     command = typer.main.get_command(app)
     hide_flag_metavars(command)
     return command
-
-
-def _run_command(args: Sequence[str]) -> int:
-    try:
-        result = _build_root_command().main(
-            args=list(args), prog_name="tocsin", standalone_mode=False
-        )
-    except CommandFailed as failure:
-        if failure.hint is None and failure.compute_hint is not None:
-            failure.hint = failure.compute_hint()
-        _print_failure(failure)
-        return int(failure.exit_code)
-    except typer.TyperException as error:
-        return _print_usage_error(error)
-    except (typer.Abort, KeyboardInterrupt):
-        print(file=sys.stderr)
-        return int(ExitCode.INTERRUPTED)
-    return result if isinstance(result, int) else int(ExitCode.OK)
-
-
-def _replace_unencodable_characters() -> None:
-    for stream in (sys.stdout, sys.stderr):
-        if hasattr(stream, "reconfigure"):
-            stream.reconfigure(errors="replace")
-
-
-def _print_failure(failure: CommandFailed) -> None:
-
-    console = error_console()
-    console.print("[bold red]Error:[/]", end=" ")
-    console.print(failure.message, markup=False)
-    for line in failure.details:
-        console.print(f"  {line}", markup=False)
-    if failure.hint:
-        console.print(failure.hint, markup=False, style="dim")
-
-
-def _print_usage_error(error: typer.TyperException) -> int:
-    message = error.format_message()
-    context = getattr(error, "ctx", None)
-    if context is not None and hasattr(error, "possibilities"):  # an option that does not exist
-        option_names = [
-            one for option in context.command.get_params(context) for one in option.opts
-        ]
-        name = str(getattr(error, "option_name", ""))
-        suggestion = suggest_option(name, option_names)
-        message = f"No such option: {name}"
-        message += f". Did you mean {suggestion}?" if suggestion else ""
-    if message.strip():  # empty if no command was given and the help was shown
-        hint = f"Try '{context.command_path} --help'." if context is not None else None
-        _print_failure(CommandFailed(message, hint=hint))
-    return error.exit_code

@@ -11,10 +11,10 @@ from starlette.requests import Request
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from tocsin.api.http import problems
-from tocsin.api.http.routing import Handler, Route
+from tocsin.api.http.routing import Route
 
-Routes = dict[tuple[str, str], Handler]
-"""Handlers by method and path."""
+Routes = dict[tuple[str, str], Route]
+"""Routes by method and path."""
 
 
 class DirectRouteMiddleware:
@@ -26,24 +26,24 @@ class DirectRouteMiddleware:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Call the handler for the request's exact path, or else pass the request to the router."""
-        handler = None
+        route = None
         if scope["type"] == "http":
-            handler = self._routes.get((scope["method"], scope["path"]))
-        if handler is None:
+            route = self._routes.get((scope["method"], scope["path"]))
+        if route is None:
             await self._app(scope, receive, send)
             return
         request = Request(scope, receive, send)
         try:
-            response = await handler(request)
+            response = await route.handler(request)
         except Exception as error:  # noqa: BLE001  # raised again if it has no handler
             response = await problems.handle_exception(request, error)
         await response(scope, receive, send)
 
 
 def direct_routes(app: FastAPI) -> Routes:
-    """Return the handlers that can bypass the router."""
+    """Return the routes that can bypass the router."""
     return {
-        (method, route.path): route.handler
+        (method, route.path): route
         for route in app.routes
         if isinstance(route, Route) and route.plain and "{" not in route.path
         for method in route.methods or ()

@@ -3,6 +3,7 @@
 import inspect
 from collections.abc import Callable, Coroutine
 from difflib import get_close_matches
+from functools import cache, partial
 from typing import Any, TypeVar
 from urllib.parse import parse_qsl
 
@@ -10,6 +11,8 @@ from fastapi import Response
 from fastapi.routing import APIRoute
 from pydantic import BaseModel
 from starlette.requests import Request
+from starlette.routing import Match, compile_path
+from starlette.types import Scope
 
 from tocsin.api.auth.authenticator import Authenticator, set_caller
 from tocsin.api.auth.permissions import RoutePermission, get_route_permission
@@ -20,6 +23,7 @@ from tocsin.domain.access import Action
 from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError, TocsinError
 
 _WARNING_ATTRIBUTE = "tocsin_undeclared_parameters"
+_compile_path = cache(compile_path)
 
 F = TypeVar("F", bound=Callable[..., Any])
 Handler = Callable[[Request], Coroutine[Any, Any, Response]]
@@ -43,7 +47,7 @@ class Route(APIRoute):
         """Wrap the handler with authorization and parameter checks."""
         endpoint: Handler = self.endpoint
         permission = get_route_permission(endpoint)
-        self.plain = list(inspect.signature(endpoint).parameters) == ["request"]
+        self.plain = _takes_only_request(endpoint)
         handler = endpoint if self.plain else super().get_route_handler()
         undeclared: tuple[str, ...] | None = getattr(endpoint, _WARNING_ATTRIBUTE, None)
         lenient = self.lenient or undeclared is not None
@@ -68,6 +72,32 @@ class Route(APIRoute):
 
         self.handler = authorize_and_handle
         return authorize_and_handle
+
+
+class LazyRoute(Route):
+    """A route that FastAPI analyzes at its first use, since most nodes serve few of the routes.
+
+    Until then it has only the attributes that it takes to find a route.
+    """
+
+    def __init__(self, path: str, endpoint: Callable[..., Any], **options: Any) -> None:
+        get_route_permission(endpoint)  # A route without one must stop the start.
+        self.path, self.endpoint = path, endpoint
+        self.path_regex, self.path_format, _ = _compile_path(path)
+        self.methods = {method.upper() for method in options["methods"] or ["GET"]}
+        self.plain = _takes_only_request(endpoint)
+        self._build = partial(super().__init__, path, endpoint, **options)
+
+    def __getattr__(self, name: str) -> Any:
+        if build := self.__dict__.pop("_build", None):
+            build()
+        return object.__getattribute__(self, name)
+
+    def matches(self, scope: Scope) -> tuple[Match, Scope]:
+        """Match a request, without building the route if the path differs."""
+        if scope.get("root_path") or self.path_regex.match(scope["path"]):
+            return super().matches(scope)
+        return Match.NONE, {}
 
 
 class LenientRoute(Route):
@@ -126,6 +156,10 @@ def reject_unknown_parameters(query: str, allowed: tuple[str, ...]) -> None:
             )
         )
     raise InvalidInput(problems)
+
+
+def _takes_only_request(endpoint: Callable[..., Any]) -> bool:
+    return list(inspect.signature(endpoint).parameters) == ["request"]
 
 
 def _list_query_parameters(route: APIRoute) -> tuple[str, ...]:

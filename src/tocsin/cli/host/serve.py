@@ -7,7 +7,10 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 from typer.core import TyperCommand
 
+from tocsin.cli.common.groups import HELP_OPTIONS, hide_flag_metavars
+from tocsin.cli.common.running import run_command
 from tocsin.cli.common.signatures import keyword_parameter, with_parameters
+from tocsin.cli.host.lean_imports import import_lean_libraries
 from tocsin.domain.errors import InvalidInput
 
 if TYPE_CHECKING:
@@ -20,6 +23,12 @@ _DETAILS = (
     "Every option can also be given as an environment variable; an option wins over its variable. "
     "Durations are written as 30s, 1h30m, 500ms, PT30S or a number of seconds."
 )
+
+
+def main() -> None:
+    """Run ``tocsin serve`` and exit, without loading the other commands."""
+    import_lean_libraries()
+    sys.exit(run_command(build_serve_command(), sys.argv[2:], name="tocsin serve"))
 
 
 def serve_placeholder() -> None:
@@ -46,10 +55,15 @@ def build_serve_command() -> Any:
     context = keyword_parameter("context", typer.Context, inspect.Parameter.empty)
     options = map(_setting_parameter, settings_catalogue())
     app = typer.Typer(add_completion=False, rich_markup_mode=None)
-    app.command("serve", cls=_ServeCommand, help=_DETAILS)(
-        with_parameters(_serve, [context, *options])
-    )
-    return typer.main.get_command(app)
+    app.command(
+        "serve",
+        cls=_ServeCommand,
+        help=_DETAILS,
+        context_settings={"help_option_names": HELP_OPTIONS},
+    )(with_parameters(_serve, [context, *options]))
+    command = typer.main.get_command(app)
+    hide_flag_metavars(command)
+    return command
 
 
 def _serve(context: typer.Context, **_: Any) -> None:

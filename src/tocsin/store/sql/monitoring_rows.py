@@ -6,7 +6,7 @@ renaming a field needs a migration.
 
 import json
 from collections.abc import Iterable
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from operator import attrgetter
 from typing import Any, Generic, TypeVar
 
@@ -39,8 +39,12 @@ class Codec(Generic[T]):
     """A JSON codec for a dataclass."""
 
     def __init__(self, kind: type[T]) -> None:
-        self._adapter = TypeAdapter(kind)
+        self._kind = kind
         self._name = kind.__name__
+
+    @cached_property
+    def _adapter(self) -> TypeAdapter[T]:
+        return TypeAdapter(self._kind)
 
     def dump(self, value: T) -> str:
         """Encode a value as JSON, replacing lone surrogates."""
