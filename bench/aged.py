@@ -19,7 +19,7 @@ from tests.support.process import clean_environment, now_ms, rfc3339, tocsin_com
 from bench.context import MASTER_KEY, Bench
 from bench.jobs import target
 from bench.nodes import Cluster
-from tocsin.domain.instant import DAY, MINUTE
+from tocsin.domain.instant import DAY, MINUTE, parse_instant
 from tocsin.store.sql.ids import min_id_at_time
 
 DAYS = 400
@@ -29,7 +29,8 @@ JOBS = 500
 EXPIRING = 0.04
 """The share of further executions that lie in the ten minutes that retention is about to delete."""
 
-_INSTANT = re.compile(r"\b(1\d{12})\b")
+_INSTANT = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
+_FORMAT = "strftime('%Y-%m-%dT%H:%M:%fZ', {} / 1000.0, 'unixepoch')"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -147,16 +148,19 @@ def _copy_executions(db: sqlite3.Connection, first: int, span: int, count: int) 
 def _shifted(row: Mapping[str, Any]) -> dict[str, str]:
     """SQL for each value of a row, with all instants moved so that its fire time is ``at``."""
 
-    def moved(instant: int | str) -> str:
-        return f"(at + {int(instant) - row['fire_time']})"
+    def moved(instant: int) -> str:
+        return f"(at + {instant - row['fire_time']})"
+
+    def moved_text(found: re.Match[str]) -> str:
+        return f"' || {_FORMAT.format(moved(parse_instant(found[0])))} || '"
 
     def sql(value: Any) -> str:
         if isinstance(value, str):
             quoted = "'" + value.replace("'", "''") + "'"
-            return _INSTANT.sub(lambda found: f"' || {moved(found[0])} || '", quoted)
+            return _INSTANT.sub(moved_text, quoted)
         if value is None:
             return "NULL"
-        return moved(value) if _INSTANT.fullmatch(str(value)) else str(value)
+        return moved(value) if value > 10**12 else str(value)
 
     return {name: sql(value) for name, value in row.items()}
 
