@@ -2,6 +2,8 @@
 
 from tocsin.client import AsyncClient as AsyncClient
 from tocsin.client import Attempt as Attempt
+from tocsin.client import Backfill as Backfill
+from tocsin.client import BackfillPreview as BackfillPreview
 from tocsin.client import BadSignature as BadSignature
 from tocsin.client import Client as Client
 from tocsin.client import Conflict as Conflict

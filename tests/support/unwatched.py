@@ -40,6 +40,9 @@ class Unwatched:
     async def check_run_timeouts(self, *, now, limit):
         return []
 
+    async def list_due_backfills(self, now):
+        return []
+
     async def delete_run_history(self, *, before, limit):
         return 0
 

@@ -8,6 +8,8 @@ uses relative imports.
 __all__ = [
     "AsyncClient",
     "Attempt",
+    "Backfill",
+    "BackfillPreview",
     "BadSignature",
     "Client",
     "Conflict",

@@ -16,6 +16,8 @@ from .errors import TryLater as TryLater
 from .errors import Unauthorized as Unauthorized
 from .errors import Unreachable as Unreachable
 from .models import Attempt as Attempt
+from .models import Backfill as Backfill
+from .models import BackfillPreview as BackfillPreview
 from .models import Event as Event
 from .models import Execution as Execution
 from .models import Incident as Incident

@@ -94,6 +94,49 @@ class Execution:
 
 
 @dataclass(frozen=True, kw_only=True)
+class Backfill:
+    """A backfill and its progress, in periods."""
+
+    id: str
+    job_id: str
+    state: str
+    """``running``, ``succeeded``, ``failed``, ``cancelled``."""
+    total: int
+    succeeded: int
+    failed: int
+    remaining: int
+    waiting_for: str | None
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @property
+    def ended(self) -> bool:
+        """Whether the backfill starts no further run."""
+        return self.state != "running"
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "Backfill":
+        """Build a backfill from its JSON object in an API response."""
+        names = ("id", "job_id", "state", "total", "succeeded", "failed", "remaining")
+        return cls(**{one: data[one] for one in names}, waiting_for=data["waiting_for"], data=data)
+
+
+@dataclass(frozen=True, kw_only=True)
+class BackfillPreview:
+    """What a backfill would run."""
+
+    total: int
+    periods: Sequence[datetime]
+    """The scheduled times of the first 100 periods."""
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "BackfillPreview":
+        """Build a preview from its JSON object in an API response."""
+        periods = tuple(map(datetime.fromisoformat, data["periods"]))
+        return cls(total=data["total"], periods=periods, data=data)
+
+
+@dataclass(frozen=True, kw_only=True)
 class Job:
     """A job and its status."""
 

@@ -42,6 +42,7 @@ class TriggerKind(StrEnum):
     SCHEDULE = "schedule"
     MANUAL = "manual"
     RETRY = "retry"
+    BACKFILL = "backfill"
 
 
 class Reason(StrEnum):

@@ -93,6 +93,7 @@ FEATURES = [
 TIMED_PAUSE = Feature(4, "pause", "until")
 SKIP = Feature(4, "skip")
 DRAIN = Feature(4, "drain")
+BACKFILL = Feature(4, "backfill")
 """Actions whose stored state a node of an older format would ignore."""
 
 CHANNEL_SECRETS = Feature(4, "channel", "settings")

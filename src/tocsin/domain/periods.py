@@ -1,13 +1,20 @@
 """Selection of the periods that a manual retry runs again.
 
-A period is one fire time of a job, or one trigger, together with all its manual retries.
+A period is one fire time of a job, or one trigger, with its manual retries and backfill runs.
 """
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind, fire_time_from_id
+from tocsin.domain.execution import (
+    Execution,
+    Reason,
+    State,
+    TriggerKind,
+    execution_id,
+    fire_time_from_id,
+)
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.planning import fire_times_until, range_matches_schedule
@@ -34,32 +41,38 @@ def find_periods(
 ) -> list[Period]:
     """Return the periods of finished executions, oldest first and each once.
 
-    ``retries`` must hold the manual retries of their jobs since their fire times. A skipped range
-    has a period for each fire time, or none if ``is_range_lost``.
+    ``retries`` must hold their jobs' manual retries and backfill runs since their fire times. A
+    skipped range has a period for each fire time, or none if ``is_range_lost``.
     """
     parents = {one.id: one.retry_of for one in retries if one.retry_of is not None}
+    backfilled = {one.id for one in retries if one.trigger is TriggerKind.BACKFILL}
 
-    def identify(execution: Execution) -> tuple[Millis, str]:
+    def find_first(execution: Execution) -> str:
         first = execution.retry_of or execution.id
         while first in parents:
             first = parents[first]
-        if execution.retry_of is None:
-            return execution.fire_time, first
-        return execution.original_fire_time or fire_time_from_id(first), first
+        return first
+
+    def identify(execution: Execution) -> tuple[Millis, str]:
+        """Return the fire time, and the id of the job or, for a trigger, the first execution."""
+        first = find_first(execution)
+        created_at = fire_time_from_id(first)
+        scheduled = first in backfilled or first == execution_id(execution.job_id, created_at)
+        return execution.original_fire_time or created_at, execution.job_id if scheduled else first
 
     by_period: dict[tuple[Millis, str], list[Execution]] = defaultdict(list)
     for one in retries:
         by_period[identify(one)].append(one)
     newest: dict[tuple[Millis, str], Execution] = {}
     for one, job in sorted(finished, key=lambda pair: pair[0].finished_at or 0):
-        fire_time, first = identify(one)
+        fire_time, origin = identify(one)
         for each in _skipped_fire_times(one, job) if one.skipped_count else [fire_time]:
-            newest[each, first] = one
+            newest[each, origin] = one
     return [
         Period(
             execution=one,
             fire_time=key[0],
-            executions=frozenset({key[1], one.id, *(retry.id for retry in by_period[key])}),
+            executions=frozenset({find_first(one), one.id, *(each.id for each in by_period[key])}),
             covered_by=next((retry for retry in by_period[key] if _covers(retry, one)), None),
         )
         for key, one in sorted(newest.items(), key=lambda item: item[0])

@@ -36,6 +36,8 @@ class LiveCounts(Value, frozen=True, kw_only=True):
     """The number of executions that are claimed, or may be claimed when due."""
     queued: int = 0
     """The number of executions that wait for older ones to end."""
+    backfilling: bool = False
+    """Whether one of them belongs to a backfill."""
     planned: frozenset[Millis] = frozenset()
     """Fire times that already have an execution; the timer revisits them after a clock reset."""
 
@@ -82,6 +84,8 @@ class OverlapDecision(Value, frozen=True, kw_only=True):
 def apply_overlap_policy(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
     """Decide whether a new execution runs, queues, is skipped or replaces unfinished ones."""
     busy = live.running + live.queued > 0
+    if live.backfilling and overlap is not Overlap.ALLOW:
+        overlap = Overlap.QUEUE  # A backfill is for another period, and must cost no run.
     match overlap:
         case Overlap.ALLOW:
             return OverlapDecision(state=State.PENDING)
@@ -107,8 +111,8 @@ def queue_on_overlap(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
 
 
 def is_replaceable(execution: Execution) -> bool:
-    """Whether overlap ``replace`` cancels an unfinished execution; manual retries are kept."""
-    return execution.trigger is not TriggerKind.RETRY
+    """Whether overlap ``replace`` cancels an unfinished execution; retries and backfills stay."""
+    return execution.trigger not in {TriggerKind.RETRY, TriggerKind.BACKFILL}
 
 
 def first_timer(job_id: str, spec: JobSpec, after: Millis) -> Timer | None:
@@ -230,7 +234,7 @@ def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimW
             rows.add_skip(fire, Reason.MISFIRE)
             continue
         admission = apply_overlap_policy(
-            job.spec.execution_overlap, LiveCounts(running=running, queued=queued)
+            job.spec.execution_overlap, replace(live, running=running, queued=queued)
         )
         if admission.state is State.SKIPPED and admission.reason is not None:
             rows.add_skip(fire, admission.reason)

@@ -107,7 +107,8 @@ def _skip_reason(
     if _is_superseded(run, now):
         return Reason.MISFIRE
     overlap, ahead = overlap_per_runner(run), _runs_ahead(run, runner, others, now)
-    if overlap is Overlap.SKIP and ahead:
+    backfilling = any(one.execution.trigger is TriggerKind.BACKFILL for one in others)
+    if overlap is Overlap.SKIP and ahead and not backfilling:
         return Reason.OVERLAP
     return Reason.QUEUE_FULL if ahead > MAX_QUEUED_PER_JOB else None
 
@@ -171,4 +172,4 @@ def _is_running_on(run: DeferredRun, name: str) -> bool:
 
 def _is_first_try(execution: Execution) -> bool:
     """Whether a run is no retry. A retry is never skipped and replaces nothing; it queues."""
-    return execution.trigger is not TriggerKind.RETRY and not execution.attempts
+    return is_replaceable(execution) and not execution.attempts

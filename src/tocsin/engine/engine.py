@@ -30,6 +30,7 @@ from tocsin.engine.hand_over import DeferAttempts, DeferredAttemptStarter
 from tocsin.engine.lease import Lease
 from tocsin.engine.loop import LoopBackoff, MaintenanceTask, run_periodically
 from tocsin.engine.maintenance.alert_timers import AlertTimers, PauseCallback, ignore_pause_request
+from tocsin.engine.maintenance.backfills import BackfillStarter
 from tocsin.engine.maintenance.clock_sync import ClockSync
 from tocsin.engine.maintenance.deferred import DeferredTimeouts
 from tocsin.engine.maintenance.digests import DigestScheduler
@@ -204,6 +205,7 @@ class Engine:
             policies=lambda: self.alert_timers.policies,
         )
         self.deferred_timeouts = DeferredTimeouts(store=store, clock=clock, bus=bus)
+        self.backfills = BackfillStarter(store=store, clock=clock, bus=bus)
         self.outbox = (
             None
             if notifier is None
@@ -270,6 +272,9 @@ class Engine:
                 name="deferred",
                 has_work=self.deferred_timeouts.has_work,
                 step=self.deferred_timeouts.step,
+            ),
+            MaintenanceTask(
+                name="backfills", has_work=self.backfills.has_work, step=self.backfills.step
             ),
             MaintenanceTask(name="retention", interval=cleanup, step=self._expire_executions),
             MaintenanceTask(name="reorganize", interval=cleanup, step=self._reorganize),

@@ -15,6 +15,7 @@ from tocsin.node.certificates import CertificateFiles, check_stored_certificates
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
+from tocsin.services.backfills.problems import check_backfills
 from tocsin.services.jobs.limits import LimitCache
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
 from tocsin.store.port import Store
@@ -43,6 +44,7 @@ def add_checks(
         partial(_check_runners, store),
         partial(_check_limits, store, settings, LimitCache(store, now)),
         partial(check_stored_certificates, store, out.vault),
+        partial(check_backfills, store),
     ]
     watcher.node_checks += [
         partial(_check_recorder, engine, settings),

@@ -22,6 +22,7 @@ from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.alerts.quick_silences import QuickSilenceService
 from tocsin.services.alerts.rules import RuleService, SilenceService
 from tocsin.services.alerts.stats import AlertStatsService
+from tocsin.services.backfills.service import BackfillService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.credentials.catalog import CredentialCatalog
@@ -74,6 +75,7 @@ class Services:
     enrolment: EnrolmentService
     command_runs: CommandRunService
     retries: RetryService
+    backfills: BackfillService
     trials: TrialService
     stats: StatsService
     insights: JobHistoryService
@@ -207,6 +209,9 @@ def make_services(
         command_runs=runs,
         retries=RetryService(
             now=now, store=store, executions=executions, jobs=jobs, scheduler=retry_scheduler
+        ),
+        backfills=BackfillService(
+            store=store, bus=bus, executions=executions, now=now, new_id=new_id
         ),
         trials=TrialService(
             call=call,

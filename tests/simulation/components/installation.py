@@ -79,9 +79,9 @@ class Installation:
         return {kind: float(value) for kind, value in found}
 
 
-def simulate(story, store="sqlite", *, channel=True, **settings):
+def simulate(story, store="sqlite", *, channel=True, site=None, **settings):
     """Run a story on ``node-1``, by default with the default channel ``ops``."""
-    site = Installation(store)
+    site = site or Installation(store)
     site.deployment.polling = site.deployment.polling | settings
 
     async def main():

@@ -10,6 +10,7 @@ EXEMPTIONS = {
         "POST /jobs:compare",
         "POST /jobs:rehearse",
         "POST /schedules:preview",
+        "POST /jobs/{ref}/backfills:preview",
     ],
     "It makes the writes of the other operations: see api/test_plans.py.": ["POST /apply"],
     "Workers send it, not users: see targets.py.": ["POST /runs/*"],
@@ -37,6 +38,7 @@ EXEMPTIONS = {
     "It sends a copy of a result, and affects no run or alert.": ["Job*.notify_output"],
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
     "It can only refuse a request that saves a job.": ["* /limits*"],
+    "See simulation/backfills.": ["POST /jobs/{ref}/backfills*"],
     "It is a precondition: the request has its usual effect, or none.": ["JobIn.if_version"],
 }
 

@@ -872,6 +872,64 @@ export interface paths {
         patch: operations["patchJob"];
         trace?: never;
     };
+    "/api/v1/jobs/{ref}/backfills": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List a job's backfills with their progress */
+        get: operations["listBackfills"];
+        put?: never;
+        /**
+         * Run a job's past periods
+         * @description Runs the periods without a success or an unfinished run, one at a time and oldest first. The range may have up to 20,000 scheduled times.
+         */
+        post: operations["startBackfill"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/jobs/{ref}/backfills:cancel": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Cancel a job's backfill
+         * @description Cancels the running backfill and its unfinished run. If none is running, gives up the failed periods of earlier ones, which closes their incident.
+         */
+        post: operations["cancelBackfill"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/jobs/{ref}/backfills:preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** List the periods that a backfill would run */
+        post: operations["previewBackfill"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/jobs/{ref}/calendar": {
         parameters: {
             query?: never;
@@ -2795,6 +2853,176 @@ export interface components {
             /** Url */
             url: string;
         };
+        /**
+         * BackfillFailureOut
+         * @description A period whose run failed or was cancelled.
+         */
+        BackfillFailureOut: {
+            /** Error */
+            error: string;
+            /** Execution Id */
+            execution_id: string;
+            /**
+             * Fire Time
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            fire_time: string;
+        };
+        /**
+         * BackfillIn
+         * @description A range of a job's past scheduled times.
+         */
+        BackfillIn: {
+            /**
+             * All
+             * @description Also run the periods that succeeded.
+             */
+            all?: boolean | null;
+            /**
+             * From
+             * @description Included: a date (2026-12-01), a local time (2026-12-01T08:30) or an RFC 3339 instant, in the job's time zone.
+             * @example 2026-12-01
+             */
+            from: string;
+            /**
+             * To
+             * @description Included too; by default now.
+             */
+            to?: string | null;
+        };
+        /**
+         * BackfillList
+         * @description A job's newest backfills, newest first.
+         */
+        BackfillList: {
+            /** Items */
+            items: components["schemas"]["BackfillOut"][];
+            /** Next Cursor */
+            next_cursor: null;
+        };
+        /**
+         * BackfillOut
+         * @description A backfill and its progress.
+         */
+        BackfillOut: {
+            /** All */
+            all: boolean;
+            /**
+             * Created At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            created_at: string;
+            /** Created By */
+            created_by: string;
+            /**
+             * Dismissed
+             * @description Cancelled, so its failures raise no alert.
+             */
+            dismissed: boolean;
+            /**
+             * Execution Id
+             * @description Its unfinished run.
+             */
+            execution_id: string | null;
+            /** Failed */
+            failed: number;
+            /**
+             * Failures
+             * @description Those that have not succeeded since.
+             */
+            failures: components["schemas"]["BackfillFailureOut"][];
+            /** Finished At */
+            finished_at: string | null;
+            /**
+             * First
+             * Format: date-time
+             * @description The first scheduled time in the range.
+             * @example 2026-12-24T18:00:00Z
+             */
+            first: string;
+            /** Id */
+            id: string;
+            /** Job Id */
+            job_id: string;
+            /**
+             * Last
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            last: string;
+            /**
+             * Left Out
+             * @description Further periods, which other runs cover.
+             */
+            left_out: number;
+            /**
+             * Next Period
+             * @description The oldest one that remains.
+             */
+            next_period: string | null;
+            /** Remaining */
+            remaining: number;
+            /** @description `failed` if it has ended and any run has failed. */
+            state: components["schemas"]["BackfillState"];
+            /** Succeeded */
+            succeeded: number;
+            /**
+             * Timezone
+             * @description That of the job at the start.
+             */
+            timezone: string;
+            /**
+             * Total
+             * @description The sum of `succeeded`, `failed` and `remaining`.
+             */
+            total: number;
+            /**
+             * Waiting For
+             * @description Why the next run has not started.
+             */
+            waiting_for: string | null;
+        };
+        /**
+         * BackfillPreviewOut
+         * @description What a backfill would run.
+         */
+        BackfillPreviewOut: {
+            /**
+             * Periods
+             * @description The first 100 that would run, in the job's time zone.
+             */
+            periods: string[];
+            /**
+             * Scheduled
+             * @description The number of scheduled times in the range.
+             */
+            scheduled: number;
+            /**
+             * Succeeded
+             * @description Left out, because they have succeeded.
+             */
+            succeeded: number;
+            /** Timezone */
+            timezone: string;
+            /**
+             * Total
+             * @description Of these, the periods that would run.
+             */
+            total: number;
+            /**
+             * Unfinished
+             * @description Left out, because a run is unfinished.
+             */
+            unfinished: number;
+        };
+        /**
+         * BackfillState
+         * @description The state of a backfill. All except running are final.
+         * @enum {string}
+         */
+        BackfillState: "running" | "succeeded" | "failed" | "cancelled";
         /**
          * BandKind
          * @description The kind of period that is marked on a timeline.
@@ -9598,7 +9826,7 @@ export interface components {
          * @description The origin of an execution.
          * @enum {string}
          */
-        TriggerKind: "schedule" | "manual" | "retry";
+        TriggerKind: "schedule" | "manual" | "retry" | "backfill";
         /**
          * Trouble
          * @description The type of problem that caused an alert.
@@ -9704,6 +9932,12 @@ export type AuditEntryOut = components['schemas']['AuditEntryOut'];
 export type AuditPage = components['schemas']['AuditPage'];
 export type AuthIn = components['schemas']['AuthIn'];
 export type AuthorizationOut = components['schemas']['AuthorizationOut'];
+export type BackfillFailureOut = components['schemas']['BackfillFailureOut'];
+export type BackfillIn = components['schemas']['BackfillIn'];
+export type BackfillList = components['schemas']['BackfillList'];
+export type BackfillOut = components['schemas']['BackfillOut'];
+export type BackfillPreviewOut = components['schemas']['BackfillPreviewOut'];
+export type BackfillState = components['schemas']['BackfillState'];
 export type BandKind = components['schemas']['BandKind'];
 export type BandList = components['schemas']['BandList'];
 export type BandOut = components['schemas']['BandOut'];
@@ -16932,6 +17166,485 @@ export interface operations {
             };
             /** @description A limit is reached, or the disk is full */
             507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    listBackfills: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The newest backfills */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BackfillList"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    startBackfill: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description For 24 hours, a request with the same key and body returns the same result and has no further effect. */
+                "Idempotency-Key"?: string;
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "from": "2026-12-01",
+                 *       "to": "2026-12-07"
+                 *     }
+                 */
+                "application/json": components["schemas"]["BackfillIn"];
+            };
+        };
+        responses: {
+            /** @description The backfill */
+            202: {
+                headers: {
+                    /** @description `true` if this is a replay of an earlier request with the same Idempotency-Key */
+                    "Idempotency-Replayed"?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BackfillOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    cancelBackfill: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "note": "The database is being restored."
+                 *     }
+                 */
+                "application/json": components["schemas"]["NoteIn"];
+            };
+        };
+        responses: {
+            /** @description The backfill */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BackfillOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    previewBackfill: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "from": "2026-12-01",
+                 *       "to": "2026-12-07"
+                 *     }
+                 */
+                "application/json": components["schemas"]["BackfillIn"];
+            };
+        };
+        responses: {
+            /** @description The periods */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BackfillPreviewOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -117,6 +117,7 @@ export function triggerLabel(trigger: string): string {
     schedule: "Schedule",
     manual: "Manual",
     retry: "Retry",
+    backfill: "Backfill",
   };
   return known[trigger as TriggerKind] ?? trigger;
 }

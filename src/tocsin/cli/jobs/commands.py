@@ -36,6 +36,7 @@ from tocsin.cli.display.output import (
     print_line,
     print_note,
 )
+from tocsin.cli.jobs.backfill import backfill
 from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.definition import parse_time_option, read_json_option
 from tocsin.cli.jobs.details import print_confirmation, print_execution, print_job
@@ -226,6 +227,9 @@ def trigger(
         path = resource_path("jobs", job, "trigger")
         execution = client.call("POST", path, body=payload, headers=headers)
         print_new_execution(client, execution, wait=wait, as_json=as_json)
+
+
+app.command(rich_help_panel=CONTROL_PANEL)(backfill)
 
 
 def print_new_execution(

@@ -124,7 +124,12 @@ def print_execution(execution: Item) -> None:
     table.add("Scheduled", format_timestamp(execution.get("fire_time"), now))
     if execution.get("due") != execution.get("fire_time"):
         table.add("Due", format_timestamp(execution.get("due"), now))
-    trigger = {"schedule": "its schedule", "manual": "a request", "retry": "a request to retry"}
+    trigger = {
+        "schedule": "its schedule",
+        "manual": "a request",
+        "retry": "a request to retry",
+        "backfill": "a backfill",
+    }
     trigger_name = str(execution.get("trigger"))
     table.add("Triggered by", trigger.get(trigger_name, trigger_name))
     if of := execution.get("retry_of"):

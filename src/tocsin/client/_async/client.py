@@ -6,6 +6,7 @@ from typing import Any
 import httpx
 
 from ..models import Event
+from .backfills import AsyncBackfills
 from .incidents import AsyncIncidents
 from .resources import AsyncExecutions, AsyncJobs, AsyncMonitors, AsyncPools
 from .transport import AsyncTransport
@@ -30,6 +31,7 @@ class AsyncClient:
         transport = AsyncTransport(server, key=key, namespace=namespace, timeout=timeout, http=http)
         self._transport = transport
         self.jobs = AsyncJobs(transport)
+        self.backfills = AsyncBackfills(transport)
         self.executions = AsyncExecutions(transport)
         self.monitors = AsyncMonitors(transport)
         self.incidents = AsyncIncidents(transport)

@@ -6,6 +6,7 @@ from typing import Any
 import httpx
 
 from ..models import Event
+from .backfills import Backfills
 from .incidents import Incidents
 from .resources import Executions, Jobs, Monitors, Pools
 from .transport import Transport
@@ -30,6 +31,7 @@ class Client:
         transport = Transport(server, key=key, namespace=namespace, timeout=timeout, http=http)
         self._transport = transport
         self.jobs = Jobs(transport)
+        self.backfills = Backfills(transport)
         self.executions = Executions(transport)
         self.monitors = Monitors(transport)
         self.incidents = Incidents(transport)

@@ -60,6 +60,8 @@ ACTIONS = {
     "job.unskip": (_Kind.RESUMED, "Undid the skip of {names}"),
     "job.cancel": (_Kind.CANCELLED, "Cancelled {names}"),
     "job.trigger": (_Kind.TRIGGERED, "Triggered {runs} of {names}"),
+    "job.backfill": (_Kind.RETRIED, "Started a backfill of {names}"),
+    "job.cancel_backfill": (_Kind.CANCELLED, "Cancelled a backfill of {names}"),
     "job.update": (_Kind.EDITED, "Edited {names}"),
     "job.delete": (_Kind.DELETED, "Deleted {names}"),
     "execution.cancel": (_Kind.CANCELLED, "Cancelled {runs} of {names}"),

@@ -24,6 +24,8 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     namespace: str | None = None
     """``None`` if the component belongs to the whole installation."""
     host: str | None = None
+    tags: tuple[str, ...] = ()
+    """The tags of the job that it concerns, for rules, silences and limited keys."""
     since: Millis | None = None
     """When the problem began, if that was before a check first saw it."""
     dismissed: bool = False
@@ -93,3 +95,4 @@ SECRET_UNREADABLE = _register("secret_unreadable", "secret", critical=False, aft
 SQS_INPUT_FAILING = _register("sqs_input_failing", "queue", critical=True, after=MINUTE)
 RETENTION_FAILING = _register("retention_failing", "retention", critical=False, after=5 * MINUTE)
 RECORDER_STUCK = _register("recorder_stuck", "recorder", critical=True, after=MINUTE // 2)
+BACKFILL_FAILING = _register("backfill_failing", "backfill", critical=True, after=MINUTE)

@@ -71,7 +71,7 @@ class OpenProblem(Value, frozen=True, kw_only=True, omit_defaults=True):
             namespace=self.namespace,
             name=f"{problem.component}/{problem.name}",
             title=f"{problem.component} {problem.name}",
-            tags=(problem.kind,),
+            tags=(problem.kind, *problem.tags),
         )
 
     def signal(self, now: Millis) -> Signal:

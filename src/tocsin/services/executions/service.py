@@ -151,7 +151,7 @@ class ExecutionService(AuditedService):
 
     async def get_job_state(self, ref: str) -> JobState:
         """Return a job with its live and latest executions; raises ``NotFound`` if unknown."""
-        view = await self._get_job(ref)
+        view = await self.get_job(ref)
         live = await self._list_for_job(view, (State.PENDING, State.CLAIMED), LIVE_SHOWN)
         succeeded = await self._list_for_job(view, (State.SUCCEEDED,), 1)
         failed = await self._list_for_job(view, (State.FAILED,), 1)
@@ -197,7 +197,7 @@ class ExecutionService(AuditedService):
         Raises ``InvalidInput`` unless ``data`` is ``{}`` or has a valid ``body``, ``NotFound`` for
         an unknown job, and ``Conflict`` for a cancelled job.
         """
-        view = await self._get_job(ref)
+        view = await self.get_job(ref)
         body = _read_trigger(data)
         if body is not None and not (target := view.job.spec.target).accepts_input:
             message = f"is not accepted by a {target.kind} job; trigger it without a body"
@@ -235,7 +235,7 @@ class ExecutionService(AuditedService):
                 f"execution {before.id} has not ended; only a finished execution can be retried",
                 code="not_final",
             )
-        return before, (await self._get_job(before.job_id)).job
+        return before, (await self.get_job(before.job_id)).job
 
     async def retry_period(
         self,
@@ -334,7 +334,8 @@ class ExecutionService(AuditedService):
         self._bus.publish(ExecutionsChanged(executions=[*replaced, stored]))
         return RequestedExecution(execution=stored)
 
-    async def _get_job(self, ref: str) -> JobView:
+    async def get_job(self, ref: str) -> JobView:
+        """Return a job; raises ``NotFound`` if it is unknown, not visible or deleted."""
         normalized = parse_id_or_name(ref)
         view = None
         if normalized is not None:

@@ -38,6 +38,7 @@ REVISIONS = (
     "0022",
     "0023",
     "0024",
+    "0025",
 )
 """All revision ids, oldest first."""
 

@@ -16,6 +16,7 @@ from typing import Protocol
 from tocsin.domain.lifecycle import JobView, NewJob
 from tocsin.store.port.access import AccessStore, AuditQuery, KeyCount
 from tocsin.store.port.alerts import AlertStore
+from tocsin.store.port.backfills import BackfillStore
 from tocsin.store.port.claims import (
     CancelCheck,
     Claim,
@@ -99,6 +100,7 @@ __all__ = [
 class Store(
     JobStore,
     ExecutionStore,
+    BackfillStore,
     ClaimStore,
     DeferredStore,
     NodeStore,

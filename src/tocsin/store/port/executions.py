@@ -93,7 +93,7 @@ class ExecutionStore(Protocol):
         """Return a page of executions with their attempts; the cursor is ``(id,)``."""
 
     async def list_retries(self, since: Mapping[str, Millis]) -> Sequence[Execution]:
-        """Return each job's manual retries from a fire time on, without attempts and input."""
+        """Return each job's retries and backfill runs from a fire time on, without bodies."""
 
     async def jobs_with_executions(
         self, job_ids: Sequence[str], *, since: Millis, until: Millis, state: State | None = None

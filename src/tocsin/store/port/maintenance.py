@@ -43,6 +43,8 @@ class PendingWork:
     """When a deferred attempt is next due for ``check_run_timeouts``."""
     resume_at: Millis | None = None
     """When the first pause of a job ends."""
+    backfill_at: Millis | None = None
+    """When a running backfill is next to be checked."""
     lease_end_at: Millis | None = None
     """When the first lease ends."""
     orphans: bool = False

@@ -193,7 +193,8 @@ LOCK_LIVE = f"""
 """Locks in id order. The cast forces a sort instead of a full primary key scan."""
 ADVISORY_LOCK = "SELECT pg_advisory_xact_lock(%s)"
 LIVE_COUNTS = f"""
-    SELECT job_id, count(*) FILTER (WHERE NOT queued), count(*) FILTER (WHERE queued)
+    SELECT job_id, count(*) FILTER (WHERE NOT queued), count(*) FILTER (WHERE queued),
+           bool_or(trigger = '{TriggerKind.BACKFILL.value}')
     FROM executions WHERE job_id = ANY (%s::uuid[]) AND {LIVE} GROUP BY job_id"""  # noqa: S608
 
 PLANNED_FIRES = f"""

@@ -33,6 +33,7 @@ from tocsin.store.port.documents import DocumentKind
 from tocsin.store.sql import pool_entries, sweep
 from tocsin.store.sql.alert_transactions import process_signals
 from tocsin.store.sql.audit import write_audit
+from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.base import StoreBase, engine_transaction, read_transaction, write_transaction
 from tocsin.store.sql.ids import is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.incident_failures import load_incident_subjects, load_unsuccessful
@@ -163,7 +164,7 @@ class SqlAlerts(StoreBase, AlertStore):
     @write_transaction
     def record_overruns(self, conn: Connection, found: Mapping[str, Signal]) -> None:
         # Locked, so that the result's transaction sees the signal and reports the recovery.
-        live = select(executions.c.id).where(executions.c.finished_at.is_(None))
+        live = select(executions.c.id).where(text(LIVE), text(NO_BACKFILL))
         for ids in sorted_chunks(found):
             locked = live.where(executions.c.id.in_(ids)).with_for_update(skip_locked=True)
             add_signals(conn, [found[one] for one in conn.scalars(locked).all()])

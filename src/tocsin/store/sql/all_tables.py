@@ -1,10 +1,18 @@
 """The metadata of all tables, for schema creation and migration tests."""
 
-from tocsin.store.sql import deferred_tables, history_tables, monitoring_tables, pool_tables, tables
+from tocsin.store.sql import (
+    backfill_tables,
+    deferred_tables,
+    history_tables,
+    monitoring_tables,
+    pool_tables,
+    tables,
+)
 from tocsin.store.sql.columns import metadata
 from tocsin.store.sql.reliability import tables as reliability_tables
 
 __all__ = [
+    "backfill_tables",
     "deferred_tables",
     "history_tables",
     "metadata",

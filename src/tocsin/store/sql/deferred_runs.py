@@ -7,7 +7,7 @@ from sqlalchemy import Connection, bindparam, select
 
 from tocsin.domain import deferred
 from tocsin.domain.deferred import DeferredRun, Phase
-from tocsin.domain.execution import State
+from tocsin.domain.execution import State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.store.port.deferred import (
     RunTransition,
@@ -117,7 +117,8 @@ def write_runs(
             write_attempts(conn, execution)
         for new in after.output:
             append_output(conn, execution.id, after.attempt.number, new)
-        add_signals(conn, after.signals, now=now)
+        if execution.trigger is not TriggerKind.BACKFILL:
+            add_signals(conn, after.signals, now=now)
         changed = [] if execution.state is before.execution.state else [execution]
         updates.append(RunUpdate(run=replace(after, signals=(), output=()), changed=changed))
     ended = [execution for one in updates for execution in one.changed]

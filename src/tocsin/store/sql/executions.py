@@ -14,7 +14,7 @@ from typing_extensions import override
 
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.errors import Conflict, NotFound
-from tocsin.domain.execution import Execution, Reason, close_execution
+from tocsin.domain.execution import Execution, Reason, TriggerKind, close_execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import JobStatus
 from tocsin.domain.planning import LiveCounts, is_replaceable
@@ -48,7 +48,7 @@ _LIVE_BY_ID = _BY_ID.where(text(LIVE)).with_for_update()
 _RETRIES = select(*WITHOUT_BODIES).where(
     executions.c.job_id == bindparam("job_id"),
     executions.c.id >= bindparam("first"),
-    executions.c.retry_of.is_not(None),
+    executions.c.retry_of.is_not(None) | (executions.c.trigger == TriggerKind.BACKFILL.value),
 )
 _RETRIES_OF_PERIOD = _RETRIES.where(executions.c.original_fire_time == bindparam("period"))
 _LOCK_JOB = select(*READ_JOB).where(jobs.c.id == bindparam("job_id")).with_for_update()
@@ -76,7 +76,8 @@ def _find_concurrent_retry(
     """Return a retry of the same period that was added after the caller read its retries."""
     since = {"job_id": retry.job_id, "first": min_id_at_time(known.since)}
     for row in conn.execute(_RETRIES_OF_PERIOD, {**since, "period": retry.logical_time}).all():
-        if row.retry_of in known.executions and row.id not in known.executions:
+        same_period = row.retry_of is None or row.retry_of in known.executions  # Or a backfill's.
+        if same_period and row.id not in known.executions:
             return find_execution(conn, row.id)
     return None
 

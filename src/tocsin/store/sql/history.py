@@ -13,6 +13,7 @@ from sqlalchemy import Connection, Row, bindparam, case, delete, select, text, t
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.execution import State, fire_time_from_id
 from tocsin.domain.instant import DAY, Millis
+from tocsin.store.sql.backfill_tables import backfills
 from tocsin.store.sql.deferred_tables import deferred_attempts, output_chunks
 from tocsin.store.sql.history_tables import history_marks
 from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
@@ -152,6 +153,7 @@ def delete_history(conn: Connection, *, before: Millis, limit: int) -> int:
     if reached > position:
         set_metadata(conn, POSITION_KEY, reached, if_value=position)
     conn.execute(delete(tallies).where(tallies.c.minute < before))
+    conn.execute(delete(backfills).where(backfills.c.closed_at < before))
     purge_requests(conn, before)
     # The longest-deleted jobs may never have had an execution.
     tombstones = conn.scalars(_OLDEST_TOMBSTONES, {"limit": limit})
@@ -213,7 +215,13 @@ def delete_tombstones(conn: Connection, job_ids: Sequence[str]) -> None:
 def _purge_jobs(conn: Connection, tags_by_job: Mapping[str, set[str]]) -> None:
     ids = list(tags_by_job)
     archive_job_labels(conn, ids)
-    for column in (jobs.c.id, health.c.job_id, timers.c.job_id, history_marks.c.job_id):
+    for column in (
+        jobs.c.id,
+        health.c.job_id,
+        timers.c.job_id,
+        history_marks.c.job_id,
+        backfills.c.job_id,
+    ):
         conn.execute(delete(column.table).where(column.in_(ids)))
     by_tag: dict[str, list[str]] = {}
     for job_id, tags in tags_by_job.items():

@@ -7,6 +7,7 @@ from sqlalchemy import Connection, select, text
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
+from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.executions import WITHOUT_BODIES
 from tocsin.store.sql.monitoring_rows import SUBJECT
 from tocsin.store.sql.monitoring_tables import incident_subjects
@@ -26,7 +27,10 @@ def load_unsuccessful(
     """Return a job's executions that ended within a period without success."""
     row = executions.c
     query = select(*WITHOUT_BODIES).where(
-        row.job_id == job_id, text(UNSUCCESSFUL), row.finished_at.between(since, until)
+        row.job_id == job_id,
+        text(UNSUCCESSFUL),
+        text(NO_BACKFILL),
+        row.finished_at.between(since, until),
     )
     rows = conn.execute(query.with_hint(executions, "INDEXED BY executions_notable_job", "sqlite"))
     return list(map(execution_from_row, rows))

@@ -15,6 +15,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.execution import Execution, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
+from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.deferred_rows import load_attempts
 from tocsin.store.sql.ids import min_id_at_time
@@ -31,7 +32,7 @@ RECENT = 20
 """How many of a job's newest, and of its oldest unfinished executions are read."""
 
 _IDS: Any = bindparam("ids", expanding=True)
-_OF_JOB = select(executions).where(executions.c.job_id == bindparam("of"))
+_OF_JOB = select(executions).where(executions.c.job_id == bindparam("of"), text(NO_BACKFILL))
 _RECENT = _OF_JOB.order_by(executions.c.id.desc()).limit(RECENT)
 _SCHEDULED = (
     _OF_JOB.where(

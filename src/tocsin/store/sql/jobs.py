@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Literal
 
-from sqlalchemy import Connection, bindparam, delete, func, select, text, update
+from sqlalchemy import Connection, bindparam, delete, select, text, update
 from typing_extensions import override
 
 from tocsin.domain.alerts.grouping import pausing_rule
@@ -12,8 +12,8 @@ from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.errors import Conflict, InvalidInput, StoreError
-from tocsin.domain.execution import Execution, Reason, TriggerKind
-from tocsin.domain.instant import MAX_INSTANT, MINUTE, Millis
+from tocsin.domain.execution import Execution, Reason
+from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.planning import Timer
 from tocsin.domain.schedule.kinds import OnDemand
@@ -37,12 +37,12 @@ from tocsin.store.sql import counters
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_method, read_transaction, write_transaction
 from tocsin.store.sql.finished_jobs import find_finished_jobs
-from tocsin.store.sql.ids import id_chunks, is_id, min_id_at_time, sorted_chunks
+from tocsin.store.sql.ids import id_chunks, is_id, sorted_chunks
 from tocsin.store.sql.job_batches import create_job_batches
 from tocsin.store.sql.job_deadlines import clear_deadlines, request_checks
 from tocsin.store.sql.job_list import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.job_views import load_job_views
-from tocsin.store.sql.live import READ_JOB
+from tocsin.store.sql.live import READ_JOB, last_planned_fire
 from tocsin.store.sql.new_jobs import (
     SIZE,
     capacity_error,
@@ -74,7 +74,7 @@ from tocsin.store.sql.signals import (
 )
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.sweep import is_job_failing, report_pause_by_rule
-from tocsin.store.sql.tables import NOT_DELETED, TIMED_PAUSE, executions, job_tags, jobs, timers
+from tocsin.store.sql.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
 from tocsin.store.sql.waiting import cancel_waiting_executions, revise_waiting_executions
 
 # Prebuilt: building these statements takes longer than running them.
@@ -103,26 +103,6 @@ _ENDED_PAUSES = (
     .where(text(TIMED_PAUSE), jobs.c.paused_until <= bindparam("now"))
     .order_by(jobs.c.paused_until)
 )
-_LAST_PLANNED = (
-    select(func.coalesce(executions.c.skipped_until, executions.c.fire_time))
-    .where(
-        executions.c.job_id == bindparam("job_id"),
-        executions.c.id < bindparam("before"),
-        executions.c.trigger == TriggerKind.SCHEDULE.value,
-    )
-    .order_by(executions.c.id.desc())
-    .limit(1)
-)
-
-
-def _last_planned_fire(
-    conn: Connection, job_id: str, *, until: Millis = MAX_INSTANT
-) -> Millis | None:
-    # Ids sort by fire time, so the newest row is the last planned.
-    if not is_id(job_id):
-        return None
-    found = conn.scalar(_LAST_PLANNED, {"job_id": job_id, "before": min_id_at_time(until + 1)})
-    return None if found is None else min(found, until)
 
 
 class SqlJobs(StoreBase, JobStore):
@@ -254,7 +234,7 @@ class SqlJobs(StoreBase, JobStore):
         if if_fire_at not in {"any", fire_at}:
             if not (rebase and isinstance(if_fire_at, int) and fire_at and fire_at > if_fire_at):
                 return None
-            change = rebase(fire_at, _last_planned_fire(conn, job.id, until=fire_at - 1))
+            change = rebase(fire_at, last_planned_fire(conn, job.id, until=fire_at - 1))
             if change is None:
                 return None
             job, timer, closing = change.job, change.timer, change.closing
@@ -368,7 +348,7 @@ class SqlJobs(StoreBase, JobStore):
             conn, self._statements, self._cache, before=before, after=after, limit=limit
         )
 
-    last_planned_fire = read_method(_last_planned_fire)
+    last_planned_fire = read_method(last_planned_fire)
 
     storage_usage = read_method(counters.load_storage_usage)
 

@@ -6,6 +6,7 @@ from sqlalchemy import (
     ColumnElement,
     Connection,
     bindparam,
+    func,
     literal_column,
     select,
     text,
@@ -15,11 +16,12 @@ from sqlalchemy import (
 from tocsin.domain import deferred
 from tocsin.domain.codec import attempts_to_json
 from tocsin.domain.deferred import DeferredRun
-from tocsin.domain.execution import Execution, Reason, State, close_execution
-from tocsin.domain.instant import Millis
+from tocsin.domain.execution import Execution, Reason, State, TriggerKind, close_execution
+from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.job import Job
 from tocsin.domain.planning import may_skip_fires
 from tocsin.store.sql.deferred_rows import load_attempt, write_attempt
+from tocsin.store.sql.ids import is_id, min_id_at_time
 from tocsin.store.sql.job_deadlines import request_checks
 from tocsin.store.sql.rows import READ_JOB_COLUMNS, dump_json, execution_from_row, last_error_kind
 from tocsin.store.sql.statements import DueTimer, Statements
@@ -35,6 +37,27 @@ _LIVE_OF_JOB = (
     .order_by(executions.c.id)
     .with_for_update()
 )
+_LAST_PLANNED = (
+    select(func.coalesce(executions.c.skipped_until, executions.c.fire_time))
+    .where(
+        executions.c.job_id == bindparam("job_id"),
+        executions.c.id < bindparam("before"),
+        executions.c.trigger == TriggerKind.SCHEDULE.value,
+    )
+    .order_by(executions.c.id.desc())
+    .limit(1)
+)
+
+
+def last_planned_fire(
+    conn: Connection, job_id: str, *, until: Millis = MAX_INSTANT
+) -> Millis | None:
+    """Return the latest fire time up to ``until`` that has a scheduled execution."""
+    # Ids sort by fire time, so the newest row is the last planned.
+    if not is_id(job_id):
+        return None
+    found = conn.scalar(_LAST_PLANNED, {"job_id": job_id, "before": min_id_at_time(until + 1)})
+    return None if found is None else min(found, until)
 
 
 def existing_execution_ids(conn: Connection, ids: Sequence[str]) -> set[str]:

@@ -20,6 +20,7 @@ from tocsin.domain.execution import Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.missed_runs import is_excused
 from tocsin.domain.reliability.counts import JobLookup
+from tocsin.store.sql.backfill_rows import concerns_job, record_backfill_results
 from tocsin.store.sql.counters import EXCUSED, namespaced_name
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.job_deadlines import add_lost_periods
@@ -66,6 +67,7 @@ def record_outcomes(
     missed: dict[str, Execution] = {}
     purged: dict[str, Execution] = {}
     unsuccessful: list[Execution] = []
+    reruns: list[Execution] = []
     for execution in executions:
         if execution.finished_at is None:
             continue
@@ -75,6 +77,10 @@ def record_outcomes(
         if counts is None:
             counts = by_minute[key] = ExecutionCounters()
         counts.add(execution)
+        if execution.original_fire_time is not None:
+            reruns.append(execution)
+            if not concerns_job(conn, execution):
+                continue
         state = execution.state
         if state is _SUCCEEDED or state is _FAILED:
             results.append(execution)
@@ -88,6 +94,8 @@ def record_outcomes(
         elif needs_deadline(execution):
             unsuccessful.append(execution)
     # Lock in a fixed order to avoid deadlocks.
+    if reruns:
+        record_backfill_results(conn, reruns)
     for minute, namespace, excused in sorted(by_minute):
         counter = namespaced_name(EXCUSED * excused + node, namespace)
         stored = statements.read_minute_counts(conn, minute, counter)

@@ -18,6 +18,7 @@ from sqlalchemy import (
 from tocsin.domain.instant import Millis
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.maintenance import PendingWork
+from tocsin.store.sql.backfill_tables import RUNNING, backfills
 from tocsin.store.sql.deferred_tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.monitoring_tables import (
     CHECK_SCHEDULED,
@@ -58,6 +59,7 @@ _ALL = NEXT_ALARM.add_columns(
     _select_minimum(deferred_attempts.c.check_at, OPEN_ATTEMPT).scalar_subquery().label("deferred"),
     select(facts.c.value).where(facts.c.name == FULL_SWEEP_AT).scalar_subquery().label("sweep"),
     _select_minimum(jobs.c.paused_until, TIMED_PAUSE).scalar_subquery().label("resume"),
+    _select_minimum(backfills.c.check_at, RUNNING).scalar_subquery().label("backfill"),
 )
 
 
@@ -83,6 +85,7 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         sweep_at=None if found.sweep is None else int(found.sweep),
         deferred_at=found.deferred,
         resume_at=found.resume,
+        backfill_at=found.backfill,
         lease_end_at=lease_end_at,
         orphans=owner is not None
         and not set(conn.scalars(_LIVING)).issuperset(list_claim_owners(conn)),

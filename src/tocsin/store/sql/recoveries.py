@@ -10,6 +10,7 @@ from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_l
 from tocsin.domain.alerts.job_problems import prevents_recovery
 from tocsin.domain.execution import Execution, State, TriggerKind, fire_time_from_id
 from tocsin.domain.instant import Millis
+from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.job_activity import RECENT, load_activities
@@ -37,6 +38,7 @@ _LAST_FAILED_PERIOD = select(
     func.max(func.coalesce(_row.original_fire_time, _row.fire_time))
 ).where(
     *_IN_RANGE,
+    text(NO_BACKFILL),
     _row.state == State.FAILED.value,
     _row.id < bindparam("before"),  # Later ones are from a clock that has been set back.
     _row.id.not_in(_IDS),

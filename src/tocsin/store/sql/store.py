@@ -8,6 +8,7 @@ from tocsin.store.port import Store
 from tocsin.store.sql.access import SqlAccess
 from tocsin.store.sql.alert_transactions import AlertingDatabase
 from tocsin.store.sql.alerts import SqlAlerts
+from tocsin.store.sql.backfills import SqlBackfills
 from tocsin.store.sql.base import Database
 from tocsin.store.sql.claims import SqlClaims
 from tocsin.store.sql.components import SqlComponents
@@ -34,6 +35,7 @@ CACHED_JOBS = 20_000
 class SqlStore(
     SqlJobs,
     SqlExecutions,
+    SqlBackfills,
     SqlClaims,
     SqlDeferred,
     SqlNodes,

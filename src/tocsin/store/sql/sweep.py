@@ -27,6 +27,7 @@ from tocsin.domain.job import JobStatus
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.monitors.state import Outage
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
+from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.deferred_rows import decode_attempt
 from tocsin.store.sql.deferred_tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.ids import sorted_chunks
@@ -122,6 +123,7 @@ _IS_SILENT = text(OPEN_ATTEMPT), deferred_attempts.c.data.contains('"silent":tru
 _HAS_NO_INCIDENT = (
     executions.c.id == deferred_attempts.c.execution_id,
     executions.c.finished_at.is_(None),
+    text(NO_BACKFILL),
     job_is_active(executions.c.job_id),
     last_incident_end(executions.c.job_id) < FOREVER,
 )

@@ -200,7 +200,8 @@ class SqliteStatements(SqliteReportStatements):
         """Count each job's running and queued executions."""
         rows = raw_connection(conn).execute(LIVE_COUNTS, (_encode_json_array(job_ids),))
         return {
-            job_id: LiveCounts(running=running, queued=queued) for job_id, running, queued in rows
+            job_id: LiveCounts(running=running, queued=queued, backfilling=bool(backfilling))
+            for job_id, running, queued, backfilling in rows
         }
 
     def planned_fires(

@@ -1,0 +1,80 @@
+"""Routes for the backfills of a job."""
+
+from fastapi import FastAPI, Request, Response
+
+from tocsin.api.auth.authenticator import scoped_to_caller
+from tocsin.api.auth.permissions import requires
+from tocsin.api.backfills.schemas import (
+    BackfillList,
+    BackfillOut,
+    BackfillPreviewOut,
+    backfill_json,
+    preview_json,
+)
+from tocsin.api.context import ApiContext
+from tocsin.api.http.body import read_json
+from tocsin.api.http.notes import note_docs, read_note
+from tocsin.api.http.openapi import IDEMPOTENCY_KEY, REPLAYED, request_docs, response_docs
+from tocsin.api.http.parameters import JobRef
+from tocsin.api.http.responses import items_json, json_response, replay_headers
+from tocsin.domain.access import Action
+from tocsin.domain.backfill.model import MAX_PERIODS
+from tocsin.services.backfills.schemas import BackfillIn
+
+_PATH = "/api/v1/jobs/{ref}/backfills"
+_EXAMPLE = {"from": "2026-12-01", "to": "2026-12-07"}
+
+
+def add_routes(app: FastAPI, context: ApiContext) -> None:
+    """Add the routes that preview, start, list and cancel backfills."""
+    scoped = scoped_to_caller(context.services.backfills)
+
+    @app.post(
+        _PATH,
+        status_code=202,
+        summary="Run a job's past periods",
+        description="Runs the periods without a success or an unfinished run, one at a time and "
+        f"oldest first. The range may have up to {MAX_PERIODS:,} scheduled times.",
+        responses=response_docs(202, BackfillOut, "The backfill", 404, 409, 507, headers=REPLAYED),
+        openapi_extra=request_docs(BackfillIn, _EXAMPLE, headers=[IDEMPOTENCY_KEY]),
+    )
+    @requires(Action.RETRY)
+    async def start_backfill(ref: JobRef, request: Request) -> Response:
+        data = await read_json(request, context.body_limits.body)
+        started = await scoped(request).start(ref, data, key=request.headers.get("idempotency-key"))
+        return json_response(backfill_json(started.backfill), 202, replay_headers(started.replayed))
+
+    @app.post(
+        f"{_PATH}:preview",
+        summary="List the periods that a backfill would run",
+        responses=response_docs(200, BackfillPreviewOut, "The periods", 404, 409),
+        openapi_extra=request_docs(BackfillIn, _EXAMPLE),
+    )
+    @requires(Action.READ)
+    async def preview_backfill(ref: JobRef, request: Request) -> Response:
+        data = await read_json(request, context.body_limits.body)
+        selection, job = await scoped(request).preview(ref, data)
+        return json_response(preview_json(selection, job.spec.schedule.timezone))
+
+    @app.get(
+        _PATH,
+        summary="List a job's backfills with their progress",
+        responses=response_docs(200, BackfillList, "The newest backfills", 404),
+    )
+    @requires(Action.READ)
+    async def list_backfills(ref: JobRef, request: Request) -> Response:
+        found = await scoped(request).list_newest(ref)
+        return json_response(items_json(map(backfill_json, found), None))
+
+    @app.post(
+        f"{_PATH}:cancel",
+        summary="Cancel a job's backfill",
+        description="Cancels the running backfill and its unfinished run. If none is running, "
+        "gives up the failed periods of earlier ones, which closes their incident.",
+        responses=response_docs(200, BackfillOut, "The backfill", 404, 409, 507),
+        openapi_extra=note_docs(),
+    )
+    @requires(Action.CANCEL)
+    async def cancel_backfill(ref: JobRef, request: Request) -> Response:
+        service = scoped(request).with_note(await read_note(request))
+        return json_response(backfill_json(await service.cancel(ref)))

@@ -1,0 +1,77 @@
+"""API operations on backfills."""
+
+import asyncio
+import time
+from collections.abc import Sequence
+from datetime import date
+from typing import Any
+
+from ..definitions import given
+from ..models import Backfill, BackfillPreview
+from .resources import _path
+from .transport import AsyncTransport
+
+
+class AsyncBackfills:
+    """Operations on backfills, which run a job's past periods.
+
+    A range includes both ends, and ends now by default. Dates and naive times are in the job's
+    time zone. Periods that have succeeded run only with ``include_succeeded``.
+    """
+
+    def __init__(self, transport: AsyncTransport) -> None:
+        self._transport = transport
+
+    async def preview(
+        self,
+        job: str,
+        start: date | str,
+        end: date | str | None = None,
+        *,
+        include_succeeded: bool = False,
+    ) -> BackfillPreview:
+        """Return the periods that a backfill would run; raise ``Invalid`` for a bad range."""
+        path, body = (
+            _path("jobs", job, "backfills") + ":preview",
+            _request(start, end, all=include_succeeded),
+        )
+        return BackfillPreview.of(await self._transport.call("POST", path, body=body))
+
+    async def start(
+        self,
+        job: str,
+        start: date | str,
+        end: date | str | None = None,
+        *,
+        include_succeeded: bool = False,
+    ) -> Backfill:
+        """Start a backfill; raise ``Conflict`` if the job has a running one."""
+        path, body = _path("jobs", job, "backfills"), _request(start, end, all=include_succeeded)
+        return Backfill.of(await self._transport.call("POST", path, body=body, once=True))
+
+    async def list(self, job: str) -> Sequence[Backfill]:
+        """Return a job's newest backfills, newest first."""
+        page = await self._transport.get(_path("jobs", job, "backfills"))
+        return [Backfill.of(one) for one in page["items"]]
+
+    async def wait(self, backfill: Backfill, *, timeout: float | None = None) -> Backfill:
+        """Wait for a backfill to end; raises ``TimeoutError`` after ``timeout`` seconds."""
+        began = time.monotonic()
+        while not backfill.ended:
+            waited = time.monotonic() - began
+            if timeout is not None and waited >= timeout:
+                raise TimeoutError(f"the backfill has {backfill.remaining} periods left")
+            await asyncio.sleep(min(0.2 + waited / 10, 2.0))
+            backfill = {one.id: one for one in await self.list(backfill.job_id)}[backfill.id]
+        return backfill
+
+    async def cancel(self, job: str, *, note: str | None = None) -> Backfill:
+        """Stop a job's backfill, or give up its failed periods; raise ``Conflict`` without one."""
+        path, body = _path("jobs", job, "backfills") + ":cancel", given({"note": note})
+        return Backfill.of(await self._transport.call("POST", path, body=body))
+
+
+def _request(start: date | str, end: date | str | None, **options: Any) -> dict[str, Any]:
+    bounds = {"from": start, "to": end}
+    texts = {key: one.isoformat() if isinstance(one, date) else one for key, one in bounds.items()}
+    return {**texts, **options}

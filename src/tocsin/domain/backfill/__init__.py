@@ -1,0 +1,1 @@
+"""Backfills: running a job's past periods, one at a time."""

@@ -1,0 +1,130 @@
+"""When a backfill starts its next run: only where no scheduled run would have to wait for it."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from msgspec.structs import replace
+
+from tocsin.domain.alerts.job_deadlines import Allowance
+from tocsin.domain.backfill.model import Backfill, Wait, cancel
+from tocsin.domain.execution import Execution, State, TriggerKind, execution_id
+from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
+from tocsin.domain.job import Job, JobSpec, JobStatus, Overlap
+from tocsin.domain.pools import PoolLoad
+from tocsin.domain.run_context import update_context
+
+RECHECK: Millis = SECOND
+IDLE_RECHECK: Millis = 5 * SECOND
+"""How often a waiting backfill is checked, and one whose job is paused or whose run is going."""
+
+STALL_AFTER: Millis = 15 * MINUTE
+"""A backfill is stalled after this time without progress, plus the time for two runs."""
+
+RECENT_RUNS = 5
+"""The number of successes from which a run's duration is estimated."""
+
+_START_MARGIN: Millis = 250
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Surroundings:
+    """The other work that a backfill must not hold up."""
+
+    job: Job
+    unfinished: Sequence[Execution]
+    """The job's unfinished executions."""
+    next_due: Millis | None
+    """When the job's next scheduled run is due."""
+    estimate: Millis
+    """The result of ``estimate_duration``."""
+    pool_has_room: bool
+
+
+def estimate_duration(successes: Sequence[Execution]) -> Millis:
+    """Return how long a run will take at most, judging by recent ones: twice the longest."""
+    longest = max((one.attempts[-1].duration_ms for one in successes if one.attempts), default=0)
+    return round(2 * longest) + _START_MARGIN
+
+
+def pool_horizon(load: PoolLoad, estimate: Millis) -> Millis:
+    """Return for how long a run takes something from its pool: a slot, or a token of its rate."""
+    rate = load.pool.rate
+    refill = 0 if rate is None else rate.seconds * SECOND // rate.amount
+    return max(refill, 0 if load.pool.concurrency is None else estimate)
+
+
+def is_check_due(check_at: Millis | None, now: Millis) -> bool:
+    """Whether a backfill's check is due, or was scheduled by a clock that has been set back."""
+    return check_at is not None and not now < check_at <= now + MINUTE
+
+
+def advance(
+    backfill: Backfill, around: Surroundings | None, now: Millis
+) -> tuple[Backfill, Execution | None]:
+    """Return a running backfill after one check, and the run to start, if any.
+
+    ``around`` is ``None`` if the job no longer exists.
+    """
+    if around is None or around.job.status in {JobStatus.DELETED, JobStatus.CANCELLED}:
+        return cancel(backfill, now), None
+    job, period = around.job, backfill.next_period
+    backfill = replace(
+        backfill,
+        progress_at=min(backfill.progress_at, now),  # The clock may have been set back.
+        patience=STALL_AFTER + 2 * _longest_duration(job.spec, around.estimate),
+        check_at=now + IDLE_RECHECK,
+    )
+    if backfill.execution_id is not None or period is None:
+        return backfill, None
+    if is_held(backfill, job):
+        return replace(backfill, waiting_for=Wait.PAUSED, progress_at=now), None
+    if (wait := _find_obstacle(period, around, now)) is not None:
+        return replace(backfill, waiting_for=wait, check_at=now + RECHECK), None
+    run = _build_run(backfill, job, period, now)
+    return replace(backfill, execution_id=run.id, waiting_for=None, progress_at=now), run
+
+
+def is_held(backfill: Backfill, job: Job) -> bool:
+    """Whether the job was paused after the request. As with a trigger, an earlier pause is moot."""
+    return job.status is JobStatus.PAUSED and backfill.job_version < (job.paused_version or 0)
+
+
+def _find_obstacle(period: Millis, around: Surroundings, now: Millis) -> Wait | None:
+    spec = around.job.spec
+    exclusive = spec.overlap is not Overlap.ALLOW
+    if any(
+        exclusive or one.trigger is TriggerKind.BACKFILL or one.logical_time == period
+        for one in around.unfinished
+    ):
+        return Wait.OTHER_RUN
+    if exclusive and around.next_due is not None:
+        longest, gap = _longest_duration(spec, around.estimate), spec.schedule.shortest_gap()
+        needed = longest if gap is None or 2 * longest <= gap else around.estimate
+        if now + needed > around.next_due:
+            return Wait.SCHEDULED_RUN
+    return None if around.pool_has_room else Wait.POOL
+
+
+def _longest_duration(spec: JobSpec, estimate: Millis) -> Millis:
+    """Return how long a run takes if every attempt times out, up to an hour or the estimate."""
+    limit = Allowance(spec=spec).run_time(running=False) if spec.target.expected_duration else HOUR
+    return max(min(limit + _START_MARGIN, HOUR), estimate)
+
+
+def _build_run(backfill: Backfill, job: Job, period: Millis, now: Millis) -> Execution:
+    return Execution(
+        id=execution_id(job.id, now, f"{backfill.id}:{period}:{job.version}"),
+        job_id=job.id,
+        job_name=job.name,
+        namespace=job.namespace,
+        job_version=job.version,
+        trigger=TriggerKind.BACKFILL,
+        fire_time=now,
+        due=now,
+        state=State.PENDING,
+        available_at=now,
+        lane=job.spec.lane,
+        exact=job.spec.claim_when_due,
+        original_fire_time=period,
+        context=update_context(None, params=backfill.params),
+    )

@@ -1,0 +1,46 @@
+"""The problem of a backfill that has failed runs or makes no progress."""
+
+from msgspec.structs import replace
+
+from tocsin.domain.backfill.model import Backfill
+from tocsin.domain.backfill.pacing import is_held
+from tocsin.domain.components.problem import BACKFILL_FAILING, Problem
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.schedule.zones import format_local_time
+
+
+def is_watched(backfill: Backfill, job: Job) -> bool:
+    """Whether a backfill's problems count: no user has stopped it or its job."""
+    stopped = job.status in {JobStatus.DELETED, JobStatus.CANCELLED} or is_held(backfill, job)
+    return not stopped and not backfill.dismissed
+
+
+def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
+    """Return what is wrong with a backfill. Failures and a stall are one problem."""
+    causes = []
+    if backfill.running and now > backfill.progress_at + backfill.patience:
+        causes.append(f"The backfill is stalled, waiting for {_describe_wait(backfill)}")
+    if backfill.failures:
+        if not backfill.running and backfill.periods:
+            causes.append("The backfill has stopped after too many failures")
+        first = backfill.failures[0]
+        period = format_local_time(first.fire_time, backfill.timezone)
+        causes.append(f"The run for {period} failed: {first.error}")
+    if not causes or not is_watched(backfill, job):
+        return None
+    command = f"tocsin jobs backfill {job.name}"
+    problem = BACKFILL_FAILING.problem(
+        job.name,
+        namespace=job.namespace,
+        cause=". ".join(causes),
+        remedy=f"`{command}` shows its progress. Once it has ended, backfill the range again to "
+        f"repeat what failed. `{command} --cancel` gives it up.",
+    )
+    return replace(problem, tags=job.spec.tags)
+
+
+def _describe_wait(backfill: Backfill) -> str:
+    if backfill.execution_id is not None:
+        return f"execution {backfill.execution_id} to end"
+    return "a node" if backfill.waiting_for is None else backfill.waiting_for.description

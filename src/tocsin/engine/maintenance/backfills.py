@@ -1,0 +1,38 @@
+"""Starting the runs of backfills."""
+
+from tocsin.cluster.bus import Bus, ExecutionsChanged
+from tocsin.domain.backfill.pacing import is_check_due
+from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.instant import Millis
+from tocsin.engine.clock import Clock
+from tocsin.store.port import Store
+from tocsin.store.port.maintenance import PendingWork
+
+
+class BackfillStarter:
+    """Starts the next run of each backfill that can. Several nodes may do this at once."""
+
+    def __init__(self, *, store: Store, clock: Clock, bus: Bus) -> None:
+        self._store = store
+        self._clock = clock
+        self._bus = bus
+
+    def has_work(self, pending: PendingWork, now: Millis) -> bool:
+        """Return whether the check of a backfill is due."""
+        return is_check_due(pending.backfill_at, now)
+
+    async def step(self, now: Millis) -> None:
+        """Check the backfills that are due. One that cannot be read raises after the others."""
+        if not self._clock.ready:
+            return
+        failure: Exception | None = None
+        for backfill_id in await self._store.list_due_backfills(now):
+            try:
+                run = await self._store.advance_backfill(backfill_id, now=self._clock.now())
+            except (StoreCorrupt, ValueError) as error:
+                failure = error
+                continue
+            if run is not None:
+                self._bus.publish(ExecutionsChanged(executions=[run]))
+        if failure is not None:
+            raise failure

@@ -1,0 +1,1 @@
+"""Backfills of past periods."""

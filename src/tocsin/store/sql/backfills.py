@@ -1,0 +1,262 @@
+"""The SQL implementation of ``BackfillStore``."""
+
+from collections.abc import Sequence
+
+from sqlalchemy import Connection, bindparam, func, or_, select, text, true, union_all
+from typing_extensions import override
+
+from tocsin.domain.audit import AuditEntry
+from tocsin.domain.backfill.model import Backfill, cancel, cover_periods
+from tocsin.domain.backfill.pacing import (
+    RECENT_RUNS,
+    Surroundings,
+    advance,
+    estimate_duration,
+    is_check_due,
+    pool_horizon,
+)
+from tocsin.domain.backfill.selection import PeriodHistory
+from tocsin.domain.execution import Execution, Reason, State, TriggerKind
+from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.job import Job, Overlap
+from tocsin.store.port.backfills import BackfillStore
+from tocsin.store.port.requests import IdempotentRequest
+from tocsin.store.sql.audit import write_audit
+from tocsin.store.sql.backfill_rows import (
+    BACKFILL,
+    lock_open_backfills,
+    write_backfills,
+)
+from tocsin.store.sql.backfill_tables import OPEN, RUNNING, backfills
+from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.executions import WITHOUT_BODIES
+from tocsin.store.sql.ids import is_id, min_id_at_time
+from tocsin.store.sql.live import READ_JOB, write_cancellations
+from tocsin.store.sql.outcomes import record_outcomes
+from tocsin.store.sql.pool_entries import load_pools_in_use
+from tocsin.store.sql.requests import find_duplicate_request, store_request
+from tocsin.store.sql.rows import dump_json, execution_from_row
+from tocsin.store.sql.signals import AlertWork
+from tocsin.store.sql.tables import LIVE, executions, jobs, timers
+
+MAX_EXAMINED = 1_000
+"""How many of a job's executions, and of the earliest timers, one check reads."""
+
+_run = executions.c
+_OF_JOB = _run.job_id == bindparam("of")
+_SUCCEEDED = _run.state == State.SUCCEEDED.value
+_IS_BACKFILL = _run.trigger == TriggerKind.BACKFILL.value
+_PERIOD = func.coalesce(_run.original_fire_time, _run.fire_time)
+
+_COVERING = select(_PERIOD.label("period"), _run.trigger, _run.finished_at).where(
+    _OF_JOB,
+    _run.id >= bindparam("since"),
+    _PERIOD.between(bindparam("first"), bindparam("last")),
+    or_(_run.trigger == TriggerKind.SCHEDULE.value, _run.original_fire_time.is_not(None)),
+    or_(_SUCCEEDED, text(LIVE)),
+)
+_UNFINISHED = select(*WITHOUT_BODIES).where(_OF_JOB, text(LIVE)).limit(MAX_EXAMINED)
+_LOCK_RUNS = select(executions).where(_OF_JOB, text(LIVE), _IS_BACKFILL).with_for_update()
+_NEWEST = select(executions).where(_OF_JOB).order_by(_run.id.desc()).limit(10 * RECENT_RUNS)
+_JOB = select(*READ_JOB).where(jobs.c.id == bindparam("of"))
+_LOCK_JOB = select(jobs.c.id).where(jobs.c.id == bindparam("of")).with_for_update()
+_TRY_LOCK_JOB = _LOCK_JOB.with_for_update(skip_locked=True)
+_NEXT_DUE = select(timers.c.due_at).where(timers.c.job_id == bindparam("of"))
+
+_BY_ID = select(backfills.c.data).where(backfills.c.id == bindparam("key"))
+_TRY_LOCK = _BY_ID.where(text(RUNNING)).with_for_update(skip_locked=True)
+_NEWEST_FIRST = select(backfills.c.data).order_by(backfills.c.id.desc())
+_OPEN_OF_JOB = _NEWEST_FIRST.where(backfills.c.job_id == bindparam("of"), text(OPEN))
+_CHECKS = select(backfills.c.id, backfills.c.check_at).where(text(RUNNING))
+
+_DUE_SOON = (
+    select(timers.c.job_id)
+    .where(timers.c.exact == true(), timers.c.due_at <= bindparam("until"))
+    .order_by(timers.c.due_at)
+    .limit(MAX_EXAMINED)
+    .subquery()
+)
+_ABOUT_TO_START = select(backfills.c.job_id).where(
+    text(RUNNING),
+    select(_run.id)
+    .where(_run.job_id == backfills.c.job_id, text(LIVE), _run.state == State.PENDING.value)
+    .limit(1)
+    .scalar_subquery()
+    .is_not(None),
+)
+_rivals = union_all(select(_DUE_SOON), _ABOUT_TO_START).subquery()
+_COUNT_POOL_RIVALS = (
+    select(func.count())
+    .where(
+        select(jobs.c.id)
+        .where(
+            jobs.c.id == _rivals.c.job_id,
+            jobs.c.namespace == bindparam("space"),
+            jobs.c.spec.contains(bindparam("field")),
+        )
+        .correlate(_rivals)
+        .scalar_subquery()
+        .is_not(None)
+    )
+    .select_from(_rivals)
+)
+
+
+class SqlBackfills(StoreBase, BackfillStore):
+    """The SQL implementation of ``BackfillStore``."""
+
+    @override
+    @read_transaction
+    def get_period_history(
+        self, conn: Connection, job_id: str, first: Millis, last: Millis
+    ) -> PeriodHistory:
+        bounds = {"of": job_id, "since": min_id_at_time(first), "first": first, "last": last}
+        rows = conn.execute(_COVERING, bounds).all()
+        reported = BACKFILL.load_readable(conn.scalars(_OPEN_OF_JOB, {"of": job_id}))
+        return PeriodHistory(
+            succeeded={row.period for row in rows if row.finished_at is not None},
+            unfinished={row.period for row in rows if row.finished_at is None},
+            scheduled={row.period for row in rows if row.trigger == TriggerKind.SCHEDULE},
+            failed={failure.fire_time for one in reported for failure in one.failures},
+        )
+
+    @override
+    @write_transaction
+    def add_backfill(
+        self,
+        conn: Connection,
+        backfill: Backfill,
+        *,
+        read_at: Millis,
+        request: IdempotentRequest | None = None,
+        audit: Sequence[AuditEntry] = (),
+    ) -> Backfill:
+        of_job = {"of": backfill.job_id}
+        conn.execute(_LOCK_JOB, of_job)  # Orders concurrent backfills and retries.
+        taken = find_duplicate_request(conn, request)
+        if (
+            taken
+            and isinstance(taken.result, list)
+            and (found := _load(conn, str(taken.result[0])))
+        ):
+            return found
+        for other in BACKFILL.load_readable(conn.scalars(_OPEN_OF_JOB, of_job)):
+            if other.running:
+                return other
+        since = min_id_at_time(read_at - MINUTE)  # Allows for another node's clock.
+        bounds = {**of_job, "since": since, "first": backfill.first, "last": backfill.last}
+        covered = {
+            row.period
+            for row in conn.execute(_COVERING, bounds)
+            if row.finished_at is None or row.finished_at > read_at
+        }
+        backfill = cover_periods(backfill, covered, backfill.created_at)
+        write_backfills(conn, [backfill])
+        store_request(conn, None if taken else request)
+        write_audit(conn, self._statements, audit)
+        conn.info[AlertWork].wake = True
+        return backfill
+
+    @override
+    @read_transaction
+    def get_backfill(self, conn: Connection, backfill_id: str) -> Backfill | None:
+        return _load(conn, backfill_id)
+
+    @override
+    @read_transaction
+    def list_backfills(self, conn: Connection, job_id: str, limit: int) -> Sequence[Backfill]:
+        query = _NEWEST_FIRST.where(backfills.c.job_id == job_id).limit(limit)
+        return BACKFILL.load_readable(conn.scalars(query))
+
+    @override
+    @read_transaction
+    def list_open_backfills(self, conn: Connection) -> Sequence[Backfill]:
+        return BACKFILL.load_readable(conn.scalars(_NEWEST_FIRST.where(text(OPEN))))
+
+    @override
+    @read_transaction
+    def list_due_backfills(self, conn: Connection, now: Millis) -> Sequence[str]:
+        rows = conn.execute(_CHECKS.order_by(backfills.c.check_at))
+        return [row.id for row in rows if is_check_due(row.check_at, now)]
+
+    @override
+    @write_transaction
+    def advance_backfill(
+        self, conn: Connection, backfill_id: str, *, now: Millis
+    ) -> Execution | None:
+        if (data := conn.scalar(_TRY_LOCK, {"key": backfill_id})) is None:
+            return None
+        before = BACKFILL.load(data)
+        row = conn.execute(_JOB, {"of": before.job_id}).first()
+        job = None if row is None else self._cache.decode_row(row)
+        around = None if job is None else _load_surroundings(conn, job, now)
+        after, run = advance(before, around, now)
+        if job is not None and run is not None:
+            if job.spec.overlap is not Overlap.ALLOW and not _reserve_job(conn, job):
+                return None
+            self._statements.insert_executions(conn, [run])
+        write_backfills(conn, [after])
+        return run
+
+    @override
+    @write_transaction
+    def cancel_backfills(
+        self, conn: Connection, job_id: str, *, now: Millis, audit: Sequence[AuditEntry] = ()
+    ) -> tuple[Sequence[Backfill], Sequence[Execution]]:
+        # In the order of a result's locks. A run may start in between, so they are read again.
+        conn.execute(_LOCK_RUNS, {"of": job_id})
+        found = lock_open_backfills(conn, [job_id])[::-1]
+        cancelled = [cancel(one, now) for one in [one for one in found if one.running] or found]
+        if not cancelled:
+            return (), ()
+        write_backfills(conn, cancelled)
+        runs = [execution_from_row(row) for row in conn.execute(_LOCK_RUNS, {"of": job_id})]
+        ended = write_cancellations(conn, runs, Reason.REQUESTED, now)
+        record_outcomes(conn, self._statements, ended)
+        write_audit(conn, self._statements, audit)
+        return cancelled, ended
+
+
+def _load(conn: Connection, backfill_id: str) -> Backfill | None:
+    data = conn.scalar(_BY_ID, {"key": backfill_id}) if is_id(backfill_id) else None
+    return None if data is None else BACKFILL.load(data)
+
+
+def _load_surroundings(conn: Connection, job: Job, now: Millis) -> Surroundings:
+    of_job = {"of": job.id}
+    succeeded = [row for row in conn.execute(_NEWEST, of_job) if row.state == State.SUCCEEDED]
+    estimate = estimate_duration([execution_from_row(row) for row in succeeded[:RECENT_RUNS]])
+    return Surroundings(
+        job=job,
+        unfinished=[execution_from_row(row) for row in conn.execute(_UNFINISHED, of_job)],
+        next_due=conn.scalar(_NEXT_DUE, of_job),
+        estimate=estimate,
+        pool_has_room=_pool_has_room(conn, job, estimate, now),
+    )
+
+
+def _pool_has_room(conn: Connection, job: Job, estimate: Millis, now: Millis) -> bool:
+    """Whether a run can start at once, and leave enough for the runs that are due meanwhile."""
+    if (pool := job.spec.pool) is None:
+        return True
+    key = (job.namespace, pool)
+    state = load_pools_in_use(conn, now, [key]).get(key)
+    if state is None or state.first_due is not None or not state.load.free_slots(1):
+        return False
+    parameters = {
+        "space": job.namespace,
+        "field": f'"pool":{dump_json(pool)}',
+        "until": now + pool_horizon(state.load, estimate),
+    }
+    needed = 1 + (conn.scalar(_COUNT_POOL_RIVALS, parameters) or 0)
+    return state.load.free_slots(needed) == needed
+
+
+def _reserve_job(conn: Connection, job: Job) -> bool:
+    """Lock a job against triggers and claims; return whether it still has no unfinished run.
+
+    Claims skip a locked job, so it is locked only to start a run, when none is due.
+    """
+    of_job = {"of": job.id}
+    locked = conn.scalar(_TRY_LOCK_JOB, of_job) is not None
+    return locked and conn.execute(_UNFINISHED, of_job).first() is None

@@ -1,0 +1,1 @@
+"""Backfills on whole nodes, in virtual time."""

@@ -1,0 +1,122 @@
+"""A backfill has one incident of its own, and leaves what is said about its job true."""
+
+import asyncio
+
+import pytest
+
+from tests.simulation.alerts.clock import MINUTE
+from tests.simulation.backfills.site import ALERT_WITHIN, NOONS, simulate
+from tests.simulation.backfills.test_periods import EVERY_STORE
+
+EARLY = {"cron": "1 0 * * *"}
+
+
+@pytest.mark.parametrize("store", EVERY_STORE)
+def test_failures_open_one_incident_that_ends_when_their_periods_have_succeeded(store):
+    async def story(site):
+        await site.add_channel("billing", default=False)
+        rule = {"when": {"tags": ["billing"]}, "channels": ["billing"], "pause_after": 1}
+        await site.api("PUT", "/rules/billing", rule)
+        await site.add_job(tags=["billing"])
+        site.fails = lambda call: call.period in NOONS[1::2]
+        await site.backfill()
+        done = await site.finish()
+        assert (done["state"], done["succeeded"], done["failed"]) == ("failed", 4, 3)
+        await asyncio.sleep(ALERT_WITHIN)
+        assert (await site.down(), site.events("billing")) == ([["backfill/load"]], ["opened"])
+        (problem,) = await site.problems()
+        assert "2027-01-02T12:00:00" in problem["cause"]
+        job = await site.api("GET", "/jobs/load")
+        assert (job["status"], job["failing_since"]) == ("active", None)
+
+        site.fails = lambda call: False
+        await site.api("POST", f"/executions/{done['failures'][0]['execution_id']}/retry")
+        await asyncio.sleep(ALERT_WITHIN)
+        assert await site.down() == [["backfill/load"]]
+        await site.backfill()
+        await asyncio.sleep(ALERT_WITHIN)
+        assert site.periods()[7:] == NOONS[1::2]
+        assert (site.events("billing"), site.events()) == (["opened", "closed"], [])
+
+    simulate(story, store)
+
+
+def test_ten_failures_in_a_row_stop_it_and_cancelling_gives_them_up():
+    async def story(site):
+        await site.add_job()
+        site.fails = lambda call: True
+        await site.backfill({"from": "2026-12-01", "to": "2026-12-31"})
+        done = await site.finish()
+        assert (done["state"], done["failed"], done["remaining"]) == ("failed", 10, 21)
+        await asyncio.sleep(ALERT_WITHIN)
+        assert "has stopped" in (await site.problems())[0]["cause"]
+        await site.api("POST", "/jobs/load/backfills:cancel")
+        await asyncio.sleep(ALERT_WITHIN)
+        assert [one["closing"] for one in await site.incidents()] == ["paused"]
+
+    simulate(story)
+
+
+@pytest.mark.parametrize("trouble", ["failed", "overrun"])
+def test_only_a_success_for_the_latest_period_closes_the_incident_of_the_job(trouble):
+    async def story(site):
+        await site.api("PUT", "/rules/all", {"longest_run": "5s"})
+        await site.add_job(schedule=EARLY)
+        site.fails, site.duration = lambda call: trouble == "failed", 10
+        await asyncio.sleep(2 * MINUTE)
+        site.fails, site.duration = lambda call: False, 1
+        await site.backfill({"from": "2026-12-01", "to": "2027-01-11"})
+        await site.finish()
+        await asyncio.sleep(ALERT_WITHIN)
+        assert await site.down() == [["load"]]
+        await site.backfill({"from": "2027-01-12", "all": True})
+        await site.finish()
+        assert await site.down() == []
+
+    simulate(story)
+
+
+def test_a_stalled_backfill_is_reported_once_and_recovers():
+    async def story(site):
+        await site.api("PUT", "/pools/db", {"concurrency": 0})
+        await site.add_job(pool="db")
+        await site.backfill()
+        await asyncio.sleep(15 * MINUTE)
+        assert await site.down() == []
+        await asyncio.sleep(MINUTE + ALERT_WITHIN)
+        assert await site.down() == [["backfill/load"]]
+        assert "stalled, waiting for a slot in the pool" in (await site.problems())[0]["cause"]
+        await site.api("PUT", "/pools/db", {"concurrency": 1})
+        await asyncio.sleep(ALERT_WITHIN)
+        assert (site.periods(), site.events()) == (NOONS, ["opened", "closed"])
+
+    simulate(story)
+
+
+def test_a_run_that_waits_for_a_runner_alerts_only_as_the_backfill():
+    async def story(site):
+        await site.api("PUT", "/rules/all", {"late": "10s"})
+        target = {"command": "work", "runner": ["db"], "start_timeout": "7m", "timeout": "1m"}
+        await site.add_job(target=target)
+        await site.backfill()
+        await asyncio.sleep(7 * MINUTE + ALERT_WITHIN)
+        subjects = [one["name"] for each in await site.incidents() for one in each["subjects"]]
+        assert subjects == ["backfill/load"]
+
+    simulate(story)
+
+
+def test_reliability_counts_the_runs_today_and_keeps_what_was_missed_or_late():
+    async def story(site):
+        await site.add_job(schedule=EARLY, misfire={"policy": "skip"})
+        await site.kill("node-1")
+        await asyncio.sleep(3 * MINUTE)
+        await site.start("node-1")
+        await asyncio.sleep(5)
+        await site.backfill({"from": "2027-01-10"})
+        await site.finish()
+        figures = (await site.api("GET", "/reliability"))["current"]
+        assert (figures["succeeded"], figures["skipped"], figures["on_time_rate"]) == (3, 1, 0)
+        assert await site.down() == []
+
+    simulate(story)

@@ -1,0 +1,86 @@
+"""Scheduled runs go first: a backfill uses the gaps that overlap policies and pools leave."""
+
+import asyncio
+from itertools import combinations
+
+import pytest
+
+from tests.simulation.alerts.clock import MINUTE
+from tests.simulation.backfills.site import NOONS, simulate
+from tests.simulation.backfills.test_periods import EVERY_STORE, MINUTELY
+
+PAST = {"from": "2027-01-11T00:00", "to": "2027-01-11T00:11"}
+
+
+def scheduled(site, job="load"):
+    return [one for one in site.calls if one.job == job and one.period.startswith("2027-01-12")]
+
+
+def overlapping(calls):
+    return [(one, other) for one, other in combinations(calls, 2) if other.started < one.ended]
+
+
+@pytest.mark.parametrize("overlap", ["skip", "queue", "replace"])
+def test_no_scheduled_run_is_late_or_overlaps(overlap):
+    async def story(site):
+        await site.add_job(schedule=MINUTELY, overlap=overlap)
+        site.duration = 11
+        await site.backfill(PAST)
+        assert (await site.finish())["succeeded"] == 12
+        assert len(scheduled(site)) >= 3
+        assert [one.delay for one in scheduled(site) if one.delay > 0.1] == []
+        assert overlapping(site.calls) == []
+
+    simulate(story)
+
+
+def test_a_run_that_could_time_out_after_the_scheduled_time_does_not_start():
+    async def story(site):
+        await site.add_job(schedule={"cron": "2 * * * *"}, overlap="skip", timeout=100)
+        await asyncio.sleep(MINUTE)
+        site.duration = lambda call: 90 if call.delay > MINUTE else 1
+        await site.backfill({"from": "2027-01-11T00:00", "to": "2027-01-11T00:59"})
+        await site.finish()
+        assert site.periods() == ["2027-01-12T00:02:00Z", "2027-01-11T00:02:00Z"]
+
+    simulate(story)
+
+
+@pytest.mark.parametrize("store", EVERY_STORE)
+@pytest.mark.parametrize("overlap", ["skip", "replace"])
+def test_a_run_that_is_unexpectedly_long_costs_no_scheduled_run(overlap, store):
+    async def story(site):
+        await site.add_job(schedule=MINUTELY, overlap=overlap, timeout=200)
+        site.duration = lambda call: 150 if call.period == "2027-01-11T00:00:00Z" else 1
+        await site.backfill(PAST)
+        assert (await site.finish())["succeeded"] == 12
+        runs = (await site.api("GET", "/executions"))["items"]
+        assert {one["state"] for one in runs} <= {"succeeded", "claimed"}
+        assert [one.period[14:16] for one in scheduled(site)][:2] == ["01", "02"]
+        assert overlapping(site.calls) == []
+
+    simulate(story, store)
+
+
+@pytest.mark.parametrize("store", EVERY_STORE)
+@pytest.mark.parametrize("limit", [{"concurrency": 1}, {"rate": "4/minute"}])
+def test_the_scheduled_runs_of_other_jobs_keep_their_place_in_the_pool(limit, store):
+    async def story(site):
+        await site.api("PUT", "/pools/db", limit)
+        await site.add_job("other", MINUTELY, pool="db")
+        site.duration = 11
+        for name in ("load", "second"):
+            await site.add_job(name, pool="db")
+        await site.api("POST", "/jobs/second/trigger")
+        await site.api("POST", "/jobs/load/trigger")
+        await asyncio.sleep(35)
+        for name in ("load", "second"):
+            await site.backfill(job=name)
+        for name in ("load", "second"):
+            await site.finish(name)
+            assert site.periods(name)[1:] == NOONS
+        assert len(scheduled(site, "other")) >= 3
+        assert [one.delay for one in scheduled(site, "other") if one.delay > 0.1] == []
+        assert overlapping(site.calls) == []
+
+    simulate(story, store)
