@@ -1,4 +1,7 @@
-"""Proxy selection from the settings ``proxy`` and ``no_proxy``."""
+"""Proxy selection from the settings ``proxy`` and ``no_proxy``.
+
+``HTTP_PROXY`` is ignored, so that calls do not depend on the shell that started the node.
+"""
 
 import re
 from base64 import b64encode

@@ -1,6 +1,9 @@
 """The two loops that claim executions: one in advance, the other exactly at the due time.
 
 The loops are separate so that executions that are already due never wait behind a large batch.
+
+For the same reason, claims at the due time precede other writes on SQLite, and have their own
+connection on PostgreSQL.
 """
 
 import asyncio

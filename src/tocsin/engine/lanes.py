@@ -2,6 +2,8 @@
 
 Each origin has its own queue, called a lane, so that a hanging target blocks only its own calls.
 The store has only ``LANES`` lanes, so several origins may share a lane number there.
+
+Slots are not shared round-robin, because a burst would then need more handshakes.
 """
 
 from collections import Counter, deque

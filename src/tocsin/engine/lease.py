@@ -12,6 +12,9 @@ class Lease:
 
     The lease period is measured from when a renewal was requested, not granted, so the node always
     stops starting calls before other nodes may revoke the lease.
+
+    A hypervisor that suspends the guest together with its clocks defeats this: the node then learns
+    of the expiry only at its next heartbeat.
     """
 
     def __init__(self, *, clock: Clock, ttl: Millis) -> None:

@@ -1,4 +1,8 @@
-"""Clients that create jobs through every node, whatever happens to it, and note the answers."""
+"""Clients that create jobs through every node, whatever happens to it, and note the answers.
+
+Each job fires within a second. A fifth are slow, a tenth fail once, and a tenth are delivered at
+most once.
+"""
 
 import random
 import threading

@@ -32,7 +32,7 @@ export interface paths {
         put?: never;
         /**
          * Apply a file
-         * @description Makes the changes of the file's plan. A refused step does not stop the others, but then nothing is deleted. Safe to repeat.
+         * @description Makes the changes of the file's plan. A refused step does not stop the others, but then nothing is deleted. Safe to repeat. A node handles one file at a time for each key.
          */
         post: operations["applyFile"];
         delete?: never;
@@ -674,7 +674,7 @@ export interface paths {
         put?: never;
         /**
          * Retry the executions that failed during an incident
-         * @description Schedules at most 1,000 retries, oldest first, one per `interval`. Runs whose retry has succeeded or is unfinished are excluded, so the request is safe to repeat. It also works after the incident has closed.
+         * @description Schedules at most 1,000 retries, oldest first, one per `interval`. Runs whose retry has succeeded or is unfinished are excluded, so the request is safe to repeat. It also works after the incident has closed. The retries are stored at once, so a restart loses none.
          */
         post: operations["retryIncident"];
         delete?: never;
@@ -712,7 +712,7 @@ export interface paths {
         };
         /**
          * Get an incident's timeline
-         * @description What happened to it and to its jobs and monitors, who did it, and why.
+         * @description What happened to it and to its jobs and monitors, who did it, and why. A key that is limited to tags sees only the events of its own subjects and of the incident.
          */
         get: operations["getIncidentTimeline"];
         put?: never;
@@ -820,7 +820,7 @@ export interface paths {
         put?: never;
         /**
          * Simulate a change over the coming year
-         * @description Simulates a year of runs before and after a `PUT` of each job. Lists removed, moved and added runs, the effect of clock changes, and calls per host and minute. Makes no calls and changes nothing. Needs only read permission, and counts as a read. Requests are processed one at a time.
+         * @description Simulates a year of runs before and after a `PUT` of each job. Lists removed, moved and added runs, the effect of clock changes, and calls per host and minute. Makes no calls and changes nothing. Needs only read permission, and counts as a read. Requests are processed one at a time, each with at most 1,000 jobs and 366 days.
          */
         post: operations["rehearseJobs"];
         delete?: never;
@@ -840,7 +840,7 @@ export interface paths {
         put?: never;
         /**
          * Send a test call
-         * @description Validates the definition and makes one real call, with the usual headers. The call takes at most 30 s, whatever the target's timeout. It is audited, but not stored, retried or counted.
+         * @description Validates the definition and makes one real call, with the usual headers. The call takes at most 30 s, whatever the target's timeout. It is audited, but not stored, retried or counted. It ignores overlap and pools, and has no report URL.
          */
         post: operations["tryJob"];
         delete?: never;
@@ -1332,7 +1332,7 @@ export interface paths {
         put?: never;
         /**
          * Stop waiting for the live runs of a monitor
-         * @description They raise no alarm any more. The program is not stopped; the health stays.
+         * @description They raise no alarm any more. The program is not stopped; the health stays. Later reports with the ids of these runs are ignored.
          */
         post: operations["cancelMonitorRuns"];
         delete?: never;
@@ -9185,7 +9185,10 @@ export interface components {
          * @description A registered program's status. Other fields are listed in the response's `ignored_fields`.
          */
         StatusIn: {
-            /** Error Message */
+            /**
+             * Error Message
+             * @description Only one line is kept.
+             */
             error_message?: string | null;
             /** Execution Time Ms */
             execution_time_ms?: number | null;

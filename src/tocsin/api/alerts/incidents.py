@@ -124,7 +124,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         f"{PREFIX}/{{ref}}/timeline",
         summary="Get an incident's timeline",
-        description="What happened to it and to its jobs and monitors, who did it, and why.",
+        description="What happened to it and to its jobs and monitors, who did it, and why. A key "
+        "that is limited to tags sees only the events of its own subjects and of the incident.",
         responses=response_docs(200, IncidentTimelineOut, "Events, oldest first", 404),
     )
     @requires(Action.READ)
@@ -162,7 +163,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         summary="Retry the executions that failed during an incident",
         description="Schedules at most 1,000 retries, oldest first, one per `interval`. Runs whose "
         "retry has succeeded or is unfinished are excluded, so the request is safe to repeat. It "
-        "also works after the incident has closed.",
+        "also works after the incident has closed. The retries are stored at once, so a restart "
+        "loses none.",
         responses=response_docs(200, RetriesOut, "Counts of executions", 404, 507),
         openapi_extra=request_docs(IncidentRetriesIn, {"latest_only": True}, required=False),
     )

@@ -27,7 +27,7 @@ _REHEARSE = (
     "Simulates a year of runs before and after a `PUT` of each job. Lists removed, moved and "
     "added runs, the effect of clock changes, and calls per host and minute. Makes no calls and "
     "changes nothing. Needs only read permission, and counts as a read. Requests are processed "
-    "one at a time.\n"
+    "one at a time, each with at most 1,000 jobs and 366 days.\n"
 )
 
 

@@ -24,7 +24,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         summary="Send a test call",
         description="Validates the definition and makes one real call, with the usual headers. "
         "The call takes at most 30 s, whatever the target's timeout. It is audited, but not "
-        "stored, retried or counted.",
+        "stored, retried or counted. It ignores overlap and pools, and has no report URL.",
         responses=response_docs(200, TrialOut, "The call, whether it succeeded or not", 409, 507),
         openapi_extra=request_docs(JobIn, JOB),
     )

@@ -237,7 +237,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{_ONE}/cancel",
         summary="Stop waiting for the live runs of a monitor",
-        description="They raise no alarm any more. The program is not stopped; the health stays.",
+        description="They raise no alarm any more. The program is not stopped; the health stays. "
+        "Later reports with the ids of these runs are ignored.",
         responses=response_docs(200, MonitorOut, "The monitor as it is now", 404, 409),
         openapi_extra=note_docs(),
     )

@@ -133,7 +133,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         "/api/v1/apply",
         summary="Apply a file",
         description="Makes the changes of the file's plan. A refused step does not stop the "
-        "others, but then nothing is deleted. Safe to repeat.",
+        "others, but then nothing is deleted. Safe to repeat. A node handles one file at a time "
+        "for each key.",
         responses=response_docs(200, PlanOut, "The plan, with the result of each step"),
         openapi_extra=request_docs(ApplyIn, EXAMPLE),
     )

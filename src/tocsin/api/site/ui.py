@@ -1,4 +1,7 @@
-"""Routes that serve the web UI's built static files."""
+"""Routes that serve the web UI's built static files.
+
+Its paths are explicit routes, because a catch-all would hide the API's 405 responses.
+"""
 
 import mimetypes
 from collections.abc import Awaitable, Callable

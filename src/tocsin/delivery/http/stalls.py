@@ -1,4 +1,8 @@
-"""Detecting servers that an unused connection blocks."""
+"""Detecting servers that an unused connection blocks.
+
+What a node learns here is lost at a restart. A single-threaded server that supports keep-alive may
+go unnoticed.
+"""
 
 import asyncio
 from collections.abc import Callable

@@ -55,7 +55,8 @@ class TolerantParser:
 
     Accepts bare LF, folded headers, control characters, invalid header names and spacing, padded
     chunk sizes, and a ``Content-Length`` that is repeated or combined with chunked encoding. The
-    framing is then ambiguous, so the connection is never reused.
+    framing is then ambiguous, so the connection is never reused:
+    that prevents response smuggling.
     """
 
     __slots__ = (

@@ -1,4 +1,7 @@
-"""Per-channel rate limiting of notifications, which merges a backlog into a digest."""
+"""Per-channel rate limiting of notifications, which merges a backlog into a digest.
+
+All kinds of channel share these limits, so that the guarantee is the same everywhere.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -4,6 +4,9 @@ Raft assumes that written data is never lost. After a restore from disk snapshot
 accept each other's entries while holding different keys, and each then elects its own Tocsin
 leader. Nodes therefore compare hashes of their etcd state over the cluster port, and a node may
 lead only after a majority matches it.
+
+Each node sees only its own member, so the comparison cannot go through etcd. Unreachable peers
+delay a starting node, but never depose a leader.
 """
 
 import asyncio

@@ -2,6 +2,8 @@
 
 Timeouts replace a leader that is dead. One that is merely slow still sends its heartbeats, and
 delays every write in the cluster, so it has to step down by itself.
+
+It times its own disk, because the latency of a commit does not show whose disk is at fault.
 """
 
 import asyncio

@@ -262,7 +262,7 @@ class StatusIn(TypedDict, total=False):
     status: Required[Literal["pending", "running", "completed", "failed"]]
     timestamp: str | float | None
     execution_time_ms: float | None
-    error_message: str | None
+    error_message: Annotated[str | None, Field(description="Only one line is kept.")]
     metadata: Any
 
 

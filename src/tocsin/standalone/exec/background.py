@@ -3,6 +3,8 @@
 Without it, a result that missed an outage of the server would wait for the next run, and the
 monitor would alert meanwhile. It is a new program rather than a fork, so it shares no lock, pipe or
 command line with the job.
+
+There is at most one for each user, server and namespace.
 """
 # pathlib is slow to import
 

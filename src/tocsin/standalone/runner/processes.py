@@ -181,7 +181,8 @@ def find_orphans(run_id: str, known: Collection[Process]) -> list[Process]:
     """Return the processes that are still running for a run whose supervisor has died.
 
     The search starts from the ``known`` processes and those with the run's id in their environment.
-    It adds all processes in the same sessions, and all their descendants.
+    It adds all processes in the same sessions, and all their descendants. A process that has left
+    the session and the tree, and has also unset the id, is missed.
     """
     table = _list_processes()
     marker = f"{RUN_VARIABLE}={run_id}".encode()

@@ -35,6 +35,7 @@ def newest_work_quota(limit: int) -> int:
     """Return how many of the ``limit`` slots in a claim request are reserved for the newest work.
 
     The reservation keeps a backlog of old executions from delaying those that just became due.
+    Sharing claims between targets instead would need another index.
     """
     return (limit + NEWEST_QUOTA_DIVISOR // 2) // NEWEST_QUOTA_DIVISOR
 

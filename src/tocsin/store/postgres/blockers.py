@@ -1,4 +1,8 @@
-"""Long transactions that hold locks on Tocsin's tables, and so hold up a migration."""
+"""Long transactions that hold locks on Tocsin's tables, and so hold up a migration.
+
+A migration that did not get its locks watches these instead of queueing again, because every later
+request for the table would wait behind it.
+"""
 
 import time
 

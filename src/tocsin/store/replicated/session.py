@@ -2,6 +2,8 @@
 
 They must use the same library as ``sqlite3``: two copies of SQLite in one process break each
 other's file locks. https://sqlite.org/sessionintro.html
+
+A changeset includes the old values of its rows, so applying it exposes a copy that has diverged.
 """
 
 import _sqlite3

@@ -1,4 +1,8 @@
-"""The claim transaction, which turns due timers into executions and assigns due work to a node."""
+"""The claim transaction, which turns due timers into executions and assigns due work to a node.
+
+Each claim is a row. With one row per batch, the primary key would not make fire times unique, and
+rescue, overlap, cancelling and lists would need a second lookup.
+"""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence

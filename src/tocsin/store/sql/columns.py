@@ -13,6 +13,9 @@ Name = Text().with_variant(Text(collation="C"), "postgresql")
 
 
 def partial_index(name: str, *columns: Column[Any], where: str, unique: bool = False) -> Index:
-    """Declare an index of the rows that match a SQL condition, for both dialects."""
+    """Declare an index of the rows that match a SQL condition, for both dialects.
+
+    On busy tables, write the condition with ``=``: SQLite builds a table for each ``IN``.
+    """
     condition = text(where)
     return Index(name, *columns, unique=unique, sqlite_where=condition, postgresql_where=condition)

@@ -2,6 +2,8 @@
 
 Further rows cache the totals of each week. When a day's counts change, its week's totals are
 cleared, and reports read the daily rows until the totals have been computed again.
+
+A row per job would cost a write for each fire of a daily job.
 """
 
 from collections import defaultdict

@@ -1,4 +1,8 @@
-"""The journal of execution results that have not yet been added to the daily counts."""
+"""The journal of execution results that have not yet been added to the daily counts.
+
+Scanning the executions instead would miss those that end or are inserted late, and would have to
+hold back retention.
+"""
 
 from collections.abc import Sequence
 from operator import attrgetter

@@ -222,7 +222,11 @@ class SqlReliability(StoreBase, ReliabilityStore):
         return queue_digest_message(conn, digest, summary, period_end, now)
 
     async def _roll_up(self, plan: Callable[[Connection], _Rollup | None]) -> bool:
-        """Compute an update of the daily counts, then store it; return whether there was one."""
+        """Compute an update of the daily counts, then store it; return whether there was one.
+
+        It is computed in a read transaction and stored by compare-and-set, so that it never holds
+        the writer for long.
+        """
         rollup = await self._db.read(plan)
         if rollup is None:
             return False
