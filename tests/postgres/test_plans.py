@@ -1,6 +1,7 @@
 """Each statement goes the way it was meant to: by the intended index, without reading a table."""
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from typing import Any
 
 import psycopg
@@ -159,6 +160,7 @@ def plans(request: pytest.FixtureRequest) -> Iterator[Plans]:
             Within(conn, STATEMENTS).create_jobs(of, limits=NO_LIMITS)
             for number in range(DAYS):
                 rows = [ended(one.job, OLD + number * DAY + place) for place, one in enumerate(of)]
+                rows[10:] = [replace(one, state=State.SUCCEEDED) for one in rows[10:]]
                 STATEMENTS.insert_executions(conn, rows)
             Within(conn, STATEMENTS).register(node())
             raw_connection(conn).execute(

@@ -257,7 +257,7 @@ def _store_results_sql(assignments: str, names: Sequence[str]) -> str:
         UPDATE executions e SET {assignments}
         FROM unnest({", ".join(arrays)})
             AS v ({", ".join(names)}, claimed_by, at_least, at_most)
-        WHERE e.id = v.id AND e.id = ANY (%s::uuid[]) AND e.id BETWEEN %s::uuid AND %s::uuid
+        WHERE e.id = v.id AND e.id = ANY (%s::uuid[])
           AND e.state = left(v.claimed_by, 0) || '{State.CLAIMED.value}' AND e.owner = v.claimed_by
           AND e.attempt_count BETWEEN v.at_least AND v.at_most
         RETURNING e.id)
@@ -268,7 +268,7 @@ STORE_RESULTS = _store_results_sql(
     ", ".join(f"{name} = v.{name}" for name in RESULT_COLUMNS if name != "id"), RESULT_COLUMNS
 )
 STORE_SUCCESSES = _store_results_sql(_SET_SUCCESS, SUCCESS_COLUMNS)
-"""Parameters: column arrays, ids, first and last id, row count.
+"""Parameters: column arrays, ids, row count.
 
 Returns the stored ids, or null if all were stored.
 """

@@ -317,7 +317,7 @@ class PostgresStatements(PostgresReportStatements):
             if len(batch[_ATTEMPTS]) >= COMPRESSED_FROM:
                 self.use_fast_compression(conn)
             statement = STORE_SUCCESSES if plain else STORE_RESULTS
-            parameters = (*batch, array_literal(ids), ids[0], ids[-1], len(ids))
+            parameters = (*batch, array_literal(ids), len(ids))
             (stored,) = _fetch_single_row(raw_connection(conn).execute(statement, parameters))
             for one in ids if stored is None else stored:
                 outcomes[positions[one]] = WriteOutcome.STORED

@@ -121,8 +121,10 @@ def lock_position(conn: Connection) -> str:
 
 def _first_position(conn: Connection) -> str:
     """Estimate how far older versions, which stored no position, have deleted."""
-    oldest = conn.scalar(select(executions.c.id).order_by(executions.c.id).limit(1))
-    installed_at = conn.scalar(select(jobs.c.created_at).order_by(jobs.c.id).limit(1))
+    oldest, installed_at = (
+        conn.scalar(select(column).where(key > FIRST_ID).order_by(key).limit(1))
+        for column, key in ((executions.c.id, executions.c.id), (jobs.c.created_at, jobs.c.id))
+    )
     if oldest is None or installed_at is None or fire_time_from_id(oldest) < installed_at + DAY:
         return FIRST_ID
     return min_id_at_time(fire_time_from_id(oldest))
