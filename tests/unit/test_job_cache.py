@@ -64,10 +64,18 @@ def test_what_was_used_since_outlives_what_was_not() -> None:
     late = [job(f"late-{number}") for number in range(4)]
     table, cache = Jobs(*some, *late), JobCache(10)
     cache.put(some)
-    cache.put(late[:1])  # All before it are old now, and one of them is forgotten.
-    assert load(cache, table, some[:6]) == []
+    cache.put(late[:1])  # All before it are old now, and the first is forgotten.
+    assert load(cache, table, some[1:7]) == []
     cache.put(late[1:])
-    assert load(cache, table, [*some[:6], *late]) == []
+    assert load(cache, table, [*some[1:7], *late]) == []
+
+
+def test_the_jobs_that_were_claimed_last_stay_until_their_results_are_stored() -> None:
+    some = [job(f"job-{number}") for number in range(35)]
+    table, cache = Jobs(*some), JobCache(10)
+    for number, one in enumerate(some):
+        load(cache, table, [one])
+        assert all(cache.peek(recent.id) for recent in some[max(0, number - 8) : number])
 
 
 def test_it_holds_no_more_than_it_may() -> None:

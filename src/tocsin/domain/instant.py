@@ -79,16 +79,18 @@ _MINUTES = tuple(f"{m // 60:02}:{m % 60:02}:" for m in range(24 * 60))
 _SECONDS = tuple(f"{s:02}" for s in range(60))
 _MILLISECONDS = ("Z", *(f".{ms:03}Z" for ms in range(1, 1_000)))
 _MINUTE_OF = {text: minute * MINUTE for minute, text in enumerate(_MINUTES)}
-_SECOND_OF = {f"{text}Z": second * SECOND for second, text in enumerate(_SECONDS)}
+_SECOND_OF = {text: second * SECOND for second, text in enumerate(_SECONDS)}
+_MILLISECOND_OF = {text: ms for ms, text in enumerate(_MILLISECONDS)}
 
 
 def _parse_utc_fast(text: str) -> Millis | None:
-    """Parse a whole-second UTC instant on a fast path; ``None`` for other forms."""
-    minute, second = _MINUTE_OF.get(text[11:17]), _SECOND_OF.get(text[17:])
-    if minute is None or second is None:
+    """Parse the output of ``format_instant`` on a fast path; ``None`` for other forms."""
+    minute, second = _MINUTE_OF.get(text[11:17]), _SECOND_OF.get(text[17:19])
+    millisecond = _MILLISECOND_OF.get(text[19:])
+    if minute is None or second is None or millisecond is None:
         return None
     midnight = _parse_date_prefix(text[:11])
-    return None if midnight is None else midnight + minute + second
+    return None if midnight is None else midnight + minute + second + millisecond
 
 
 @lru_cache(maxsize=512)

@@ -108,7 +108,8 @@ class JobCache:
         young = self._young
         if self._old.pop(job_id, None) is None and job_id not in young:
             if len(young) >= self._capacity:
-                self._old, young = young, {}
+                # Reversed, so that the oldest go first: the newest have calls in progress.
+                self._old, young = dict(reversed(young.items())), {}
                 self._young = young
             if len(young) + len(self._old) >= self._capacity:
                 self._old.popitem()
