@@ -15,6 +15,8 @@ from tocsin.domain.instant import HOUR
 REFRESH = 1.5
 """Seconds between two refreshes of a page while events arrive, as in the UI."""
 
+EVENTS = "/api/v1/events?max_rate=500"
+
 OVERVIEW = {
     "overview: statistics": ("/stats?window=1h&step=1m", 1),
     "overview: failing jobs": (
@@ -70,7 +72,7 @@ def session(node: Tocsin) -> Iterator[None]:
     def read_events() -> None:
         while not closed.is_set():  # The node ends the stream of a reader that falls behind.
             with socket.create_connection((node.host, node.port), timeout=1) as stream:
-                stream.sendall(load.request("GET", "/api/v1/events", node.port, b""))
+                stream.sendall(load.request("GET", EVENTS, node.port, b""))
                 while not closed.wait(0.02):
                     with contextlib.suppress(TimeoutError):
                         data = stream.recv(4_000_000)

@@ -222,6 +222,28 @@ class TestLog:
         assert json.loads(event["data"])["reason"] == "too_slow"
         assert await reader.next() == []
 
+    async def test_one_reset_replaces_the_events_beyond_the_rate(
+        self, bus: Bus, log: EventLog
+    ) -> None:
+        reader = Reader(log, max_rate=3)
+        await reader.begin()
+        bus.publish(JobsChanged(change="updated", jobs=[JOB] * 8))
+        assert [one["id"] for one in await reader.next()] == ["boot-1", "boot-2", "boot-3"]
+        (reset,) = await reader.next()
+        assert (reset["event"], reset["id"]) == ("reset", "boot-8")
+        assert json.loads(reset["data"])["reason"] == "too_many"
+        bus.publish(JobsChanged(change="updated", jobs=[JOB] * 3))
+        assert [one["id"] for one in await reader.next()] == ["boot-9", "boot-10", "boot-11"]
+
+    async def test_events_that_are_filtered_out_do_not_count_towards_the_rate(
+        self, bus: Bus, log: EventLog
+    ) -> None:
+        reader = Reader(log, max_rate=2, types=frozenset({"job.created"}))
+        await reader.begin()
+        bus.publish(JobsChanged(change="updated", jobs=[JOB] * 8))
+        bus.publish(JobsChanged(change="created", jobs=[JOB]))
+        assert [one["event"] for one in await reader.next()] == ["job.created"]
+
     async def test_long_backlogs_come_in_slices(
         self, bus: Bus, monkeypatch: pytest.MonkeyPatch
     ) -> None:

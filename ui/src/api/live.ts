@@ -27,6 +27,8 @@ const BATCH_DELAY_MS = 400;
 const SUSPEND_AFTER_MS = 20_000;
 const MIN_RETRY_DELAY_MS = 1_000;
 const MAX_RETRY_DELAY_MS = 5_000;
+/** Beyond this, the server sends a `reset`, which costs both sides far less than the events. */
+const MAX_EVENTS_PER_SECOND = 500;
 const MAX_BUFFERED_EVENTS = 2_000;
 
 type BatchListener = (events: readonly LiveEvent[]) => void;
@@ -94,7 +96,10 @@ export class LiveStream {
   private open(): void {
     clearTimeout(this.retryTimer);
     this.close();
-    const query = new URLSearchParams({ types: EVENT_TYPES.join(",") });
+    const query = new URLSearchParams({
+      types: EVENT_TYPES.join(","),
+      max_rate: String(MAX_EVENTS_PER_SECOND),
+    });
     // `EventSource` cannot send headers.
     if (this.scope.namespace) query.set("namespace", this.scope.namespace);
     if (this.lastId) query.set("last_event_id", this.lastId);

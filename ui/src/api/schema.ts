@@ -13829,6 +13829,8 @@ export interface operations {
                 job?: string | null;
                 /** @description As the header, for clients that cannot send it. */
                 last_event_id?: string | null;
+                /** @description The most events in a second. One `reset` replaces the rest. */
+                max_rate?: number | null;
                 /** @description Comma-separated: `job`, `execution`, or single types such as `execution.failed`. */
                 types?: string | null;
             };

@@ -80,7 +80,7 @@ export function ExecutionRows({
             leftSection={<IconArrowUp size={14} aria-hidden="true" />}
             onClick={() => window.scrollTo({ top: 0 })}
           >
-            {count(newCount, "new execution")}
+            {Number.isFinite(newCount) ? count(newCount, "new execution") : "Show the latest"}
           </Button>
         </div>
       )}
@@ -160,7 +160,7 @@ function useScrolledDown(top: RefObject<HTMLDivElement | null>): boolean {
   return scrolledDown;
 }
 
-/** Counts the executions that have ended since the list was frozen. */
+/** Counts the executions that have ended since the list was frozen; infinite if events were missed. */
 function useNewCount(scrolledDown: boolean, job: string | undefined): number {
   const [newCount, setNewCount] = useState(0);
   useEffect(() => {
@@ -168,6 +168,7 @@ function useNewCount(scrolledDown: boolean, job: string | undefined): number {
   }, [scrolledDown]);
   useLiveEvents((events) => {
     if (!scrolledDown) return;
+    if (events.some((event) => event.type === "reset")) setNewCount(Number.POSITIVE_INFINITY);
     const ended = events.filter(
       (event) =>
         event.type.startsWith("execution.") &&

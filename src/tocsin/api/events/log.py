@@ -5,6 +5,7 @@ listening.
 """
 
 import asyncio
+import sys
 from bisect import bisect_right
 from collections import deque
 from collections.abc import (
@@ -90,6 +91,31 @@ class EventSubscription:
     """Filters job ids to those the reader may see; ``None`` allows all."""
     reader: str | None = None
     """The id of the reader's API key."""
+    max_rate: int | None = None
+    """The most events to send in a second; ``None`` for no limit."""
+
+
+class _Allowance:
+    """How many more events a reader may get in the present second."""
+
+    def __init__(self, per_second: int | None) -> None:
+        self._per_second = per_second or sys.maxsize
+        self._time = asyncio.get_running_loop().time
+        self._renewed_at = self._time() + 1
+        self._sent = 0
+
+    @property
+    def left(self) -> int:
+        if (now := self._time()) >= self._renewed_at:
+            self._renewed_at, self._sent = now + 1, 0
+        return self._per_second - self._sent
+
+    def spend(self, events: int) -> None:
+        self._sent += events
+
+    async def wait(self) -> None:
+        await asyncio.sleep(self._renewed_at - self._time())
+        self._renewed_at = self._time()
 
 
 class _EventBatch:
@@ -237,8 +263,10 @@ class EventLog:
         """Yield the server-sent events that follow ``last_event_id``, or only new ones without it.
 
         A ``reset`` event tells the client that it missed events: the id is unknown, events from
-        other nodes were lost, or the client read too slowly. In the last case the stream also ends.
+        other nodes were lost, there were more than ``max_rate``, or the client read too slowly. In
+        the last case the stream also ends.
         """
+        allowance = _Allowance(subscription.max_rate)
         visibility: dict[str, bool] = {}
         with self._register_reader(subscription.reader) as waker:
             position = self._position_after(last_event_id)
@@ -251,7 +279,14 @@ class EventLog:
                 if position < self._oldest_position:
                     yield self._encode_reset_event("too_slow")
                     return
-                end = min(self._next, position + MAX_EVENTS_PER_WRITE)
+                left = allowance.left
+                if not left and position < self._next:
+                    # Skipped events are never rendered, which is most of what a reader costs.
+                    await allowance.wait()
+                    position = self._next
+                    yield self._encode_reset_event("too_many")
+                    continue
+                end = min(self._next, position + min(left, MAX_EVENTS_PER_WRITE))
                 if subscription.visible is not None:
                     await self._load_visibility(
                         position, end, subscription, subscription.visible, visibility
@@ -262,6 +297,7 @@ class EventLog:
                     position, end, subscription, visibility
                 )
                 if text:
+                    allowance.spend(text.count(b"\n\n"))
                     yield text
                 elif position == self._next and not await _wait_for_event(waker, HEARTBEAT):
                     yield b": heartbeat\n\n"

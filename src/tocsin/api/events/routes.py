@@ -129,6 +129,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             namespace=scope.namespace,
             visible=visibility_check(scope),
             reader=reader,
+            max_rate=parameters.max_rate,
         )
         return EventStream(context.events.read(last_id, subscription), request)
 

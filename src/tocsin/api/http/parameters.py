@@ -248,6 +248,14 @@ class EventFilter(BaseModel):
         str | None,
         Field(max_length=100, description="As the header, for clients that cannot send it."),
     ] = None
+    max_rate: Annotated[
+        int | None,
+        Field(
+            ge=1,
+            le=1_000_000,
+            description="The most events in a second. One `reset` replaces the rest.",
+        ),
+    ] = None
 
 
 class PageQuery(BaseModel):
