@@ -133,6 +133,8 @@ NEEDS = {
         ("POST", f"/api/v1/{kind}/{{ref}}/silence"): "acknowledge"
         for kind in ("incidents", "jobs", "monitors")
     },
+    ("POST", "/api/v1/calendars/{name}/rehearse"): "read",
+    ("POST", "/api/v1/calendars/{name}/refresh"): "define",
     ("POST", "/api/v1/pools/{name}/pause"): "pause",
     ("POST", "/api/v1/pools/{name}/resume"): "resume",
     ("POST", "/api/v1/pools/{name}/purge"): "cancel",
@@ -140,7 +142,16 @@ NEEDS = {
     ("POST", "/api/v1/channels/{name}/test"): "define",
     **{
         ("POST", f"/api/v1/{kind}"): "define"
-        for kind in ("channels", "rules", "silences", "boards", "digests", "credentials", "pools")
+        for kind in (
+            "channels",
+            "rules",
+            "silences",
+            "boards",
+            "digests",
+            "credentials",
+            "pools",
+            "calendars",
+        )
     },
     **{
         (method, f"/api/v1/{kind}/{{name}}"): "define"
@@ -149,6 +160,7 @@ NEEDS = {
             "rules",
             "silences",
             "boards",
+            "calendars",
             "digests",
             "owners",
             "credentials",

@@ -42,6 +42,7 @@ AWS_KEY = {
 
 MINIMAL = {
     "board": {"channel": "slack"},
+    "calendar": {},
     "channel": {"kind": "email", "settings": EMAIL},
     "credential": OAUTH_CLIENT,
     "digest": {"channel": "slack"},
@@ -57,7 +58,23 @@ MINIMAL = {
 }
 """For each resource, a request that uses only what its first format has."""
 
+DAY_FIELDS = {
+    "business_day": {"calendar": "office", "business_day": -1},
+    "calendar": {"calendar": "office"},
+    "repeat": {"repeat": {"days": 2, "from": "2026-01-01"}},
+    "when_closed": {"calendar": "office", "when_closed": "next"},
+}
+
 EXAMPLES = {
+    **{
+        (resource, f"{schedule}.{name}"): {schedule: {"cron": "@daily", **fields}, **others}
+        for resource, schedule, others in (
+            ("job", "schedule", {}),
+            ("monitor", "schedule", {}),
+            ("silence", "recurring", {"duration": "1h"}),
+        )
+        for name, fields in DAY_FIELDS.items()
+    },
     **{
         ("channel", f"settings.{name}"): {"settings": EMAIL | OAUTH}
         for name in OAUTH.keys() - {"user"}
@@ -116,6 +133,7 @@ async def api():
         slack = {"kind": "slack", "settings": {"token": "xoxb-1-token", "channel": "C0123456789"}}
         for path, body in {
             "secrets/TOKEN": MINIMAL["secret"],
+            "calendars/office": MINIMAL["calendar"],
             "channels/slack": slack,
             "credentials/billing": OAUTH_CLIENT,
             "credentials/aws": AWS_KEY,
@@ -193,7 +211,7 @@ async def test_every_declared_feature_has_the_format_of_its_first_release(api):
         ("job", "target.delay", "target.sqs"),
         ("pool", "fair", ""),
         ("channel", "kind=mattermost", ""),
-        ("calendar", "", ""),
+        ("workflow", "", ""),
     ],
 )
 def test_a_feature_without_a_stated_format_is_detected(feature):

@@ -9,6 +9,7 @@ from tocsin.api.alerts import channels, incidents, pauses, quick_silences
 from tocsin.api.alerts import settings as alert_settings
 from tocsin.api.auth.default_key import DefaultKeyMiddleware
 from tocsin.api.auth.throttle import RateLimitMiddleware
+from tocsin.api.calendars import routes as calendars
 from tocsin.api.compat import routes as compat
 from tocsin.api.compat.error_format import DialectErrorMiddleware
 from tocsin.api.context import ApiContext
@@ -68,6 +69,7 @@ RESOURCES = {
     rehearsals: "jobs",
     jobs: "jobs",
     schedules: "schedules",
+    calendars: "schedules",
     executions: "executions",
     run_reports: "executions",
     events: "system",

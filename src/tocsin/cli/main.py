@@ -17,6 +17,7 @@ from tocsin.cli.alerts import incidents
 from tocsin.cli.alerts import settings as alert_settings
 from tocsin.cli.apply import command as apply_command
 from tocsin.cli.apply import export
+from tocsin.cli.calendars import commands as calendars
 from tocsin.cli.cluster import members, nodes, status
 from tocsin.cli.common.groups import HELP_OPTIONS, AliasGroup, hide_flag_metavars
 from tocsin.cli.common.identity import clear_identity_options, set_identity_options
@@ -111,6 +112,7 @@ for _name, _group in {
     "runners": runners.app,
     "incidents": incidents.app,
     **alert_settings.GROUPS,
+    "calendars": calendars.app,
     "pools": pools.app,
     "secrets": secrets.app,
     "signing": secrets.signing_app,

@@ -11,6 +11,7 @@ __all__ = [
     "Backfill",
     "BackfillPreview",
     "BadSignature",
+    "Calendar",
     "Client",
     "Conflict",
     "DeferredRun",

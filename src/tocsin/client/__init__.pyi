@@ -18,6 +18,7 @@ from .errors import Unreachable as Unreachable
 from .models import Attempt as Attempt
 from .models import Backfill as Backfill
 from .models import BackfillPreview as BackfillPreview
+from .models import Calendar as Calendar
 from .models import Event as Event
 from .models import Execution as Execution
 from .models import Incident as Incident

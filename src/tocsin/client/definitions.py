@@ -50,6 +50,12 @@ class ScheduleFields(TypedDict, total=False):
     every: Duration
     at: Instant
     timezone: str | tzinfo
+    calendar: str | None
+    when_closed: Literal["skip", "next", "previous"]
+    business_day: int | None
+    """Of each month; -1 is the last."""
+    repeat: Mapping[str, int | str | date] | None
+    """Such as ``{"weeks": 2, "from": date(2027, 1, 1)}``."""
     anchor: Instant
     starts_at: Instant
     ends_at: Instant
@@ -140,8 +146,25 @@ class MonitorFields(ScheduleFields, total=False):
     metadata: Mapping[str, Any]
 
 
+class CalendarFields(TypedDict, total=False):
+    """A calendar definition."""
+
+    description: str
+    country: str
+    region: str
+    market: str
+    weekend: Iterable[str]
+    closed: Iterable[date | str]
+    """Dates, or ranges such as ``"2027-12-24..2027-12-31 Winter break"``."""
+    open: Iterable[date | str]
+    until: date | str
+    import_text: str
+    """The content of an iCalendar file, whose dates are added to ``closed``."""
+
+
+_DAYS = ("calendar", "when_closed", "business_day", "repeat")
 _KINDS = ("cron", "oncalendar", "every", "at")
-_SCHEDULE = (*_KINDS, "timezone", "anchor", "starts_at", "ends_at", "jitter")
+_SCHEDULE = (*_KINDS, *_DAYS, "timezone", "anchor", "starts_at", "ends_at", "jitter")
 _TARGET = (
     *("url", "method", "headers", "body", "body_text", "body_base64"),
     *("sqs", "message_group", "amqp", "exchange", "routing_key"),
@@ -165,7 +188,11 @@ def monitor_of(fields: MonitorFields) -> dict[str, Any]:
 
 def changed_schedule(before: Mapping[str, Any] | None, part: Mapping[str, Any]) -> dict[str, Any]:
     """Apply a partial update to a monitor's schedule, keeping fields such as the time zone."""
-    replaced = {*_KINDS, "anchor"} if part.keys() & _KINDS else ()
+    replaced = {*_KINDS, "anchor"} if part.keys() & _KINDS else set()
+    if part.keys() & {"every", "at"}:
+        replaced.update(_DAYS)
+    if part.get("when_closed") or part.get("business_day") or part.get("calendar", "") is None:
+        replaced.update(("when_closed", "business_day"))
     return {name: value for name, value in (before or {}).items() if name not in replaced} | dict(
         part
     )

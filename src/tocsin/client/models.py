@@ -5,7 +5,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import date, datetime
 from typing import Any
 
 
@@ -238,6 +238,28 @@ class Pool:
             waiting=data["waiting"],
             data=data,
         )
+
+
+@dataclass(frozen=True, kw_only=True)
+class Calendar:
+    """The business days that schedules share."""
+
+    name: str
+    known_until: date | None
+    """Later holidays may be missing."""
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "Calendar":
+        """Build a calendar from its JSON object in an API response."""
+        until = data["known_until"]
+        return cls(name=data["name"], known_until=until and date.fromisoformat(until), data=data)
+
+    def is_open(self, day: date) -> bool:
+        """Whether a date is a business day."""
+        weekday = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")[day.weekday()]
+        listed = (one["open"] for one in self.data["days"] if one["date"] == f"{day:%Y-%m-%d}")
+        return bool(next(listed, weekday not in self.data["closed_weekdays"]))
 
 
 @dataclass(frozen=True, kw_only=True)

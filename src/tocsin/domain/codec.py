@@ -129,7 +129,10 @@ spec_to_json, spec_from_json = struct_codec(
 
 def spec_text(spec: JobSpec) -> str:
     """Serialize a job definition to the JSON text that is stored."""
-    return json_text(spec_to_json(spec))
+    data = spec_to_json(spec)
+    if spec.schedule.days is not None:
+        data["schedule"] = spec.schedule.to_stored_json()
+    return json_text(data)
 
 
 def attempts_to_json(attempts: Sequence[Attempt]) -> list[Json]:

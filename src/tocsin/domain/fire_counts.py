@@ -27,7 +27,7 @@ class FireCounter:
         if interval is not None and schedule.anchor <= first and not is_bounded:
             self._intervals.setdefault(interval, []).append(schedule.anchor % interval)
         else:
-            alike = (schedule.kind, schedule.timezone, starts, ends)
+            alike = (schedule.kind, schedule.days, schedule.timezone, starts, ends)
             _, times = self._others.get(alike, (schedule, 0))
             self._others[alike] = (schedule, times + 1)
 

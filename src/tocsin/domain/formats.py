@@ -71,6 +71,16 @@ FEATURES = [
     Feature(3, "runner"),
     Feature(3, "secret", "source"),
     Feature(3, "silence", "recurring.oncalendar"),
+    Feature(4, "calendar"),
+    *(
+        Feature(4, resource, f"{schedule}.{field}")
+        for resource, schedule in (
+            ("job", "schedule"),
+            ("monitor", "schedule"),
+            ("silence", "recurring"),
+        )
+        for field in ("business_day", "calendar", "repeat", "when_closed")
+    ),
     Feature(4, "job", "links"),
     Feature(4, "job", "notify_output"),
     Feature(4, "job", "owner"),

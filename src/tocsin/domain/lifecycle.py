@@ -135,7 +135,8 @@ def new_job(
         created_at=now,
         updated_at=now,
     )
-    return NewJob(job=job, timer=timer, encoded=encoded, written=json_text(encoded))
+    written = json_text(encoded) if spec.schedule.days is None else None  # See `spec_text`.
+    return NewJob(job=job, timer=timer, encoded=encoded, written=written)
 
 
 def next_fire(spec: JobSpec, *, now: Millis, last_planned: Millis | None) -> Millis | None:

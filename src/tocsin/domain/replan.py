@@ -7,6 +7,7 @@ from tocsin.domain.job import Job
 from tocsin.domain.planning import Timer, build_timer
 from tocsin.domain.schedule.clock_changes import clock_changes
 from tocsin.domain.schedule.cron_times import cron_times
+from tocsin.domain.schedule.filtered_times import filtered_times
 from tocsin.domain.schedule.systemd import calendar_times
 from tocsin.domain.schedule.zone_rules import ZoneRules
 from tocsin.domain.schedule.zones import ZoneOffsets, active_rules, set_rules, zone_offsets
@@ -17,6 +18,7 @@ def activate_zone_rules(rules: ZoneRules) -> None:
     set_rules(rules)
     cron_times.cache_clear()
     calendar_times.cache_clear()
+    filtered_times.cache_clear()
     clock_changes.cache_clear()
 
 

@@ -10,6 +10,7 @@ class DocumentKind(StrEnum):
     To add one, list it here and give ``Services`` a ``DocumentService`` named after its plural.
     """
 
+    CALENDAR = "calendar"
     CHANNEL = "channel"
     RULE = "rule"
     SILENCE = "silence"

@@ -4,11 +4,14 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from urllib.parse import urlsplit
 
+from tocsin.domain.calendars.model import calendar_from_json
 from tocsin.domain.components import problem as kinds
+from tocsin.domain.components.calendars import check_calendar
 from tocsin.domain.components.capacity import check_limit
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.components.runners import check_runners
 from tocsin.domain.instant import Millis
+from tocsin.domain.resources import DocumentKind
 from tocsin.engine.engine import Engine
 from tocsin.engine.maintenance.components import PUBLISHED_AS, ComponentWatcher
 from tocsin.node.certificates import CertificateFiles, check_stored_certificates
@@ -42,6 +45,7 @@ def add_checks(
     """Give a watcher all checks, and have the node's heartbeats publish its own problems."""
     watcher.stored_checks += [
         partial(_check_runners, store),
+        partial(_check_calendars, store),
         partial(_check_limits, store, settings, LimitCache(store, now)),
         partial(check_stored_certificates, store, out.vault),
         partial(check_backfills, store),
@@ -58,6 +62,16 @@ def add_checks(
 
 async def _check_runners(store: Store, known: Sequence[Problem], now: Millis) -> Iterable[Problem]:
     return check_runners(await store.list_runners(None), known, now)
+
+
+async def _check_calendars(store: Store, _known: Sequence[Problem], now: Millis) -> list[Problem]:
+    return [
+        problem
+        for one in await store.list_documents(None, DocumentKind.CALENDAR)
+        for problem in check_calendar(
+            one.name, calendar_from_json(one.data), now, namespace=one.namespace
+        )
+    ]
 
 
 async def _check_limits(

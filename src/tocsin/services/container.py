@@ -23,6 +23,7 @@ from tocsin.services.alerts.quick_silences import QuickSilenceService
 from tocsin.services.alerts.rules import RuleService, SilenceService
 from tocsin.services.alerts.stats import AlertStatsService
 from tocsin.services.backfills.service import BackfillService
+from tocsin.services.calendars.service import CalendarService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.credentials.catalog import CredentialCatalog
@@ -89,6 +90,7 @@ class Services:
     secrets: SecretService
     credentials: CredentialService
     pools: PoolService
+    calendars: CalendarService
     limits: LimitService
     monitors: MonitorService
     reports: ReportService
@@ -240,6 +242,7 @@ def make_services(
             catalog=catalog,
             check_host=defaults.check_host,
         ),
+        calendars=CalendarService(store=store, now=now, new_id=new_id),
         pools=PoolService(store=store, bus=bus, now=now, new_id=new_id),
         limits=LimitService(store=store, now=now, new_id=new_id, cache=jobs.namespace_limits),
         monitors=monitors,

@@ -98,6 +98,83 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/calendars": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List calendars */
+        get: operations["listCalendars"];
+        put?: never;
+        /** Create a calendar */
+        post: operations["createCalendar"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/calendars/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get a calendar */
+        get: operations["getCalendar"];
+        /** Create or replace a calendar */
+        put: operations["putCalendar"];
+        post?: never;
+        /** Delete a calendar */
+        delete: operations["deleteCalendar"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/calendars/{name}/refresh": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Store the holidays of a calendar's country or market anew
+         * @description Takes corrections from the node's `holidays` library, and extends the dates to five years ahead.
+         */
+        post: operations["refreshCalendar"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/calendars/{name}/rehearse": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Simulate a change of a calendar over the coming year
+         * @description Takes the body of a `PUT`, and changes nothing.
+         */
+        post: operations["rehearseCalendar"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/channel-kinds": {
         parameters: {
             query?: never;
@@ -3206,6 +3283,119 @@ export interface components {
             window: string;
         };
         /**
+         * BusinessCalendarOut
+         * @description The business days that schedules share.
+         */
+        BusinessCalendarOut: {
+            /** Closed */
+            closed: string[];
+            /**
+             * Closed Weekdays
+             * @description `weekend`, or its default.
+             */
+            closed_weekdays: string[];
+            /** Country */
+            country: string | null;
+            /**
+             * Created At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            created_at: string;
+            /**
+             * Days
+             * @description These override `closed_weekdays`.
+             */
+            days: components["schemas"]["ListedDayOut"][];
+            /** Description */
+            description: string;
+            /**
+             * Known Until
+             * @description Later holidays may be missing.
+             */
+            known_until: string | null;
+            /**
+             * Library
+             * @description The source of the stored holidays.
+             */
+            library: string | null;
+            /** Market */
+            market: string | null;
+            /** Name */
+            name: string;
+            /** Open */
+            open: string[];
+            /** Region */
+            region: string | null;
+            /** Until */
+            until: string | null;
+            /**
+             * Updated At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            updated_at: string;
+            /** Version */
+            version: number;
+            /** Weekend */
+            weekend: string[] | null;
+        };
+        /**
+         * CalendarChangeOut
+         * @description A calendar after a change, and what the change does to the coming year's runs.
+         */
+        CalendarChangeOut: {
+            calendar: components["schemas"]["CalendarContentOut"];
+            /**
+             * Changed Days
+             * @description Listed days that change.
+             */
+            changed_days: components["schemas"]["ListedDayOut"][];
+            rehearsal: components["schemas"]["RehearsalOut"];
+        };
+        /**
+         * CalendarContentOut
+         * @description A calendar's definition, and the days that follow from it.
+         */
+        CalendarContentOut: {
+            /** Closed */
+            closed: string[];
+            /**
+             * Closed Weekdays
+             * @description `weekend`, or its default.
+             */
+            closed_weekdays: string[];
+            /** Country */
+            country: string | null;
+            /**
+             * Days
+             * @description These override `closed_weekdays`.
+             */
+            days: components["schemas"]["ListedDayOut"][];
+            /** Description */
+            description: string;
+            /**
+             * Known Until
+             * @description Later holidays may be missing.
+             */
+            known_until: string | null;
+            /**
+             * Library
+             * @description The source of the stored holidays.
+             */
+            library: string | null;
+            /** Market */
+            market: string | null;
+            /** Open */
+            open: string[];
+            /** Region */
+            region: string | null;
+            /** Until */
+            until: string | null;
+            /** Weekend */
+            weekend: string[] | null;
+        };
+        /**
          * CalendarDayOut
          * @description A job's execution counts by result for one day in the requested time zone.
          */
@@ -3235,6 +3425,81 @@ export interface components {
             skipped: number;
             /** Succeeded */
             succeeded: number;
+        };
+        /**
+         * CalendarIn
+         * @description The business days that schedules share: all days except weekends and closed days.
+         */
+        CalendarIn: {
+            /**
+             * Closed
+             * @description Dates or ranges, each with an optional name.
+             * @example [
+             *       "2027-01-04",
+             *       "2027-12-24..2027-12-31 Winter break"
+             *     ]
+             */
+            closed?: string[] | null;
+            /**
+             * Country
+             * @description Closes its public holidays.
+             * @example DE
+             */
+            country?: string | null;
+            /** Description */
+            description?: string | null;
+            /**
+             * Import Text
+             * @description The content of an iCalendar file, or one date per line. Its dates are added to `closed`; the text is not stored.
+             */
+            import_text?: string | null;
+            /**
+             * Market
+             * @description Closes an exchange's holidays.
+             * @example XNYS
+             */
+            market?: string | null;
+            /** Name */
+            name?: string | null;
+            /**
+             * Open
+             * @description Dates or ranges that are open in any case.
+             */
+            open?: string[] | null;
+            /**
+             * Region
+             * @description A state or province of `country`.
+             * @example BY
+             */
+            region?: string | null;
+            /**
+             * Until
+             * @description The last date for which the lists are complete; an incident opens 90 days before. By default the end of the last listed year.
+             * @example 2030-12-31
+             */
+            until?: string | null;
+            /**
+             * Weekend
+             * @description By default that of the country or market, or else Saturday and Sunday.
+             * @example [
+             *       "sat",
+             *       "sun"
+             *     ]
+             */
+            weekend?: string[] | null;
+        };
+        /**
+         * CalendarList
+         * @description All calendars, by name.
+         */
+        CalendarList: {
+            /** Items */
+            items: components["schemas"]["BusinessCalendarOut"][];
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last.
+             */
+            next_cursor: string | null;
         };
         /**
          * CalendarOut
@@ -3785,6 +4050,10 @@ export interface components {
         };
         /** @description Runs when the local time matches. */
         CronIn: {
+            /** @description Run only on this open day of each month; -1 is the last. */
+            business_day?: number | null;
+            /** @description The calendar that says which days are open. */
+            calendar?: string | null;
             /**
              * @description 5 fields, 6 with seconds first, or a macro such as `@hourly`.
              * @example 0 2 * * *
@@ -3796,10 +4065,19 @@ export interface components {
             ends_at?: string | null;
             /** @description Maximum delay of a run; up to 24 hours. */
             jitter?: (string | number) | null;
+            /** @description Run only every so many `days` or `weeks`, counted `from` a date. */
+            repeat?: {
+                days?: number | null;
+                /** Format: date */
+                from: string;
+                weeks?: number | null;
+            } | null;
             /** @description Earliest scheduled time, inclusive. */
             starts_at?: string | null;
             /** @description An IANA name such as `Europe/Berlin`; by default `UTC`. */
             timezone?: string | null;
+            /** @description Skip the runs of a closed day (default), or move them to an open one. */
+            when_closed?: ("skip" | "next" | "previous") | null;
         };
         /**
          * CurrentPauseOut
@@ -5825,6 +6103,18 @@ export interface components {
             url: string;
         };
         /**
+         * ListedDayOut
+         * @description A holiday or a listed date.
+         */
+        ListedDayOut: {
+            /** Date */
+            date: string;
+            /** Name */
+            name: string;
+            /** Open */
+            open: boolean;
+        };
+        /**
          * LiveExecutions
          * @description A job's executions that have not finished yet.
          */
@@ -6637,6 +6927,10 @@ export interface components {
         NotificationType: "opened" | "changed" | "grew" | "reopened" | "reminder" | "escalated" | "acknowledged" | "closed" | "test" | "board" | "digest" | "output";
         /** @description Runs like a systemd timer with `OnCalendar=`. */
         OnCalendarIn: {
+            /** @description Run only on this open day of each month; -1 is the last. */
+            business_day?: number | null;
+            /** @description The calendar that says which days are open. */
+            calendar?: string | null;
             /** @description Returned in responses; ignored in requests. */
             description?: string | null;
             /** @description Latest scheduled time, inclusive. */
@@ -6648,10 +6942,19 @@ export interface components {
              * @example Mon..Fri 09:00
              */
             oncalendar: string;
+            /** @description Run only every so many `days` or `weeks`, counted `from` a date. */
+            repeat?: {
+                days?: number | null;
+                /** Format: date */
+                from: string;
+                weeks?: number | null;
+            } | null;
             /** @description Earliest scheduled time, inclusive. */
             starts_at?: string | null;
             /** @description An IANA name such as `Europe/Berlin`; by default `UTC`. */
             timezone?: string | null;
+            /** @description Skip the runs of a closed day (default), or move them to an open one. */
+            when_closed?: ("skip" | "next" | "previous") | null;
         };
         /** @description No schedule, as when a job omits `schedule`, but with a `timezone` for `{{ fire_date }}`. */
         OnDemandIn: {
@@ -7562,6 +7865,15 @@ export interface components {
             /** Tags */
             tags: string[];
         };
+        /** RepeatOut */
+        RepeatOut: {
+            /** Days */
+            days?: number;
+            /** From */
+            from: string;
+            /** Weeks */
+            weeks?: number;
+        };
         /**
          * ReplicationOut
          * @description The status of the replication log and of each replica, according to the responding node.
@@ -7898,6 +8210,10 @@ export interface components {
         ResourcesIn: {
             /** Boards */
             boards?: {
+                [key: string]: unknown;
+            }[];
+            /** Calendars */
+            calendars?: {
                 [key: string]: unknown;
             }[];
             /** Channels */
@@ -8536,6 +8852,10 @@ export interface components {
              * @example 2026-12-24T18:00:00Z
              */
             at?: string;
+            /** Business Day */
+            business_day?: number;
+            /** Calendar */
+            calendar?: string;
             /** Cron */
             cron?: string;
             /**
@@ -8562,10 +8882,12 @@ export interface components {
             on_demand?: boolean;
             /** Oncalendar */
             oncalendar?: string;
+            repeat?: components["schemas"]["RepeatOut"];
             /** Starts At */
             starts_at: string | null;
             /** Timezone */
             timezone: string;
+            when_closed?: components["schemas"]["WhenClosed"];
         };
         /**
          * SchedulerOut
@@ -9883,6 +10205,12 @@ export interface components {
          */
         WaitReason: "concurrency" | "rate" | "paused" | "retry_after" | "missing" | "node";
         /**
+         * WhenClosed
+         * @description What happens to the runs of a closed day.
+         * @enum {string}
+         */
+        WhenClosed: "skip" | "next" | "previous";
+        /**
          * YearOut
          * @description The simulated runs of the current jobs over the coming year.
          */
@@ -9949,7 +10277,12 @@ export type BatchPutIn = components['schemas']['BatchPutIn'];
 export type BoardIn = components['schemas']['BoardIn'];
 export type BoardList = components['schemas']['BoardList'];
 export type BoardOut = components['schemas']['BoardOut'];
+export type BusinessCalendarOut = components['schemas']['BusinessCalendarOut'];
+export type CalendarChangeOut = components['schemas']['CalendarChangeOut'];
+export type CalendarContentOut = components['schemas']['CalendarContentOut'];
 export type CalendarDayOut = components['schemas']['CalendarDayOut'];
+export type CalendarIn = components['schemas']['CalendarIn'];
+export type CalendarList = components['schemas']['CalendarList'];
 export type CalendarOut = components['schemas']['CalendarOut'];
 export type CallbackIn = components['schemas']['CallbackIn'];
 export type CapacitiesOut = components['schemas']['CapacitiesOut'];
@@ -10049,6 +10382,7 @@ export type LimitList = components['schemas']['LimitList'];
 export type LimitOut = components['schemas']['LimitOut'];
 export type LinkIn = components['schemas']['LinkIn'];
 export type LinkOut = components['schemas']['LinkOut'];
+export type ListedDayOut = components['schemas']['ListedDayOut'];
 export type LiveExecutions = components['schemas']['LiveExecutions'];
 export type LoadOut = components['schemas']['LoadOut'];
 export type MemberIn = components['schemas']['MemberIn'];
@@ -10115,6 +10449,7 @@ export type ReliabilityDay = components['schemas']['ReliabilityDay'];
 export type ReliabilityFigures = components['schemas']['ReliabilityFigures'];
 export type ReliabilityOut = components['schemas']['ReliabilityOut'];
 export type ReliabilityRow = components['schemas']['ReliabilityRow'];
+export type RepeatOut = components['schemas']['RepeatOut'];
 export type ReplicationOut = components['schemas']['ReplicationOut'];
 export type ReportIn = components['schemas']['ReportIn'];
 export type ReportMonitorIn = components['schemas']['ReportMonitorIn'];
@@ -10195,6 +10530,7 @@ export type Trouble = components['schemas']['Trouble'];
 export type UserSessionOut = components['schemas']['UserSessionOut'];
 export type UserSessionPage = components['schemas']['UserSessionPage'];
 export type WaitReason = components['schemas']['WaitReason'];
+export type WhenClosed = components['schemas']['WhenClosed'];
 export type YearOut = components['schemas']['YearOut'];
 export type $defs = Record<string, never>;
 export interface operations {
@@ -11001,6 +11337,768 @@ export interface operations {
             };
             /** @description Conflict with the current state */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    listCalendars: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description All, by name */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CalendarList"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    createCalendar: {
+        parameters: {
+            query?: {
+                /** @description Validate and return the result without saving. A resource that would change has its next version. */
+                dry_run?: boolean;
+            };
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "name": "ops",
+                 *       "weekend": [
+                 *         "sat",
+                 *         "sun"
+                 *       ],
+                 *       "closed": [
+                 *         "2027-12-24..2027-12-31 Winter break"
+                 *       ]
+                 *     }
+                 */
+                "application/json": components["schemas"]["CalendarIn"];
+            };
+        };
+        responses: {
+            /** @description The new calendar */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BusinessCalendarOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    getCalendar: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Name of the resource. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The calendar */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BusinessCalendarOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    putCalendar: {
+        parameters: {
+            query?: {
+                /** @description Validate and return the result without saving. A resource that would change has its next version. */
+                dry_run?: boolean;
+            };
+            header?: {
+                /** @description Only if the resource still has this version, as `"3"`; `*`: any. */
+                "If-Match"?: string;
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Name of the resource. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "weekend": [
+                 *         "sat",
+                 *         "sun"
+                 *       ],
+                 *       "closed": [
+                 *         "2027-12-24..2027-12-31 Winter break"
+                 *       ]
+                 *     }
+                 */
+                "application/json": components["schemas"]["CalendarIn"];
+            };
+        };
+        responses: {
+            /** @description The updated calendar */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BusinessCalendarOut"];
+                };
+            };
+            /** @description The new calendar */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BusinessCalendarOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The If-Match or If-None-Match precondition failed */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    deleteCalendar: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Name of the resource. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Deleted */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    refreshCalendar: {
+        parameters: {
+            query?: {
+                /** @description Return the result without saving. */
+                dry_run?: boolean;
+            };
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Name of the resource. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The new days, and the effects */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CalendarChangeOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    rehearseCalendar: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Name of the resource. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "weekend": [
+                 *         "sat",
+                 *         "sun"
+                 *       ],
+                 *       "closed": [
+                 *         "2027-12-24..2027-12-31 Winter break"
+                 *       ]
+                 *     }
+                 */
+                "application/json": components["schemas"]["CalendarIn"];
+            };
+        };
+        responses: {
+            /** @description The new days, and the effects on runs */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CalendarChangeOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -47,8 +47,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.READ)
     async def preview_schedule(request: Request) -> Response:
         data = await read_json(request, context.body_limits.body)
-        found = preview_unsaved(data, now=context.now)
-        # A schedule that fires too often is still previewed, since existing jobs may use it.
         jobs = context.services.jobs.with_scope(get_caller_scope(request))
+        found = await preview_unsaved(data, now=context.now, with_calendar=jobs.with_calendar)
+        # A schedule that fires too often is still previewed, since existing jobs may use it.
         problems = await jobs.schedule_problems(found.schedule)
         return json_response(preview_json(replace(found, problems=problems)))

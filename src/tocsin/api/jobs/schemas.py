@@ -8,7 +8,12 @@ from typing_extensions import TypedDict
 from tocsin.api.executions.schemas import ExecutionSummary
 from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant, LinkOut, page_schema
 from tocsin.domain.job import DeliveryMode, JobStatus, MisfirePolicy, Overlap
+from tocsin.domain.schedule.day_filter import WhenClosed
 from tocsin.services.jobs.targets.registry import SCHEMAS
+
+RepeatOut = TypedDict(
+    "RepeatOut", {"days": NotRequired[int], "weeks": NotRequired[int], "from": str}
+)
 
 
 class ScheduleOut(TypedDict):
@@ -19,6 +24,10 @@ class ScheduleOut(TypedDict):
     every: NotRequired[DurationText]
     anchor: NotRequired[Instant]
     at: NotRequired[Instant]
+    calendar: NotRequired[str]
+    when_closed: NotRequired[WhenClosed]
+    business_day: NotRequired[int]
+    repeat: NotRequired[RepeatOut]
     on_demand: NotRequired[Annotated[bool, Field(description="The job has no schedule.")]]
     timezone: str
     starts_at: Instant | None

@@ -150,6 +150,39 @@ Timezone: TypeAlias = Annotated[
         rich_help_panel=SCHEDULE_PANEL,
     ),
 ]
+Calendar: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        help="Run only on this calendar's business days; 'none' removes it.",
+        metavar="NAME",
+        rich_help_panel=SCHEDULE_PANEL,
+    ),
+]
+WhenClosed: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        help="Skip a closed day's runs (default), or move them to the next or previous open day.",
+        metavar="POLICY",
+        autocompletion=complete_choices("skip", "next", "previous"),
+        rich_help_panel=SCHEDULE_PANEL,
+    ),
+]
+BusinessDay: TypeAlias = Annotated[
+    int | None,
+    typer.Option(
+        help="Run only on this business day of each month; -1 is the last.",
+        metavar="N",
+        rich_help_panel=SCHEDULE_PANEL,
+    ),
+]
+Repeat: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        help="Run only every N days or weeks: '2w from 2027-01-01'; 'none' removes it.",
+        metavar="RULE",
+        rich_help_panel=SCHEDULE_PANEL,
+    ),
+]
 Anchor: TypeAlias = Annotated[
     str | None,
     typer.Option(

@@ -269,7 +269,12 @@ def format_schedule(schedule: Item) -> str:
     zone = schedule.get("timezone")
     if expression := schedule.get("cron") or schedule.get("oncalendar"):
         text = str(expression).replace("\n", "; ")
-        return f"{text} {zone}" if zone and zone != "UTC" else text
+        text = f"{text} {zone}" if zone and zone != "UTC" else text
+        if repeat := schedule.get("repeat"):
+            text += (
+                f", every {repeat['weeks']}w" if "weeks" in repeat else f", every {repeat['days']}d"
+            )
+        return f"{text}, calendar {schedule['calendar']}" if "calendar" in schedule else text
     if every := schedule.get("every"):
         return f"every {every}"
     return f"at {schedule.get('at', '?')}"

@@ -1,6 +1,7 @@
 """Conversion of command-line options to a job definition."""
 
 import json
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from functools import partial
@@ -20,6 +21,10 @@ OPTIONS = {
     "schedule.every": "--every",
     "schedule.at": "--at",
     "schedule.timezone": "--timezone",
+    "schedule.calendar": "--calendar",
+    "schedule.when_closed": "--when-closed",
+    "schedule.business_day": "--business-day",
+    "schedule.repeat": "--repeat",
     "schedule.anchor": "--anchor",
     "schedule.starts_at": "--starts-at",
     "schedule.ends_at": "--ends-at",
@@ -101,6 +106,10 @@ class ScheduleOptions:
     every: str | None = None
     at: str | None = None
     timezone: str | None = None
+    calendar: str | None = None
+    when_closed: str | None = None
+    business_day: int | None = None
+    repeat: str | None = None
     anchor: str | None = None
     starts_at: str | None = None
     ends_at: str | None = None
@@ -135,19 +144,41 @@ class ScheduleOptions:
                 if options
                 else "missing schedule: use --cron, --every or --at"
             )
-        return without_none(
-            {
-                "cron": self.cron,
-                "oncalendar": self.oncalendar,
-                "every": self.every,
-                "at": parse_time_option("--at", self.at, self.timezone),
-                "timezone": self.timezone,
-                "anchor": parse_time_option("--anchor", self.anchor, self.timezone),
-                "starts_at": parse_time_option("--starts-at", self.starts_at, self.timezone),
-                "ends_at": parse_time_option("--ends-at", self.ends_at, self.timezone),
-                "jitter": self.jitter,
-            }
+        return (
+            without_none(
+                {
+                    "cron": self.cron,
+                    "oncalendar": self.oncalendar,
+                    "every": self.every,
+                    "at": parse_time_option("--at", self.at, self.timezone),
+                    "timezone": self.timezone,
+                    "anchor": parse_time_option("--anchor", self.anchor, self.timezone),
+                    "starts_at": parse_time_option("--starts-at", self.starts_at, self.timezone),
+                    "ends_at": parse_time_option("--ends-at", self.ends_at, self.timezone),
+                    "jitter": self.jitter,
+                    "when_closed": self.when_closed,
+                    "business_day": self.business_day,
+                }
+            )
+            | self._removable_fields()
         )
+
+    def _removable_fields(self) -> dict[str, Any]:
+        found: dict[str, Any] = {}
+        if self.calendar is not None:
+            found["calendar"] = None if self.calendar == "none" else self.calendar
+        if self.repeat is not None:
+            found["repeat"] = None if self.repeat == "none" else _parse_repeat(self.repeat)
+        return found
+
+
+def _parse_repeat(text: str) -> dict[str, Any]:
+    match = re.fullmatch(
+        r"(\d{1,9}) ?(d|days?|w|weeks?),? from (\S+)", " ".join(text.lower().split())
+    )
+    if match is None:
+        raise usage_error("--repeat: give days or weeks and a start, such as '2w from 2027-01-01'")
+    return {"days" if match[2][0] == "d" else "weeks": int(match[1]), "from": match[3]}
 
 
 def without_none(values: Mapping[str, Any]) -> dict[str, Any]:

@@ -14,6 +14,8 @@ from tocsin.cli.common.parameters import (
     Anchor,
     AsJson,
     At,
+    BusinessDay,
+    Calendar,
     Cron,
     Description,
     EndsAt,
@@ -21,10 +23,12 @@ from tocsin.cli.common.parameters import (
     Jitter,
     Metadata,
     OnCalendar,
+    Repeat,
     Server,
     StartsAt,
     Tags,
     Timezone,
+    WhenClosed,
 )
 from tocsin.cli.common.signatures import keyword_parameter, with_parameters
 from tocsin.cli.display.output import print_note
@@ -86,6 +90,10 @@ def create(
     every: Every = None,
     at: At = None,
     timezone: Timezone = None,
+    calendar: Calendar = None,
+    when_closed: WhenClosed = None,
+    business_day: BusinessDay = None,
+    repeat: Repeat = None,
     anchor: Anchor = None,
     starts_at: StartsAt = None,
     ends_at: EndsAt = None,

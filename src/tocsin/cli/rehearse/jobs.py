@@ -11,6 +11,7 @@ from tocsin.cli.common.failure import usage_error, validation_error
 from tocsin.cli.common.times import now_ms
 from tocsin.cli.display.output import print_note
 from tocsin.cli.files.definitions import JOBS
+from tocsin.cli.rehearse.calendars import fetch_calendars, read_calendars, with_calendar
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.domain.codec import spec_from_json
 from tocsin.domain.errors import InvalidInput
@@ -64,9 +65,11 @@ def load_rehearsal_jobs(
             )
         return _compare_with_server(desired, server, prune=prune)
     # Files have no creation times, so both sides use the same instant.
+    baseline = read_desired_state([against], None)
+    calendars = read_calendars(baseline)
     old = {
-        name: _job_from_definition(job, None, now=0)
-        for name, job in _index_jobs_by_name(read_desired_state([against], None)).items()
+        name: with_calendar(_job_from_definition(job, None, now=0), calendars)
+        for name, job in _index_jobs_by_name(baseline).items()
     }
     new = {
         name: _job_from_definition(job, old[name].spec.schedule if name in old else None, now=0)
@@ -75,6 +78,8 @@ def load_rehearsal_jobs(
     new |= {
         name: _apply_initial_status(job, desired) for name, job in new.items() if name not in old
     }
+    calendars = {**calendars, **read_calendars(desired)}
+    new = {name: with_calendar(job, calendars) for name, job in new.items()}
     if not files:
         return RehearsalJobs(changes=(), other_jobs=list(old.values()))
     return RehearsalJobs(
@@ -121,9 +126,11 @@ def _compare_with_server(desired: DesiredState, server: str, *, prune: bool) -> 
                 job = client.get(resource_path("jobs", name))
                 responses.pop(job["name"], None)  # if the file names it by id
                 responses[name] = job
+        all_jobs = [*responses.values(), *definitions.values()]
+        old_calendars, calendars = fetch_calendars(client, desired, all_jobs)
     zones = zone_names()
     stored = {
-        name: _job_from_response(job)
+        name: with_calendar(_job_from_response(job), old_calendars)
         for name, job in responses.items()
         if job["schedule"]["timezone"] in zones
     }
@@ -144,7 +151,12 @@ def _compare_with_server(desired: DesiredState, server: str, *, prune: bool) -> 
             after = _job_from_definition(definition, previous, before, now=now_ms())
             if before is None:
                 after = _apply_initial_status(after, desired)
-        changes.append(ProposedChange(before=before, after=after))
+        changes.append(
+            ProposedChange(before=before, after=after and with_calendar(after, calendars))
+        )
+    for name, job in list(stored.items()):
+        if (edited := with_calendar(job, calendars)) != job:
+            changes.append(ProposedChange(before=stored.pop(name), after=edited))
     durations = {
         name: last for name, job in responses.items() if (last := _last_duration(job)) is not None
     }

@@ -7,6 +7,7 @@ import httpx
 
 from ..models import Event
 from .backfills import AsyncBackfills
+from .calendars import AsyncCalendars
 from .incidents import AsyncIncidents
 from .resources import AsyncExecutions, AsyncJobs, AsyncMonitors, AsyncPools
 from .transport import AsyncTransport
@@ -35,6 +36,7 @@ class AsyncClient:
         self.executions = AsyncExecutions(transport)
         self.monitors = AsyncMonitors(transport)
         self.incidents = AsyncIncidents(transport)
+        self.calendars = AsyncCalendars(transport)
         self.pools = AsyncPools(transport)
 
     async def __aenter__(self) -> "AsyncClient":

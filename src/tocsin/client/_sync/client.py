@@ -7,6 +7,7 @@ import httpx
 
 from ..models import Event
 from .backfills import Backfills
+from .calendars import Calendars
 from .incidents import Incidents
 from .resources import Executions, Jobs, Monitors, Pools
 from .transport import Transport
@@ -35,6 +36,7 @@ class Client:
         self.executions = Executions(transport)
         self.monitors = Monitors(transport)
         self.incidents = Incidents(transport)
+        self.calendars = Calendars(transport)
         self.pools = Pools(transport)
 
     def __enter__(self) -> "Client":

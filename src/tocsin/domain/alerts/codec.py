@@ -57,7 +57,10 @@ def rule_from_json(name: str, data: Mapping[str, Any]) -> Rule:
 
 def silence_to_json(silence: Silence) -> dict[str, Any]:
     """Encode a silence as JSON for storage, without its name."""
-    return silence_definition(silence) | ({"quick": True} if silence.is_quick_silence else {})
+    data = silence_definition(silence)
+    if silence.recurring is not None:
+        data["recurring"] = silence.recurring.to_stored_json()
+    return data | ({"quick": True} if silence.is_quick_silence else {})
 
 
 def silence_definition(silence: Silence) -> dict[str, Any]:

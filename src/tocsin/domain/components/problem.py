@@ -89,6 +89,7 @@ RUNNER_CLONED = _register("runner_cloned", "runner", critical=True)
 RUNNER_CLOCK = _register("runner_clock", "runner", critical=False)
 
 LIMIT_NEAR = _register("limit_near", "limit", critical=False)
+CALENDAR_ENDING = _register("calendar_ending", "calendar", critical=False)
 CERTIFICATE_EXPIRING = _register("certificate_expiring", "certificate", critical=False)
 VAULT_FAILING = _register("vault_failing", "vault", critical=True, after=MINUTE)
 SECRET_UNREADABLE = _register("secret_unreadable", "secret", critical=False, after=MINUTE)

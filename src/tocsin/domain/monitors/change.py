@@ -108,6 +108,23 @@ def _apply_schedule(
     return update_state_only(monitor, state, after)
 
 
+def apply_moved_due_time(
+    monitor: Monitor, state: MonitorState, due: Millis | None, now: Millis
+) -> MonitorUpdate:
+    """Update a monitor's state after an edit of its calendar has made ``due`` its next due time.
+
+    An alert for missed runs ends only if none of them is still expected.
+    """
+    after = replace(state, due_at=due)
+    if due != state.due_at and (due is None or due > now):
+        if state.alerting and state.health is Health.NEW:
+            return _dismiss_alert(monitor, state, after, now, Health.NEW)
+        if state.health is Health.DOWN and state.trouble is Trouble.MISSED:
+            detail = "its calendar was changed"
+            return _dismiss_alert(monitor, state, after, now, Health.UNKNOWN, detail=detail)
+    return MonitorUpdate(state=replace(after, check_at=next_check(monitor.spec, after)))
+
+
 def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate | None:
     """Correct a monitor's state after the clock was set back; ``None`` if nothing changes."""
     times = (state.since, state.seen_at, state.succeeded_at, state.failed_at, state.missed_at)

@@ -84,7 +84,7 @@ def clock_change_findings(
         return
     calendar = LocalDays.covering(since, until, schedule.timezone)
     # Evaluate in UTC, where each local time occurs once.
-    meant = Schedule(kind=schedule.kind)
+    meant = Schedule(kind=schedule.kind, days=schedule.days)
     for change in found:
         low, high = sorted((change.second + change.before, change.second + change.after))
         walls = meant.between(low * SECOND, high * SECOND)

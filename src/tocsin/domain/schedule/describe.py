@@ -5,8 +5,9 @@ from typing import assert_never
 
 from tocsin.domain.instant import DAY, MINUTE, Millis, day_to_date
 from tocsin.domain.schedule.clock_changes import ClockChanges, clock_changes
-from tocsin.domain.schedule.cron_description import MONTH_NAMES, describe_cron
+from tocsin.domain.schedule.cron_description import MONTH_NAMES, describe_cron, ordinal
 from tocsin.domain.schedule.cron_syntax import parse_cron
+from tocsin.domain.schedule.day_filter import DayFilter, WhenClosed
 from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar, OnDemand, ScheduleKind
 from tocsin.domain.schedule.systemd import parse_calendar_line
 from tocsin.domain.schedule.zones import to_local_datetime
@@ -27,17 +28,18 @@ def describe(
     starts_at: Millis | None,
     ends_at: Millis | None,
     jitter: Millis,
+    days: DayFilter | None = None,
 ) -> str:
     """Describe a schedule as a sentence without a final period, with times in its time zone."""
     match kind:
         case Cron(expression=expression):
             phrase = describe_cron(parse_cron(expression), clock_changes(timezone))
-            text = f"{_capitalize(phrase)}, {timezone}"
+            text = f"{_capitalize(_describe_days(phrase, days))}, {timezone}"
         case OnCalendar(expression=expression):
             phrase = "; ".join(
                 parse_calendar_line(line).description for line in expression.splitlines()
             )
-            text = f"{_capitalize(phrase)}, {timezone}"
+            text = f"{_capitalize(_describe_days(phrase, days))}, {timezone}"
         case Every(interval=interval):
             text = _capitalize(_describe_interval(interval, clock_changes(timezone)))
         case At(instant=instant):
@@ -57,6 +59,27 @@ def describe(
     if jitter:
         text += f", up to {describe_duration(jitter)} later"
     return text
+
+
+def _describe_days(phrase: str, days: DayFilter | None) -> str:
+    """Add a schedule's ``repeat`` and calendar to the description of its expression."""
+    if days is None:
+        return phrase
+    times = "; ".join(line.removesuffix(" every day") for line in phrase.split("; "))
+    if repeat := days.repeat:
+        step = repeat.unit[:-1] if repeat.count == 1 else f"{repeat.count} {repeat.unit}"
+        start = format_full_date(repeat.start)
+        phrase = times = f"{times if repeat.unit == 'days' else phrase}, every {step} from {start}"
+    if days.calendar is None:
+        return phrase
+    if (nth := days.business_day) is not None:
+        which = ordinal(nth) if nth > 0 else "last" if nth == -1 else f"{ordinal(-nth)} to last"
+        times = times.replace(" every day in ", " in ")
+        return f"{times} on the {which} business day of the month (calendar {days.calendar})"
+    if days.when_closed is WhenClosed.SKIP:
+        only = "" if times != phrase else ", only"
+        return f"{times}{only} on business days (calendar {days.calendar})"
+    return f"{phrase}, or on the {days.when_closed} business day (calendar {days.calendar})"
 
 
 def describe_once(instant: Millis, timezone: str) -> str:

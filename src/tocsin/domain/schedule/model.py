@@ -8,8 +8,23 @@ from typing import Any
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import MINUTE, SECOND, Millis, format_instant
 from tocsin.domain.schedule.cron_syntax import CronFields
+from tocsin.domain.schedule.day_filter import DayFilter
 from tocsin.domain.schedule.describe import describe
-from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar, OnDemand, ScheduleKind
+from tocsin.domain.schedule.filtered_times import (
+    filtered_fields,
+    filtered_times,
+    shortest_filtered_gap,
+)
+from tocsin.domain.schedule.kinds import (
+    At,
+    Cron,
+    Every,
+    FireTimes,
+    OnCalendar,
+    OnDemand,
+    ScheduleKind,
+)
+from tocsin.domain.schedule.open_days import ALWAYS_OPEN
 from tocsin.domain.schedule.zones import format_local_time, zone_offsets
 from tocsin.domain.value import Value
 
@@ -43,6 +58,8 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True):
     starts_at: Millis | None = None
     ends_at: Millis | None = None
     jitter: Millis = 0
+    days: DayFilter | None = None
+    """Selects and moves the dates of an expression."""
 
     @property
     def kind_name(self) -> str:
@@ -84,9 +101,27 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True):
         """The cron or OnCalendar expression, if the schedule has one."""
         return self.kind.expression if isinstance(self.kind, Cron | OnCalendar) else None
 
+    @property
+    def calendar(self) -> str | None:
+        """The name of the calendar that the schedule follows."""
+        return None if self.days is None else self.days.calendar
+
+    @property
+    def lacks_calendar_days(self) -> bool:
+        """Whether the calendar is yet to be looked up. Until then, every day counts as open."""
+        days = self.days
+        return days is not None and days.calendar is not None and days.open_days is ALWAYS_OPEN
+
     def cron_fields(self) -> Sequence[CronFields]:
         """Return the parsed cron or calendar expressions; empty for other schedule kinds."""
-        return self.kind.cron_fields()
+        fields, days = self.kind.cron_fields(), self.days
+        return fields if days is None else [filtered_fields(one, days) for one in fields]
+
+    def fire_times(self) -> FireTimes:
+        """Return the fire times without `starts_at` and `ends_at`."""
+        if self.days is None:
+            return self.kind.fire_times(self.timezone)
+        return filtered_times(self.kind, self.days, self.timezone)
 
     def next_after(self, instant: Millis) -> Millis | None:
         """Return the first fire time after `instant`, or ``None`` if there is none.
@@ -96,7 +131,9 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True):
         """
         if self.starts_at is not None and instant < self.starts_at:
             instant = self.starts_at - 1
-        found = self.kind.fire_times(self.timezone).next_after(instant)
+        # Saves a call per fire.
+        times = self.kind.fire_times(self.timezone) if self.days is None else self.fire_times()
+        found = times.next_after(instant)
         if found is None or (self.ends_at is not None and found > self.ends_at):
             return None
         return found
@@ -106,26 +143,28 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True):
 
         Raises ``ValueError`` if the time zone is unknown.
         """
-        return self.kind.fire_times(self.timezone).count(*self._clamp_range(since, until))
+        return self.fire_times().count(*self._clamp_range(since, until))
 
     def between(self, since: Millis, until: Millis) -> Sequence[Millis]:
         """List the fire times in ``[since, until)``, in order.
 
         Much faster than repeating `next_after`. Raises ``ValueError`` if the time zone is unknown.
         """
-        return self.kind.fire_times(self.timezone).between(*self._clamp_range(since, until))
+        return self.fire_times().between(*self._clamp_range(since, until))
 
     def interval_at(self, fire_time: Millis) -> Millis | None:
         """Return the time from a fire time to the next, or ``None`` if there is no next.
 
         Ignores `ends_at`, so that changing it does not affect the last fire's jitter or grace.
         """
-        following = self.kind.fire_times(self.timezone).next_after(fire_time)
+        following = self.fire_times().next_after(fire_time)
         return None if following is None else following - fire_time
 
     def shortest_gap(self) -> Millis | None:
         """Return the minimum time between fires, ignoring clock changes; None if one-off."""
-        return self.kind.shortest_gap()
+        if self.days is None:
+            return self.kind.shortest_gap()
+        return shortest_filtered_gap(self.kind, self.days)
 
     def due(self, fire_time: Millis, job_id: str) -> Millis:
         """Return the fire time plus this job's jitter.
@@ -178,16 +217,25 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True):
             starts_at=self.starts_at,
             ends_at=self.ends_at,
             jitter=self.jitter,
+            days=self.days,
         )
 
     def to_json(self) -> dict[str, Any]:
         """Encode the schedule, including defaults."""
-        return self.kind.to_json() | {
+        return {
+            **self.kind.to_json(),
+            **({} if self.days is None else self.days.to_json()),
             "timezone": self.timezone,
             "starts_at": None if self.starts_at is None else format_instant(self.starts_at),
             "ends_at": None if self.ends_at is None else format_instant(self.ends_at),
             "jitter": format_duration(self.jitter),
         }
+
+    def to_stored_json(self) -> dict[str, Any]:
+        """Encode the schedule with its copy of the calendar's days."""
+        if self.days is None or self.days.calendar is None:
+            return self.to_json()
+        return self.to_json() | self.days.state_to_json()
 
     def _clamp_range(self, since: Millis, until: Millis) -> tuple[Millis, Millis]:
         if self.starts_at is not None:

@@ -1,6 +1,7 @@
 """Parsing of schedules from user input and from stored JSON."""
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from difflib import get_close_matches
 from functools import lru_cache, partial
 from typing import Any, TypeVar
@@ -11,6 +12,8 @@ from tocsin.domain.instant import DAY, SECOND, Millis, format_instant, parse_ins
 from tocsin.domain.schedule.cron_field import CronSyntaxError
 from tocsin.domain.schedule.cron_hints import cron_hint
 from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
+from tocsin.domain.schedule.day_filter import DAY_FIELDS, DayFilter, day_filter_from_json
+from tocsin.domain.schedule.day_parsing import drop_replaced_day_fields, read_day_filter
 from tocsin.domain.schedule.kinds import (
     KIND_NAMES,
     At,
@@ -21,6 +24,7 @@ from tocsin.domain.schedule.kinds import (
     ScheduleKind,
 )
 from tocsin.domain.schedule.model import Schedule
+from tocsin.domain.schedule.open_days import ALWAYS_OPEN
 from tocsin.domain.schedule.systemd import normalize_calendar
 from tocsin.domain.schedule.zone_hints import check_zone
 
@@ -28,7 +32,7 @@ MIN_INTERVAL: Millis = SECOND
 MAX_INTERVAL: Millis = 3_653 * DAY  # ten years
 MAX_JITTER: Millis = DAY
 
-_FIELDS = (*KIND_NAMES, "timezone", "anchor", "starts_at", "ends_at", "jitter")
+_FIELDS = (*KIND_NAMES, "timezone", "anchor", "starts_at", "ends_at", "jitter", *DAY_FIELDS)
 # Responses include the description, so clients may send it back.
 _KNOWN = frozenset({*_FIELDS, "description"})
 _CRON_FIELDS = frozenset({"cron", "timezone", "starts_at", "ends_at", "jitter"})
@@ -48,7 +52,8 @@ def parse_schedule(
 
     Missing and null fields get defaults; an interval counts from `now`. An ``at`` more than
     `at_grace` in the past is rejected. When editing, pass the old schedule as `previous` to keep
-    its anchor and to accept its unchanged ``at``.
+    its anchor and to accept its unchanged ``at``. A calendar is not looked up: see
+    `Schedule.lacks_calendar_days`.
 
     Raises `InvalidInput` with all problems; an empty field name refers to the whole schedule.
     """
@@ -64,6 +69,7 @@ def parse_schedule(
     kind, own_zone = _read_kind(
         reader, timezone=timezone or "UTC", now=now, at_grace=at_grace, previous=previous
     )
+    days = read_day_filter(reader, kind)
     if reader.problems or kind is None or timezone is None or jitter is None:
         raise InvalidInput(reader.problems)
     schedule = Schedule(
@@ -72,10 +78,21 @@ def parse_schedule(
         starts_at=starts_at,
         ends_at=ends_at,
         jitter=jitter,
+        days=_kept_days(previous, kind, own_zone or timezone, days),
     )
     if schedule != previous:
         _require_fire_time(schedule, now=now)
     return schedule
+
+
+def _kept_days(
+    previous: Schedule | None, kind: ScheduleKind, timezone: str, days: DayFilter | None
+) -> DayFilter | None:
+    """Keep the calendar's days and pinned runs through an edit that leaves the runs in place."""
+    if previous is None or (old := previous.days) is None:
+        return days
+    before = previous.kind, previous.timezone, replace(old, open_days=ALWAYS_OPEN, pins=())
+    return old if before == (kind, timezone, days) else days
 
 
 def parse_schedule_cached(
@@ -116,16 +133,17 @@ def _cron_schedule(cron: str, zone: str | None, jitter: str | None) -> Schedule:
 
 
 def drop_replaced_kind(merged: dict[str, Any], patch: Mapping[str, Any]) -> None:
-    """If a merge patch sets a schedule kind, remove the other kinds' fields from ``merged``."""
+    """If a merge patch sets a schedule kind, remove the fields that no longer apply."""
     present = {name for name, value in patch.items() if value is not None}
     if OnDemand.name in present:
         replaced = merged.keys() - {"timezone"}
     elif present.intersection(KIND_NAMES):
         replaced = {*KIND_NAMES, OnDemand.name, *(() if Every.name in present else ["anchor"])}
     else:
-        return
+        replaced = set()
     for name in replaced - present:
         merged.pop(name, None)
+    drop_replaced_day_fields(merged, patch)
 
 
 def schedule_from_json(data: Mapping[str, Any]) -> Schedule:
@@ -140,9 +158,12 @@ def schedule_from_json(data: Mapping[str, Any]) -> Schedule:
         return Schedule(kind=OnDemand(), timezone=data["timezone"])
     else:
         kind = ("at", data["at"], None)
-    return _build_schedule(
+    schedule = _build_schedule(
         *kind, data["timezone"], data["starts_at"], data["ends_at"], data["jitter"]
     )
+    if "calendar" in data or "repeat" in data:
+        return replace(schedule, days=day_filter_from_json(data))
+    return schedule
 
 
 @lru_cache(maxsize=4_096)  # A node reads each job that it has not created, and many are alike.
@@ -248,7 +269,7 @@ def _require_fire_time(schedule: Schedule, *, now: Millis) -> None:
     field, starts_at, after = schedule.kind_name, schedule.starts_at, -1
     if schedule.uses_timezone:
         after = now if starts_at is None else starts_at - 1
-        if schedule.kind.fire_times(schedule.timezone).next_after(after) is None:
+        if schedule.fire_times().next_after(after) is None:
             raise InvalidInput.of(
                 field, "would never run: no such date and time within 50 years", "never_fires"
             )

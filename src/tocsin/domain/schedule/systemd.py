@@ -7,11 +7,12 @@ clock change skips does not fire, and one that it repeats fires the first time o
 
 import re
 from calendar import timegm
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import lru_cache
 from itertools import islice, pairwise
+from typing import Protocol
 
 from oncalendar import MAX_YEAR, BaseIterator, OnCalendarError
 
@@ -154,14 +155,28 @@ def _build_cron_field(position: int, values: Collection[int]) -> CronField:
     return parse_field(position, text.removesuffix("/1"))
 
 
+class LineTimes(Protocol):
+    """The fire times of one expression; see `CronTimes`."""
+
+    def next_after(self, instant: Millis) -> Millis | None:
+        """Return the first fire time after an instant."""
+
+    def count(self, since: Millis, until: Millis) -> int:
+        """Count the fire times in ``[since, until)``."""
+
+    def between(self, since: Millis, until: Millis) -> list[Millis]:
+        """List the fire times in ``[since, until)``."""
+
+    def bitmap(self, since: Millis, until: Millis) -> int:
+        """Return the fire times in ``[since, until)`` as bits."""
+
+
 class CalendarTimes:
     """The combined, deduplicated fire times of several ``OnCalendar`` expressions in one zone."""
 
-    def __init__(self, expressions: str, timezone: str) -> None:
-        self._lines = [
-            (line.span, CronTimes(line.fields, zone_offsets(timezone)))
-            for line in map(parse_calendar_line, expressions.splitlines())
-        ]
+    def __init__(self, lines: Iterable[tuple[range, LineTimes]]) -> None:
+        """Take each expression's fire times, with a range that contains them."""
+        self._lines = list(lines)
 
     def next_after(self, instant: Millis) -> Millis | None:
         """Return the first fire time after an instant."""
@@ -193,7 +208,13 @@ class CalendarTimes:
             start = self.next_after(start + DAY - 1)
 
 
-calendar_times = lru_cache(maxsize=1_024)(CalendarTimes)
+@lru_cache(maxsize=1_024)
+def calendar_times(expressions: str, timezone: str) -> CalendarTimes:
+    """Return the cached fire times of ``OnCalendar`` expressions, one per line."""
+    return CalendarTimes(
+        (line.span, CronTimes(line.fields, zone_offsets(timezone)))
+        for line in map(parse_calendar_line, expressions.splitlines())
+    )
 
 
 @lru_cache(maxsize=1_024)

@@ -23,6 +23,7 @@ from tocsin.services.alerts.schemas import (
     ScopeIn,
     SilenceIn,
 )
+from tocsin.services.calendars.lookup import with_calendar
 from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService, Reference
 from tocsin.services.common.durations import read_duration, read_optional_duration
 from tocsin.services.common.instants import read_instant
@@ -102,11 +103,14 @@ class SilenceService(DocumentService):
         if recurring is not None and duration is None and not problems:
             message = "is required for a recurring silence"
             add_problem(problems, "duration", message, "required")
-        if recurring is None and duration is not None:
+        if fields.get("recurring") is None and duration is not None:
             message = "requires recurring; use ends_at for a one-time silence"
             add_problem(problems, "duration", message)
         if problems:
             raise InvalidInput(problems)
+        if recurring is not None:
+            namespace, now = self._scope.namespace, self._now()
+            recurring = await with_calendar(self._store, namespace, recurring, now, "recurring")
         passes = fields.get("passes")
         silence = Silence(
             name=name,
@@ -129,6 +133,12 @@ class SilenceService(DocumentService):
     def definition(self, document: Document) -> dict[str, Any]:
         fields = silence_definition(silence_from_json(document.name, document.data))
         return {"enabled": document.enabled, **fields}
+
+    @override
+    def references(self, document: Document) -> Iterable[Reference]:
+        recurring = silence_from_json(document.name, document.data).recurring
+        if recurring is not None and recurring.calendar is not None:
+            yield Reference("recurring.calendar", DocumentKind.CALENDAR, recurring.calendar)
 
     def _is_quick(self, silence: Silence, before: Document | None) -> bool:
         # A quick silence that an editor changes becomes an ordinary one.

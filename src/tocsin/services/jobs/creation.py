@@ -2,23 +2,26 @@
 
 import asyncio
 import dataclasses
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import TypeAlias
 
 from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, JobsChanged
 from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.codec import spec_to_json
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput, NotFound
 from tocsin.domain.formats import added_features
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.domain.lifecycle import JobDefinition, plan_create
+from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.domain.secrets import SIGNING
 from tocsin.domain.value import Value
 from tocsin.group_commit import GroupCommit
 from tocsin.services.alerts.report_channels import require_output_channels
+from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.masking import masked_spec
 from tocsin.services.common.scope import ScopedService
@@ -187,10 +190,14 @@ class JobCreator(ScopedService):
             guard = await UpgradeGuard.load(self._store, self._now())
         credentials = None
         pools: set[str] | None = None
+        calendars: dict[str, OpenDays] = {}
         channels: Sequence[Document] = ()
         for item in items:
             try:
                 one = reader.read(item)
+                if one.job.spec.schedule.days is not None:
+                    calendars = calendars or await load_calendars(self._store, one.job.namespace)
+                    one = _with_calendar(one, calendars)
                 spec = one.job.spec
                 if limits.min_intervals:
                     limits.check_schedule(self._scope.namespace, spec.schedule)
@@ -385,6 +392,14 @@ class JobCreator(ScopedService):
                 change="created", jobs=[new.job for new in new_jobs], due_at=min(due, default=None)
             )
         )
+
+
+def _with_calendar(new: NewJob, calendars: Mapping[str, OpenDays]) -> NewJob:
+    """Plan a new job again, with the days of its calendar."""
+    job = new.job
+    spec = replace(job.spec, schedule=bind_calendar(job.spec.schedule, calendars, job.created_at))
+    definition = JobDefinition(name=job.name, spec=spec)
+    return plan_create(definition, job_id=job.id, namespace=job.namespace, now=job.created_at)
 
 
 def name_mismatch_error() -> InvalidInput:

@@ -1,6 +1,6 @@
 """Previews of a schedule's fire times."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 
 from tocsin.domain.errors import FieldProblem, InvalidInput
@@ -29,7 +29,12 @@ def preview(schedule: Schedule, *, after: Millis, count: int) -> Preview:
     return Preview(schedule=schedule, fires=schedule.preview_local(after, count))
 
 
-def preview_unsaved(data: object, *, now: Callable[[], Millis]) -> Preview:
+async def preview_unsaved(
+    data: object,
+    *,
+    now: Callable[[], Millis],
+    with_calendar: Callable[[Schedule], Awaitable[Schedule]],
+) -> Preview:
     """Preview the schedule in a ``PreviewIn`` request; raises ``InvalidInput`` if it is invalid.
 
     A past ``at`` is valid if the request's ``after`` is earlier.
@@ -56,4 +61,5 @@ def preview_unsaved(data: object, *, now: Callable[[], Millis]) -> Preview:
         problems.extend(error.with_prefix("schedule").problems)
     if problems or schedule is None:
         raise InvalidInput(problems)
+    schedule = await with_calendar(schedule)
     return preview(schedule, after=after, count=request.get("count") or DEFAULT_COUNT)

@@ -66,6 +66,28 @@ def _schedule_variant(word: str, kind: dict[str, Any], text: str) -> dict[str, A
     }
 
 
+_DAY_FIELDS: Final = {
+    "calendar": _nullable({"type": "string", "pattern": NAME_PATTERN})
+    | {"description": "The calendar that says which days are open."},
+    "when_closed": _nullable({"type": "string", "enum": ["skip", "next", "previous"]})
+    | {"description": "Skip the runs of a closed day (default), or move them to an open one."},
+    "business_day": _nullable({"type": "integer", "minimum": -31, "maximum": 31})
+    | {"description": "Run only on this open day of each month; -1 is the last."},
+    "repeat": _nullable(
+        {
+            "type": "object",
+            "required": ["from"],
+            "additionalProperties": False,
+            "properties": {
+                "days": _nullable({"type": "integer", "minimum": 1, "maximum": 366}),
+                "weeks": _nullable({"type": "integer", "minimum": 1, "maximum": 52}),
+                "from": {"type": "string", "format": "date"},
+            },
+        }
+    )
+    | {"description": "Run only every so many `days` or `weeks`, counted `from` a date."},
+}
+
 SCHEDULE_SCHEMAS: Final[dict[str, dict[str, Any]]] = {
     "ScheduleIn": {
         "description": "When the job runs: one of `cron`, `oncalendar`, `every` and `at`.",
@@ -82,7 +104,8 @@ SCHEDULE_SCHEMAS: Final[dict[str, dict[str, Any]]] = {
                 "maxLength": 1_000,
                 "description": "5 fields, 6 with seconds first, or a macro such as `@hourly`.",
                 "examples": ["0 2 * * *"],
-            }
+            },
+            **_DAY_FIELDS,
         },
         "Runs when the local time matches.",
     ),
@@ -93,7 +116,8 @@ SCHEDULE_SCHEMAS: Final[dict[str, dict[str, Any]]] = {
                 "type": "string",
                 "description": "systemd calendar expressions, one per line.",
                 "examples": ["Mon..Fri 09:00"],
-            }
+            },
+            **_DAY_FIELDS,
         },
         "Runs like a systemd timer with `OnCalendar=`.",
     ),

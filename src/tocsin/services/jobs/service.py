@@ -21,6 +21,7 @@ from tocsin.domain.runner_warnings import runner_warning, wanted_command
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.targets.base import Target
 from tocsin.services.alerts.report_channels import require_output_channels
+from tocsin.services.calendars.lookup import with_calendar
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService, CallerScope
@@ -93,6 +94,10 @@ class JobService(AuditedService):
             vault=vault,
             ensure_signing=ensure_signing,
         )
+
+    async def with_calendar(self, schedule: Schedule) -> Schedule:
+        """Give a parsed schedule its calendar's days; raises ``InvalidInput`` if that fails."""
+        return await with_calendar(self._store, self._scope.namespace, schedule, self._now())
 
     async def schedule_problems(self, schedule: Schedule) -> Sequence[FieldProblem]:
         """Return why a new job could not have a schedule that is valid in itself."""
@@ -435,6 +440,8 @@ class JobService(AuditedService):
             previous_target=job.spec.target,
             own_id=job.id,
         )
+        schedule = await self.with_calendar(definition.spec.schedule)
+        definition = replace(definition, spec=structs.replace(definition.spec, schedule=schedule))
         limits = await self.namespace_limits.get()
         limits.check_schedule(job.namespace, definition.spec.schedule, job.spec.schedule)
         await require_format(

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.monitors.model import MonitorSpec, UnmatchedPolicy
+from tocsin.domain.schedule.day_filter import DAY_FIELDS
 
 DEFAULT_TIMEOUT: Final = 86_400
 DEFAULT_GRACE: Final = 3_600
@@ -138,10 +139,13 @@ def _schedule_fields(spec: CheckSpec, before: MonitorSpec) -> dict[str, Any]:
     zone = spec.tz or current.get("timezone")
     if text := (spec.schedule or "").strip():
         words = text.split()
+        # That API cannot express them, so its clients must not remove them.
+        days = {name: current[name] for name in DAY_FIELDS if name in current}
         if text.startswith("@") or (len(words) >= 5 and "\n" not in text):
-            return {"cron": text, "timezone": zone or "UTC"}
+            return {"cron": text, "timezone": zone or "UTC", **days}
         names_zone = len(words) > 1 and (words[-1] == "UTC" or _ZONE.fullmatch(words[-1]))
-        return {"oncalendar": text, "timezone": words[-1] if names_zone else zone or "UTC"}
+        timezone = words[-1] if names_zone else zone or "UTC"
+        return {"oncalendar": text, "timezone": timezone, **days}
     if spec.timeout is not None:
         return {"every": f"{spec.timeout}s", **({"timezone": zone} if zone else {})}
     return {**current, "timezone": spec.tz} if spec.tz else {}

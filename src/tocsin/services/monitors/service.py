@@ -1,6 +1,6 @@
 """Operations on monitors."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, TypeAlias
@@ -8,6 +8,7 @@ from uuid import uuid4
 
 from tocsin.domain.access import Action
 from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound, StoreCorrupt
 from tocsin.domain.formats import Feature, added_features
 from tocsin.domain.instant import Millis
@@ -16,6 +17,8 @@ from tocsin.domain.monitors.change import apply_edit, cancel_runs, initial_state
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health, Monitor, MonitorOrigin
 from tocsin.domain.monitors.state import MonitorUpdate, Report, Transition
+from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.services.calendars.lookup import load_calendars, with_calendar
 from tocsin.services.common.ids import parse_id_or_name
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService
@@ -144,9 +147,8 @@ class MonitorService(AuditedService):
                 raise InvalidInput.of("name", f"differs from the name in the path, {ref!r}")
             added = await self._add_monitor(definition, now, MonitorOrigin.PERSON, None)
             return SavedMonitor(view=added, created=True)
-        after = await self._apply_change(
-            ref, partial(self._plan_replacement, data), "monitor.update", match
-        )
+        decide = partial(self._plan_replacement, data, await self._calendars_for(data))
+        after = await self._apply_change(ref, decide, "monitor.update", match)
         return SavedMonitor(view=after, created=False)
 
     async def sync_definition(self, ref: str, data: object) -> MonitorWithState:
@@ -171,12 +173,12 @@ class MonitorService(AuditedService):
     async def _store_synced_definition(
         self, ref: str, data: object, replaces: str | None = None
     ) -> MonitorWithState:
-        sender = self._scope.actor.name
+        sender, calendars = self._scope.actor.name, await self._calendars_for(data)
 
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             if current.monitor.origin is MonitorOrigin.PERSON:
                 return None
-            decided = self._plan_replacement(data, current, now)
+            decided = self._plan_replacement(data, calendars, current, now)
             creator = current.state.defined_by  # Version 0.1 did not record it.
             if creator == replaces:
                 creator = None
@@ -198,12 +200,12 @@ class MonitorService(AuditedService):
         self, ref: str, data: object, *, match: VersionCondition | None = None
     ) -> MonitorWithState:
         """Change a part of a definition by a JSON merge patch."""
-        patch = require_object(data)
+        patch, calendars = require_object(data), await self._calendars_for(data)
 
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             monitor = current.monitor
             before = {"name": monitor.name, **monitor_spec_to_json(monitor.spec)}
-            return self._plan_replacement(apply_patch(before, patch), current, now)
+            return self._plan_replacement(apply_patch(before, patch), calendars, current, now)
 
         return await self._apply_change(ref, decide, "monitor.update", match)
 
@@ -264,16 +266,29 @@ class MonitorService(AuditedService):
         if not await self._store.delete_monitor(found.monitor.id, now=now, audit=[entry]):
             raise _monitor_not_found(ref)
 
+    async def _calendars_for(self, data: object) -> Mapping[str, OpenDays]:
+        """Load the calendars ahead of the transaction, if a request may need them."""
+        schedule = data.get("schedule") if isinstance(data, dict) else None
+        is_named = isinstance(schedule, dict) and "calendar" in schedule
+        return await load_calendars(self._store, self._scope.namespace) if is_named else {}
+
     def _plan_replacement(
-        self, data: object, current: MonitorWithState, now: Millis
+        self,
+        data: object,
+        calendars: Mapping[str, OpenDays],
+        current: MonitorWithState,
+        now: Millis,
     ) -> tuple[Monitor, MonitorUpdate] | None:
         monitor = current.monitor
         definition = read_monitor(data, now=now, previous=monitor.spec.schedule, own_id=monitor.id)
-        self._scope.require_tag(definition.spec.tags)
+        spec = definition.spec
+        self._scope.require_tag(spec.tags)
+        if spec.schedule is not None and spec.schedule.lacks_calendar_days:
+            spec = replace(spec, schedule=bind_calendar(spec.schedule, calendars, now))
         after = replace(
             monitor,
             name=definition.name,
-            spec=definition.spec,
+            spec=spec,
             ping_id=definition.ping_id or monitor.ping_id,
             slug=definition.slug
             or (definition.name if monitor.slug == monitor.name else monitor.slug),
@@ -292,12 +307,16 @@ class MonitorService(AuditedService):
         origin: MonitorOrigin,
         scheduler_id: str | None,
     ) -> MonitorWithState:
-        self._scope.require_tag(definition.spec.tags)
+        spec = definition.spec
+        self._scope.require_tag(spec.tags)
+        if spec.schedule is not None:
+            schedule = await with_calendar(self._store, self._scope.namespace, spec.schedule, now)
+            spec = replace(spec, schedule=schedule)
         monitor = Monitor(
             id=self._new_id(),
             namespace=self._scope.namespace,
             name=definition.name,
-            spec=definition.spec,
+            spec=spec,
             ping_id=definition.ping_id or str(uuid4()),
             slug=definition.slug or definition.name,
             scheduler_id=scheduler_id,

@@ -48,7 +48,13 @@ _JOB_READ_ONLY = job_schemas.READ_ONLY | job_schemas.ECHOED
 class JobHandler(Handler[Job]):
     """Handles jobs, in batches."""
 
-    refers_to = (SECRET, DocumentKind.CHANNEL, DocumentKind.CREDENTIAL, DocumentKind.POOL)
+    refers_to = (
+        SECRET,
+        DocumentKind.CALENDAR,
+        DocumentKind.CHANNEL,
+        DocumentKind.CREDENTIAL,
+        DocumentKind.POOL,
+    )
     has_tags = True
 
     @cached_property
@@ -81,6 +87,7 @@ class JobHandler(Handler[Job]):
     @override
     async def save(self, steps: Sequence[Step[Job]]) -> None:
         pending = to_save(steps)
+        await self._follow_calendar_edits([step for step, _ in pending])
         for start in range(0, len(pending), BATCH):
             batch = pending[start : start + BATCH]
             items = [
@@ -101,6 +108,18 @@ class JobHandler(Handler[Job]):
         warnings = await self._jobs.find_warnings(job for _, job in saved)
         for step, job in saved:
             step.warning = step.warning or warnings.get(job.id)
+
+    async def _follow_calendar_edits(self, steps: Sequence[Step[Job]]) -> None:
+        """Accept the new version of each planned job that only its calendar has changed."""
+        planned = {
+            step.before.id: (step, step.before.stored)
+            for step in steps
+            if step.planned_version and step.before and step.before.stored.spec.schedule.calendar
+        }
+        for job_id, now in (await self.find(planned) if planned else {}).items():
+            step, before = planned[job_id]
+            if self.compared(now.stored) == self.compared(before):
+                step.before = now
 
     @override
     async def delete(self, name: str) -> None:
@@ -146,6 +165,7 @@ class JobHandler(Handler[Job]):
         spec = stored.spec
         for field, name in spec.target.secret_refs():
             yield Reference(field, SECRET, name)
+        yield from _calendar_references(spec.schedule)
         if stored.status in _ENDED:
             return
         if use := spec.target.credential_use():
@@ -167,7 +187,7 @@ def _job_resource(job: Job) -> Resource[Job]:
 class MonitorHandler(Handler[MonitorWithState]):
     """Handles monitors, including a ping id that passes from one to another."""
 
-    refers_to = (DocumentKind.CHANNEL, MONITOR)
+    refers_to = (DocumentKind.CALENDAR, DocumentKind.CHANNEL, MONITOR)
     has_tags = True
 
     @cached_property
@@ -252,6 +272,7 @@ class MonitorHandler(Handler[MonitorWithState]):
     @override
     def references(self, stored: MonitorWithState) -> Iterable[Reference]:
         spec = stored.monitor.spec
+        yield from _calendar_references(spec.schedule)
         for name in spec.channels or ():
             yield Reference("channels", DocumentKind.CHANNEL, name)
         if spec.parent is not None:
@@ -267,6 +288,11 @@ def _given_ping_id(step: Step[MonitorWithState]) -> str | None:
     with suppress(ValueError):  # Saving the monitor reports it.
         return str(UUID(str((step.definition or {}).get("ping_id"))))
     return None
+
+
+def _calendar_references(schedule: Schedule | None) -> Iterable[Reference]:
+    if schedule is not None and schedule.calendar is not None:
+        yield Reference("schedule.calendar", DocumentKind.CALENDAR, schedule.calendar)
 
 
 def _has_passed(schedule: Schedule | None, now: int) -> str | None:

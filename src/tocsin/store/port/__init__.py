@@ -17,6 +17,7 @@ from tocsin.domain.lifecycle import JobView, NewJob
 from tocsin.store.port.access import AccessStore, AuditQuery, KeyCount
 from tocsin.store.port.alerts import AlertStore
 from tocsin.store.port.backfills import BackfillStore
+from tocsin.store.port.calendars import CalendarStore
 from tocsin.store.port.claims import (
     CancelCheck,
     Claim,
@@ -109,6 +110,7 @@ class Store(
     ComponentStore,
     OutboxStore,
     DocumentStore,
+    CalendarStore,
     PoolStore,
     RunnerStore,
     SecretStore,

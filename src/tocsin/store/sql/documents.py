@@ -6,9 +6,12 @@ from sqlalchemy import Connection, delete
 from typing_extensions import override
 
 from tocsin.domain.audit import AuditEntry
+from tocsin.domain.schedule import schedule_from_json
 from tocsin.store.port.documents import Document, DocumentKind, DocumentStore
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_method, write_transaction
+from tocsin.store.sql.calendar_copies import load_open_days, require_current_calendars
+from tocsin.store.sql.calendars import require_unused_calendar, update_calendar_users
 from tocsin.store.sql.incidents import request_review
 from tocsin.store.sql.monitoring_tables import (
     documents,
@@ -43,8 +46,16 @@ class SqlDocuments(StoreBase, DocumentStore):
         row |= {"kind": document.kind.value, "data": dump_json(dict(document.data))}
         is_channel = document.kind is DocumentKind.CHANNEL
         moved = is_channel and _destination_changed(conn, document)
+        changes_days = document.kind is DocumentKind.CALENDAR and _days_changed(conn, document)
+        if (
+            isinstance(recurring := document.data.get("recurring"), dict)
+            and "calendar" in recurring
+        ):
+            require_current_calendars(conn, [(document.namespace, schedule_from_json(recurring))])
         stored = put_if_version(conn, documents, row, if_version)
         if stored:
+            if changes_days:
+                update_calendar_users(conn, self._statements, document)
             _request_incident_review(conn, document.namespace)
             if document.kind is DocumentKind.DIGEST:
                 discard_digest_message(conn, document.namespace, document.name, deleted=False)
@@ -73,6 +84,8 @@ class SqlDocuments(StoreBase, DocumentStore):
         }
         found = conn.execute(delete(documents).filter_by(**key)).rowcount == 1
         if found:
+            if kind is DocumentKind.CALENDAR:
+                require_unused_calendar(conn, namespace, name)
             _request_incident_review(conn, namespace)
             if kind is DocumentKind.CHANNEL:
                 delete_channel_state(conn, namespace, name)
@@ -83,6 +96,11 @@ class SqlDocuments(StoreBase, DocumentStore):
                 discard_digest_message(conn, namespace, name, deleted=True)
             write_audit(conn, self._statements, audit)
         return found
+
+
+def _days_changed(conn: Connection, calendar: Document) -> bool:
+    stored = load_open_days(conn, calendar.namespace, calendar.name, shared=False)
+    return stored not in (None, calendar.data["open_days"])
 
 
 def _destination_changed(conn: Connection, channel: Document) -> bool:

@@ -36,6 +36,7 @@ from tocsin.store.port.jobs import Rebase, name_taken_problem
 from tocsin.store.sql import counters
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_method, read_transaction, write_transaction
+from tocsin.store.sql.calendar_copies import require_current_calendar
 from tocsin.store.sql.finished_jobs import find_finished_jobs
 from tocsin.store.sql.ids import id_chunks, is_id, sorted_chunks
 from tocsin.store.sql.job_batches import create_job_batches
@@ -238,6 +239,7 @@ class SqlJobs(StoreBase, JobStore):
             if change is None:
                 return None
             job, timer, closing = change.job, change.timer, change.closing
+        require_current_calendar(conn, job.namespace, job.spec.schedule, old.spec)
         row = job_row(job)
         had_timer = old.status == JobStatus.ACTIVE and old.kind != OnDemand.name
         status = JobStatus.COMPLETED if had_timer and fire_at is None else JobStatus(old.status)

@@ -22,13 +22,13 @@ from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.codec import monitor_spec_from_json, monitor_spec_to_json
+from tocsin.domain.monitors.codec import monitor_spec_from_json, monitor_spec_text
 from tocsin.domain.monitors.model import Monitor, MonitorOrigin, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Transition
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.alerts import Delivery
 from tocsin.store.port.monitors import MonitorWithState
-from tocsin.store.sql.rows import dump_json, fold_case, load_json, sanitize_text
+from tocsin.store.sql.rows import fold_case, load_json, sanitize_text
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -157,7 +157,7 @@ def monitor_row(monitor: Monitor) -> dict[str, Any]:
         "search": fold_case(
             "\n".join((monitor.name, spec.title, spec.description, spec.owner or ""))
         ),
-        "spec": dump_json(monitor_spec_to_json(spec)),
+        "spec": monitor_spec_text(spec),
     }
 
 

@@ -31,6 +31,7 @@ from tocsin.store.sql.base import (
     read_transaction,
     write_transaction,
 )
+from tocsin.store.sql.calendar_copies import require_current_calendar, require_current_calendars
 from tocsin.store.sql.ids import CHUNK, is_id
 from tocsin.store.sql.metadata_keys import swap_metadata
 from tocsin.store.sql.monitor_definitions import write_monitor
@@ -70,12 +71,12 @@ from tocsin.store.sql.signals import (
 )
 
 # Prebuilt: building these statements takes longer than running them.
-_FIND = select(monitors, watches.c.reports, watches.c.data).join_from(
+FIND_MONITORS = select(monitors, watches.c.reports, watches.c.data).join_from(
     monitors, watches, watches.c.monitor_id == monitors.c.id
 )
-_LOCKED = _FIND.with_for_update(of=watches)
+_LOCKED = FIND_MONITORS.with_for_update(of=watches)
 _DUE = (
-    _FIND.where(text(CHECK_SCHEDULED), watches.c.look_at <= bindparam("now"))
+    FIND_MONITORS.where(text(CHECK_SCHEDULED), watches.c.look_at <= bindparam("now"))
     .order_by(watches.c.look_at, watches.c.monitor_id)
     .limit(bindparam("limit"))
     .with_for_update(of=watches, skip_locked=True)
@@ -100,6 +101,8 @@ class SqlMonitors(StoreBase, MonitorStore):
     ) -> None:
         count = conn.scalar(select(func.count()).select_from(monitors)) or 0
         require_monitor_capacity(count, limit)
+        if schedule := current.monitor.spec.schedule:
+            require_current_calendars(conn, [(current.monitor.namespace, schedule)])
         write_monitor(conn, current.monitor, new=True)
         conn.execute(
             watches.insert(),
@@ -137,7 +140,8 @@ class SqlMonitors(StoreBase, MonitorStore):
     ) -> Sequence[MonitorWithState | StoreCorrupt | None]:
         matches = monitors.c.ping_id.in_([one for one in ping_ids if is_id(one)])
         found = {
-            row.ping_id: try_decode_monitor(row) for row in conn.execute(_FIND.where(matches)).all()
+            row.ping_id: try_decode_monitor(row)
+            for row in conn.execute(FIND_MONITORS.where(matches)).all()
         }
         return [found.get(one) for one in ping_ids]
 
@@ -150,7 +154,7 @@ class SqlMonitors(StoreBase, MonitorStore):
             monitors.c.namespace == sanitize_text(namespace),
             monitors.c.slug == sanitize_text(slug),
         )
-        return [decode_monitor(row) for row in conn.execute(_FIND.where(*same).limit(2))]
+        return [decode_monitor(row) for row in conn.execute(FIND_MONITORS.where(*same).limit(2))]
 
     list_monitors = read_method(list_monitors)
     count_monitors = read_method(count_monitors)
@@ -170,11 +174,12 @@ class SqlMonitors(StoreBase, MonitorStore):
         if changed is None:
             return before
         if changed.monitor != before.monitor:
+            require_current_calendar(conn, row.namespace, changed.monitor.spec.schedule, row.spec)
             write_monitor(conn, changed.monitor, new=False)
         if not request_subject_review(conn, monitor_id) and changed.step.state.alerting:
             # Another rule may apply now, or the deadline after a manual close may have moved.
             request_full_sweep(conn, changed.monitor.updated_at)
-        _save_updates(conn, [(changed.monitor, before.state, changed.step)])
+        save_monitor_updates(conn, [(changed.monitor, before.state, changed.step)])
         write_audit(conn, self._statements, changed.audit)
         return replace(before, monitor=changed.monitor, state=changed.step.state)
 
@@ -272,7 +277,7 @@ class SqlMonitors(StoreBase, MonitorStore):
                     continue
                 step = check(current.monitor, current.state, now, downtime)
                 steps.append((current.monitor, current.state, step))
-            _save_updates(conn, steps, now)
+            save_monitor_updates(conn, steps, now)
         if len(rows) == limit:
             return len(rows), now
         return len(rows), conn.execute(_NEXT).scalar()
@@ -308,7 +313,7 @@ class SqlMonitors(StoreBase, MonitorStore):
             step = change(current.monitor, current.state, now)
             if step is not None:
                 steps.append((current.monitor, current.state, step))
-        _save_updates(conn, steps, now)
+        save_monitor_updates(conn, steps, now)
         return rows[-1].id if len(rows) == CHUNK else None
 
     @override
@@ -349,11 +354,11 @@ class SqlMonitors(StoreBase, MonitorStore):
 
 
 def _find_first_monitor(conn: Connection, *conditions: Any) -> MonitorWithState | None:
-    row = conn.execute(_FIND.where(*conditions).limit(1)).first()
+    row = conn.execute(FIND_MONITORS.where(*conditions).limit(1)).first()
     return None if row is None else decode_monitor(row)
 
 
-def _save_updates(
+def save_monitor_updates(
     conn: Connection, steps: Sequence[tuple[Monitor, MonitorState, MonitorUpdate]], now: Millis = 0
 ) -> None:
     """Store each monitor's new state and health transitions, and queue the resulting alerts."""

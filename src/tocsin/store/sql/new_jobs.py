@@ -12,6 +12,7 @@ from tocsin.domain.targets.registry import UnknownTarget
 from tocsin.store.port import NewJob, StorageLimits
 from tocsin.store.port.jobs import name_taken_problem
 from tocsin.store.sql import counters
+from tocsin.store.sql.calendar_copies import require_current_calendars
 from tocsin.store.sql.ids import CHUNK
 from tocsin.store.sql.rows import (
     JOB_COLUMNS,
@@ -33,6 +34,7 @@ def insert_related_rows(
     conn: Connection, statements: Statements, new: Sequence[NewJob], rows: Sequence[Row]
 ) -> None:
     """Store the tags, capabilities, timers and counters of newly inserted jobs."""
+    require_current_calendars(conn, ((one.job.namespace, one.job.spec.schedule) for one in new))
     tags = [(tag, one.job.id) for one in new for tag in storable_job_tags(one.job.spec)]
     if tags:
         statements.insert_tags(conn, tags)

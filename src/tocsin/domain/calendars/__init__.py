@@ -1,0 +1,1 @@
+"""Calendars: named sets of business days that schedules share."""

@@ -1,0 +1,120 @@
+"""Operations on calendars."""
+
+import asyncio
+from collections.abc import Callable
+from copy import copy
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from typing_extensions import override
+
+from tocsin.domain.calendars.binding import outlasts_dates
+from tocsin.domain.calendars.model import (
+    Calendar,
+    calendar_definition,
+    calendar_from_json,
+    calendar_to_json,
+    format_day,
+)
+from tocsin.domain.errors import Conflict, InvalidInput
+from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.rehearsal import Rehearsal
+from tocsin.domain.rehearsal.calendars import rehearse_calendar
+from tocsin.services.calendars.definitions import read_calendar
+from tocsin.services.calendars.schemas import READ_ONLY
+from tocsin.services.common.documents import DocumentContent, DocumentService
+from tocsin.services.common.validation import require_name, require_object
+from tocsin.services.common.versions import VersionCondition
+from tocsin.store.port import Store
+from tocsin.store.port.documents import Document, DocumentKind
+
+_SLOW_FIELDS = ("country", "market", "import_text")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CalendarChange:
+    """A calendar after an edit, and the edit's effect on the runs of the coming year."""
+
+    before: Calendar | None
+    after: Calendar
+    rehearsal: Rehearsal
+
+
+class CalendarService(DocumentService):
+    """Validates and stores calendars. The store passes each edit on to the schedules."""
+
+    kind = DocumentKind.CALENDAR
+    response_fields = READ_ONLY
+
+    def __init__(
+        self, *, store: Store, now: Callable[[], Millis], new_id: Callable[[], str]
+    ) -> None:
+        super().__init__(store=store, now=now, new_id=new_id)
+        self._keeps_holidays = True
+        self._one_thread = asyncio.Lock()
+
+    @override
+    async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
+        return DocumentContent(data=calendar_to_json(await self._read(name, data, before)))
+
+    async def rehearse(self, name: str, data: object) -> CalendarChange:
+        """Return what saving a definition would change; raises the errors that saving would."""
+        require_name(name, "name")
+        before = next((one for one in await self.list() if one.name == name), None)
+        after = await self._read(name, data, before)
+        users = await self._store.find_calendar_users(self._scope.namespace, name)
+        others = dict(users.other_schedules())
+        async with self._one_thread:
+            rehearsal = await asyncio.to_thread(
+                rehearse_calendar, users.jobs, others, after.open_days, self._now()
+            )
+        old = None if before is None else calendar_from_json(before.data)
+        return CalendarChange(before=old, after=after, rehearsal=rehearsal)
+
+    async def refresh(self, name: str, *, dry_run: bool) -> CalendarChange:
+        """Store the holidays of a calendar's country or market anew, from this node's library."""
+        before = await self.get(name)
+        if before.data["holidays"] is None:
+            raise Conflict(
+                f"the calendar {name} has no country or market to look up; "
+                "add dates to `closed`, or import its file again",
+                code="not_supported",
+            )
+        service, definition = copy(self), self.definition(before)
+        service._keeps_holidays = False
+        change = await service.rehearse(name, definition)
+        if not dry_run:
+            match = VersionCondition(versions=frozenset({before.version}))
+            await service.put(name, definition, match=match)
+        return change
+
+    async def _read(self, name: str, data: object, before: Document | None) -> Calendar:
+        old = None if before is None else calendar_from_json(before.data)
+        previous = old if self._keeps_holidays else None
+        read = partial(read_calendar, data, now=self._now(), previous=previous)
+        if any(map(require_object(data).get, _SLOW_FIELDS)):
+            async with self._one_thread:
+                calendar = await asyncio.to_thread(read)
+        else:
+            calendar = read()
+        weekend = calendar.open_days.weekend
+        if old is not None and not weekend <= old.open_days.weekend:
+            users = await self._store.find_calendar_users(self._scope.namespace, name)
+            for user, schedule in users.schedules():
+                if not outlasts_dates(schedule, weekend, self._now() // DAY):
+                    message = f"would leave the {user} without runs; change its schedule first"
+                    raise InvalidInput.of("weekend", message, "never_fires")
+        return calendar
+
+    @override
+    def definition(self, document: Document) -> dict[str, Any]:
+        return calendar_definition(calendar_from_json(document.data))
+
+    @override
+    def audit_fields(self, document: Document) -> dict[str, Any]:
+        calendar = calendar_from_json(document.data)
+        if (holidays := calendar.holidays) is None:
+            return calendar_definition(calendar)
+        stored = {"known_until": format_day(holidays.until), "library": holidays.library}
+        return calendar_definition(calendar) | stored
