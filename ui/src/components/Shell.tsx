@@ -132,12 +132,8 @@ export function Shell() {
         <aside className="side" aria-label="Sidebar">
           <div className="brand">
             <Logo /> Tocsin
-            <button
-              type="button"
-              className="side-button"
-              aria-label="Search"
-              onClick={() => setPalette(true)}
-            >
+            <button type="button" className="side-button" onClick={() => setPalette(true)}>
+              <span className="sr-only">Search</span>
               <IconSearch size={16} stroke={1.75} aria-hidden="true" /> <kbd>Ctrl K</kbd>
             </button>
           </div>
