@@ -13,6 +13,8 @@ from tests.unit.fake_api import serving_fake
 from tocsin.channels.registry import all_kinds
 from tocsin.cli.remote import short_ids
 from tocsin.services.alerts.schemas import ChannelIn, RuleIn, SilenceIn
+from tocsin.services.credentials.schemas import CredentialIn
+from tocsin.services.reliability.digests import DigestIn
 
 # ruff: noqa: F811  # the fixtures
 
@@ -98,14 +100,27 @@ def test_settings_get_their_types(shell):
     assert settings["to"] == ["a@example.com", "b@example.com"]
 
 
-@pytest.mark.parametrize("group", ["channels", "rules", "silences"])
+FILES = {
+    "channels": ChannelIn,
+    "rules": RuleIn,
+    "silences": SilenceIn,
+    "digests": DigestIn,
+    "credentials": CredentialIn,
+}
+
+
+@pytest.mark.parametrize("group", FILES)
 def test_file_help(shell, monkeypatch, group):
-    schema = {"channels": ChannelIn, "rules": RuleIn, "silences": SilenceIn}[group]
+    if group == "digests":
+        shell.run("channels", "create", "ops", "--url", "https://example.com/alerts")
+    if group == "credentials":
+        shell.write("made-up")
+        shell.run("secrets", "set", "CLIENT_SECRET", "--file", str(shell.path))
     monkeypatch.setenv("COLUMNS", "80")
     shown = shell.run("help", group, "set")
     assert shown == shell.run(group, "set", "--help")
     assert max(map(len, shown.splitlines())) <= 80
-    for field in get_type_hints(schema).keys() - {"name"}:
+    for field in get_type_hints(FILES[group]).keys() - {"name"}:
         assert re.search(rf"^  {field}\*? +\S", shown, re.MULTILINE), field
     shell.write(shown.partition("<<'EOF'\n")[2].partition("EOF")[0])
     shell.run(group, "set", "example", str(shell.path))

@@ -27,3 +27,4 @@ BOARD: Mapping[str, Any] = {
     "timezone": "Asia/Jakarta",
     "tags": ["import"],
 }
+DIGEST: Mapping[str, Any] = {"channel": "ops", "every": "month", "tags": ["team:payments"]}

@@ -6,6 +6,7 @@ from typing import Any
 
 from fastapi import FastAPI, Request, Response
 
+from tocsin.api.alerts import examples
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope
 from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
@@ -98,6 +99,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         context,
         DocumentKind.DIGEST,
         schemas=(DigestIn, DigestOut, DigestList),
-        example={"channel": "ops", "every": "month", "tags": ["team:payments"]},
+        example=examples.DIGEST,
         render=render_digests,
     )

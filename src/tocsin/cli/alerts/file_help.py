@@ -12,15 +12,21 @@ import yaml  # type: ignore[import-untyped]
 from pydantic import TypeAdapter
 
 from tocsin.api.alerts import examples
+from tocsin.api.credentials.routes import EXAMPLE as CREDENTIAL_EXAMPLE
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import Setting
 from tocsin.services.alerts.schemas import BoardIn, ChannelIn, RuleIn, SilenceIn
+from tocsin.services.credentials.schemas import CredentialIn
+from tocsin.services.credentials.validation import fields_by_type
+from tocsin.services.reliability.digests import DigestIn
 
 _FILES: Mapping[str, tuple[Any, Mapping[str, Any]]] = {
     "channel": (ChannelIn, examples.CHANNEL),
     "rule": (RuleIn, examples.RULE),
     "silence": (SilenceIn, examples.SILENCE),
     "board": (BoardIn, examples.BOARD),
+    "digest": (DigestIn, examples.DIGEST),
+    "credential": (CredentialIn, CREDENTIAL_EXAMPLE),
 }
 _NAME_WIDTH = 20
 _MAX_WIDTH = 100
@@ -43,6 +49,7 @@ def describe_file(kind: str) -> str:
     parts = [
         "\n".join(["Fields of FILE (* is required):", *_describe_fields(schema, schema)]),
         *(_describe_channel_kinds() if kind == "channel" else ()),
+        *(_describe_credential_types() if kind == "credential" else ()),
         f"Example:\n\ntocsin {kind}s set NAME - <<'EOF'\n{text}EOF",
     ]
     return "\n\n".join(parts)
@@ -86,6 +93,19 @@ def _describe_channel_kinds() -> Iterator[str]:
             for one in kind.settings
         ]
         yield "\n".join([f"{kind.name}: {kind.title}", *rows])
+
+
+def _describe_credential_types() -> Iterator[str]:
+    rows = [
+        _format_row(name, ", ".join([*(f"{one}*" for one in required), *optional]), required=False)
+        for name, required, optional in fields_by_type()
+        if required
+    ]
+    yield "\n".join(["Fields of each type (* is required, unless node_identity is true):", *rows])
+    yield (
+        "Every type accepts client_certificate, client_key and ca_certificate, and the\n"
+        "type tls has only these. Store each secret first, with `tocsin secrets set`."
+    )
 
 
 def _describe_setting(setting: Setting) -> str:

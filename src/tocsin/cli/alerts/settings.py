@@ -24,9 +24,6 @@ ChannelName = Annotated[
 File = Annotated[str, typer.Argument(metavar="FILE", help="YAML or JSON; `-` is standard input.")]
 
 
-_WITH_FILE_HELP = {"channel", "rule", "silence", "board"}
-
-
 def _describe_file(kind: str) -> str:
     from tocsin.cli.alerts.file_help import describe_file
 
@@ -61,7 +58,7 @@ def _build_resource_commands(kind: str, description: str) -> typer.Typer:
     @app.command(
         "set",
         help=f"Create or replace a {kind} from a file.",
-        cls=with_more_help(partial(_describe_file, kind)) if kind in _WITH_FILE_HELP else None,
+        cls=with_more_help(partial(_describe_file, kind)),
     )
     def set_resource(
         name: Name, file: File, server: Server = DEFAULT_SERVER, as_json: AsJson = False

@@ -24,8 +24,8 @@ class CredentialFields(TypedDict, total=False):
             Field(min_length=1, max_length=100, description="The only origins it is sent to."),
         ]
     ]
-    token_url: _Line | None
-    client_id: _Line | None
+    token_url: Annotated[_Line | None, Field(description="The OAuth2 token endpoint.")]
+    client_id: Annotated[_Line | None, Field(description="The OAuth2 client.")]
     client_secret: _Secret
     client_auth: Annotated[
         Literal["basic", "post"] | None,
@@ -35,7 +35,9 @@ class CredentialFields(TypedDict, total=False):
         dict[_Line, _Line] | None,
         Field(max_length=20, description="Additional form fields of the token request."),
     ]
-    scopes: Annotated[list[_Line] | None, Field(max_length=50)]
+    scopes: Annotated[
+        list[_Line] | None, Field(max_length=50, description="The scopes to request.")
+    ]
     audience: Annotated[
         _Line | None,
         Field(description="For a Google ID token, by default the job's URL without its query."),
@@ -44,13 +46,13 @@ class CredentialFields(TypedDict, total=False):
     node_identity: Annotated[
         bool | None, Field(description="Use the node's own cloud identity instead of a key.")
     ]
-    access_key_id: _Line | None
+    access_key_id: Annotated[_Line | None, Field(description="The AWS access key.")]
     secret_access_key: _Secret
     session_token: _Secret
     region: Annotated[_AwsName | None, Field(description="For hosts that name no AWS region.")]
     service: Annotated[_AwsName | None, Field(description="By default taken from the host.")]
     role_arn: Annotated[_Line | None, Field(description="An IAM role to assume.")]
-    external_id: _Line | None
+    external_id: Annotated[_Line | None, Field(description="Sent when the role is assumed.")]
     sts_url: Annotated[_Line | None, Field(description="By default the regional STS endpoint.")]
     client_certificate: Annotated[_Pem | None, Field(description="PEM, with any intermediates.")]
     client_key: _Secret

@@ -48,6 +48,12 @@ _Problems = Iterator[tuple[str, str, str]]
 """Field, message and code."""
 
 
+def fields_by_type() -> Iterator[tuple[str, tuple[str, ...], tuple[str, ...]]]:
+    """Yield each type with its required and its optional fields, without those of all types."""
+    for name, required in _REQUIRED.items():
+        yield name, required, _OPTIONAL[name]
+
+
 def read_credential(data: object, check_host: HostCheck | None = None) -> dict[str, Any]:
     """Validate a credential's definition and return its non-empty fields."""
     validated = validate_input(CredentialIn, data, READ_ONLY)

@@ -36,7 +36,7 @@ class DigestIn(NameField, total=False):
         list[Tag] | None,
         Field(max_length=20, description="Only jobs and monitors with all of these tags."),
     ]
-    enabled: bool | None
+    enabled: Annotated[bool | None, Field(description="By default true.")]
 
 
 class DigestService(DocumentService):
