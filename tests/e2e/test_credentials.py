@@ -6,7 +6,8 @@ from playwright.sync_api import expect
 
 
 def test_a_credential_is_created_edited_and_deleted(visit, node, receiver):
-    node.client.put("/api/v1/secrets/CLIENT", json={"value": "made-up"}).raise_for_status()
+    taken = "/api/v1/secrets/BILLING_CLIENT_SECRET"
+    node.client.put(taken, json={"value": "made-up"}).raise_for_status()
     browser = visit()
     page = browser.open("/secrets")
     page.get_by_role("link", name="Credentials").click()
@@ -29,8 +30,11 @@ def test_a_credential_is_created_edited_and_deleted(visit, node, receiver):
             "Other parameters": "resource=a=b",
         }
     )
-    expect(dialog).to_contain_text("Would be readable by every viewer")
-    submit({"Client secret": "{{ secret.CLIENT }}"})
+    expect(dialog).to_contain_text("Every viewer could read this value")
+    dialog.get_by_role("button", name="Store as a secret").click()
+    reference = "{{ secret.BILLING_CLIENT_SECRET_2 }}"
+    expect(dialog.get_by_role("textbox", name="Client secret")).to_have_value(reference)
+    submit({})
     expect(dialog).to_have_count(0)
     expect(page.get_by_role("table")).to_contain_text("https://a.example.com https://b.example.com")
     assert browser.violations() == []
@@ -40,6 +44,7 @@ def test_a_credential_is_created_edited_and_deleted(visit, node, receiver):
     expect(dialog).to_have_count(0)
     saved = node.get("/credentials/billing")
     assert (saved["client_id"], saved["parameters"]) == ("007", {"resource": "a=b"})
+    assert [one["version"] for one in node.get("/secrets")["items"]] == [1, 1]
     assert saved["scopes"] == ["read", "write"]
 
     page.get_by_role("button", name="Delete").click()

@@ -2,6 +2,7 @@ import { NativeSelect, Switch, Textarea, TextInput } from "@mantine/core";
 import type { CredentialOut } from "../api/schema";
 import { Advanced, EditResource, InlineForm, NameInput, type Resource } from "../forms";
 import { type CredentialType, FIELDS, type FieldName, fromText, TYPES, toText } from "./fields";
+import { StoreAsSecret } from "./StoreAsSecret";
 
 type Form = { name: string; type: CredentialType } & Record<FieldName, string>;
 
@@ -42,10 +43,39 @@ export function CredentialForm({ name, onDone }: { name: string | undefined; onD
             return <Switch key={field} {...common} checked={!!value} onChange={toggle} />;
           }
           const text = { ...common, value, onChange, spellCheck: false, autoComplete: "off" };
-          return shape && shape !== "secret" ? (
+          if (shape === "secret") {
+            const pasted = value.trim() !== "" && !value.includes("{{");
+            return (
+              <div key={field} style={rest.style}>
+                <Textarea
+                  {...text}
+                  autosize
+                  maxRows={4}
+                  description="Paste the value and store it as a secret, or refer to an existing one."
+                  placeholder="{{ secret.NAME }}"
+                  error={
+                    rest.error && pasted
+                      ? "Every viewer could read this value. Store it as a secret."
+                      : rest.error
+                  }
+                />
+                {pasted && (
+                  <StoreAsSecret
+                    value={value}
+                    nameHint={`${form.name}_${field}`}
+                    onStored={(reference) => {
+                      set({ [field]: reference });
+                      editor.setProblem(null);
+                    }}
+                  />
+                )}
+              </div>
+            );
+          }
+          return shape ? (
             <Textarea key={field} {...text} autosize maxRows={6} />
           ) : (
-            <TextInput key={field} {...text} placeholder={shape && "{{ secret.NAME }}"} />
+            <TextInput key={field} {...text} />
           );
         };
         return (
