@@ -1,5 +1,7 @@
 """The audit log: who did what to what, from where, before and after; and what it leaves out."""
 
+import csv
+import io
 import json
 from collections.abc import AsyncIterator
 from typing import Any
@@ -218,6 +220,21 @@ async def test_the_log_is_exported_as_lines(api: Guarded) -> None:
     lines = [json.loads(line) for line in answer.text.splitlines()]
     assert lines == (await api.api.get(AUDIT, action="job"))["items"]
     assert len(lines) == 3
+
+
+async def test_the_log_is_exported_as_csv_without_formulas(api: Guarded) -> None:
+    name = '=SUM(1;-2),"é"'
+    await api.api.ask("POST", KEYS, status=201, json={"name": name, "role": "viewer"})
+    await api.api.create(name="007")
+    response = await api.api.client.get(AUDIT, params={"limit": 1}, headers={"Accept": "text/csv"})
+    assert response.headers["content-type"] == "text/csv; charset=utf-8"
+    rows = list(csv.DictReader(io.StringIO(response.content.decode("utf-8-sig"))))
+    entries = (await api.api.get(AUDIT))["items"]
+    assert [(row["at"], row["action"]) for row in rows] == [
+        (entry["at"], entry["action"]) for entry in entries
+    ]
+    assert [row["subject"] for row in rows[:2]] == ["'007", """'=SUM(1;'-2),"é\""""]
+    assert json.loads(rows[0]["after"].removeprefix("'")) == entries[0]["after"]
 
 
 async def test_who_reaches_one_namespace_sees_what_was_done_there(api: Guarded) -> None:

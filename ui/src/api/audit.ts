@@ -1,38 +1,53 @@
-import { infiniteQueryOptions } from "@tanstack/react-query";
+import { infiniteQueryOptions, keepPreviousData } from "@tanstack/react-query";
 import { parse } from "lossless-json";
-import { fetchJson } from "./client";
+import { fetchBlob, fetchJson } from "./client";
 import type { ListOf } from "./queries";
+import type { AuditEntryOut } from "./schema";
 
-interface AuditEntity {
-  type: string;
-  id: string | null;
-  name: string;
+export interface AuditFilter {
+  /** `null` selects all namespaces, and the entries that belong to none, such as those of nodes. */
+  namespace: string | null;
+  /** The API's query parameters `actor`, `action`, `subject`, `since` and `until`. */
+  params: Record<string, string>;
 }
 
-export interface AuditOut {
-  id: string;
-  at: string;
-  actor: AuditEntity;
-  action: string;
-  subject: AuditEntity;
-  namespace?: string;
-  address?: string | null;
-  [more: string]: unknown;
-}
+export const AUDIT_FORMATS = {
+  csv: { label: "CSV, for spreadsheets", mediaType: "text/csv" },
+  jsonl: { label: "JSON Lines", mediaType: "application/x-ndjson" },
+} as const;
 
-export const auditQuery = () =>
-  infiniteQueryOptions({
-    queryKey: ["audit"],
-    queryFn: ({ pageParam }) =>
-      fetchJson<ListOf<AuditOut>>(
+export function auditQuery({ namespace, params }: AuditFilter) {
+  return infiniteQueryOptions({
+    queryKey: ["audit", namespace, params],
+    queryFn: ({ pageParam }) => {
+      const query = new URLSearchParams({
+        ...params,
+        limit: "200",
+        ...(pageParam && { cursor: pageParam }),
+      });
+      // Lossless parsing preserves large numbers in job definitions.
+      return fetchJson<ListOf<AuditEntryOut>>(
         "GET",
-        `/api/v1/audit?limit=100${pageParam ? `&cursor=${encodeURIComponent(pageParam)}` : ""}`,
+        `/api/v1/audit?${query}`,
         undefined,
-        // Lossless parsing preserves large numbers in job definitions.
         parse,
-        // Send no namespace: entries about nodes and global keys belong to none.
-        null,
-      ),
+        namespace,
+      );
+    },
     initialPageParam: null as string | null,
     getNextPageParam: (page) => page.next_cursor,
+    placeholderData: keepPreviousData,
   });
+}
+
+/** All entries that match a filter, as a file. */
+export function exportAudit(
+  { namespace, params }: AuditFilter,
+  format: keyof typeof AUDIT_FORMATS,
+) {
+  return fetchBlob(
+    `/api/v1/audit?${new URLSearchParams(params)}`,
+    AUDIT_FORMATS[format].mediaType,
+    namespace,
+  );
+}

@@ -107,6 +107,22 @@ export async function fetchJson<T>(
   return parsed as T;
 }
 
+/** Downloads a file. With a `namespace` of `null`, the request names none. */
+export function fetchBlob(
+  path: string,
+  mediaType: string,
+  namespace: string | null,
+): Promise<Blob> {
+  const request = async (): Promise<FetchResult<Blob>> => {
+    const headers = { ...sessionHeaders("GET", namespace), Accept: mediaType };
+    const response = await fetch(SERVER_URL + path, { headers });
+    if (response.ok) return { response, data: await response.blob() };
+    if (response.status === 401) requestContext.onSignedOut();
+    return { response, error: await response.json().catch(() => undefined) };
+  };
+  return unwrap(request());
+}
+
 function asProblem(error: unknown): Partial<Problem> | undefined {
   return typeof error === "object" && error !== null ? (error as Partial<Problem>) : undefined;
 }

@@ -50,7 +50,7 @@ export interface paths {
         };
         /**
          * List audit log entries
-         * @description The log is append-only. With `Accept: application/x-ndjson` the response has all matching entries, one per line. A key for all namespaces sees every namespace, unless the request names one.
+         * @description The log is append-only. With `Accept: application/x-ndjson` the response has all matching entries, one per line. With `Accept: text/csv` it has them as CSV, where a cell that a spreadsheet might not treat as text gets a leading apostrophe. A key for all namespaces sees every namespace, unless the request names one.
          */
         get: operations["listAudit"];
         put?: never;
@@ -3806,7 +3806,10 @@ export interface components {
          * @description How to authenticate to a set of origins.
          */
         CredentialIn: {
-            /** Access Key Id */
+            /**
+             * Access Key Id
+             * @description The AWS access key.
+             */
             access_key_id?: string | null;
             /**
              * Audience
@@ -3828,7 +3831,10 @@ export interface components {
              * @description PEM, with any intermediates.
              */
             client_certificate?: string | null;
-            /** Client Id */
+            /**
+             * Client Id
+             * @description The OAuth2 client.
+             */
             client_id?: string | null;
             /**
              * Client Key
@@ -3840,7 +3846,10 @@ export interface components {
              * @description A reference: `{{ secret.NAME }}`.
              */
             client_secret?: string | null;
-            /** External Id */
+            /**
+             * External Id
+             * @description Sent when the role is assumed.
+             */
             external_id?: string | null;
             /** Name */
             name?: string | null;
@@ -3871,7 +3880,10 @@ export interface components {
              * @description An IAM role to assume.
              */
             role_arn?: string | null;
-            /** Scopes */
+            /**
+             * Scopes
+             * @description The scopes to request.
+             */
             scopes?: string[] | null;
             /**
              * Secret Access Key
@@ -3898,7 +3910,10 @@ export interface components {
              * @description By default the regional STS endpoint.
              */
             sts_url?: string | null;
-            /** Token Url */
+            /**
+             * Token Url
+             * @description The OAuth2 token endpoint.
+             */
             token_url?: string | null;
             /**
              * Type
@@ -3924,7 +3939,10 @@ export interface components {
          * @description How to authenticate to a set of origins. Secrets appear by name only.
          */
         CredentialOut: {
-            /** Access Key Id */
+            /**
+             * Access Key Id
+             * @description The AWS access key.
+             */
             access_key_id?: string | null;
             /**
              * Audience
@@ -3946,7 +3964,10 @@ export interface components {
              * @description PEM, with any intermediates.
              */
             client_certificate?: string | null;
-            /** Client Id */
+            /**
+             * Client Id
+             * @description The OAuth2 client.
+             */
             client_id?: string | null;
             /**
              * Client Key
@@ -3974,7 +3995,10 @@ export interface components {
              * @description Expiry of the client certificate.
              */
             expires_at: string | null;
-            /** External Id */
+            /**
+             * External Id
+             * @description Sent when the role is assumed.
+             */
             external_id?: string | null;
             /** Name */
             name: string;
@@ -4005,7 +4029,10 @@ export interface components {
              * @description An IAM role to assume.
              */
             role_arn?: string | null;
-            /** Scopes */
+            /**
+             * Scopes
+             * @description The scopes to request.
+             */
             scopes?: string[] | null;
             /**
              * Secret Access Key
@@ -4032,7 +4059,10 @@ export interface components {
              * @description By default the regional STS endpoint.
              */
             sts_url?: string | null;
-            /** Token Url */
+            /**
+             * Token Url
+             * @description The OAuth2 token endpoint.
+             */
             token_url?: string | null;
             /**
              * Type
@@ -4191,7 +4221,10 @@ export interface components {
              * @description Not an on-call service.
              */
             channel: string;
-            /** Enabled */
+            /**
+             * Enabled
+             * @description By default true.
+             */
             enabled?: boolean | null;
             /**
              * Every
@@ -10767,6 +10800,7 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["AuditPage"];
                     "application/x-ndjson": string;
+                    "text/csv": string;
                 };
             };
             /** @description Missing or invalid key */

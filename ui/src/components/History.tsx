@@ -1,14 +1,13 @@
-import { Button, Select, TextInput } from "@mantine/core";
+import { Button, Select } from "@mantine/core";
 import type { HistoryFilter } from "../api/queries";
 import { ERROR_KINDS, errorKindLabel } from "../lib/labels";
-import { useZone } from "../lib/prefs";
 import { capitalize } from "../lib/text";
-import { fromWallTime, toWallTime } from "../lib/time";
 import { someOf, useUrlState } from "../lib/useUrlState";
 import { ExecutionRows } from "./ExecutionRows";
 import { JobFilter } from "./JobFilter";
 import { RetryFailed } from "./RetryFailed";
 import { StateBadge } from "./State";
+import { TimeRangeInputs } from "./TimeRangeInputs";
 
 /** Maps each state filter to the stored state whose label and icon it shows. */
 const CHIPS = {
@@ -24,7 +23,7 @@ const STATES = Object.keys(CHIPS) as (keyof typeof CHIPS)[];
 /** The executions of one job or of all jobs, with filters that are kept in the URL. */
 export function History({ job: fixedJob, sticky = true }: { job?: string; sticky?: boolean }) {
   const [params, change] = useUrlState();
-  const zone = useZone();
+
   const states = STATES.filter((state) =>
     params.getAll("state").some((name) => name === state || name === CHIPS[state]),
   );
@@ -78,25 +77,7 @@ export function History({ job: fixedJob, sticky = true }: { job?: string; sticky
           value={kind ?? null}
           onChange={(value) => change({ error_kind: value })}
         />
-        <div className="pair">
-          {(["since", "until"] as const).map((name) => (
-            <TextInput
-              key={name}
-              leftSection={<span className="dim">{name === "since" ? "From" : "Before"}</span>}
-              leftSectionWidth={name === "since" ? 44 : 54}
-              leftSectionPointerEvents="none"
-              w={name === "since" ? 216 : 226}
-              size="xs"
-              type="datetime-local"
-              aria-label={name === "since" ? "Scheduled from" : "Scheduled before"}
-              value={toInputValue(params.get(name), zone)}
-              onChange={(event) => {
-                const at = fromWallTime(event.currentTarget.value, zone);
-                change({ [name]: Number.isNaN(at) ? null : new Date(at).toISOString() });
-              }}
-            />
-          ))}
-        </div>
+        <TimeRangeInputs subject="Scheduled" />
         {(states.length > 0 || kind || since || until || (!fixedJob && job) || tags.length > 0) && (
           <Button
             variant="subtle"
@@ -123,9 +104,4 @@ export function History({ job: fixedJob, sticky = true }: { job?: string; sticky
       <ExecutionRows filter={filter} withJob={!job} sticky={sticky} />
     </>
   );
-}
-
-function toInputValue(value: string | null, zone: string): string {
-  const at = value ? Date.parse(value) : Number.NaN;
-  return Number.isNaN(at) ? "" : toWallTime(at, zone).slice(0, 16);
 }

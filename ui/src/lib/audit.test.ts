@@ -1,6 +1,7 @@
 import { parse } from "lossless-json";
 import { describe, expect, it } from "vitest";
-import { actionLabel, changeLines, subjectLabel } from "./audit";
+import type { AuditEntryOut } from "../api/schema";
+import { actionLabel, changeLines, groupEntries, subjectLabel } from "./audit";
 
 describe("audit log labels", () => {
   it.each([
@@ -49,5 +50,35 @@ describe("audit log labels", () => {
     expect(changeLines(null, null)).toEqual([]);
     expect(changeLines({ tags: ["a"] }, { tags: ["a", "b"], ids: [] })).toEqual(["tags: a → a, b"]);
     expect(changeLines(null, "text")).toEqual(["text"]);
+  });
+});
+
+describe("grouping audit entries", () => {
+  const entry = (second: number): AuditEntryOut => ({
+    id: String(second),
+    at: new Date(-second * 1_000).toISOString(),
+    actor: { type: "key", id: "k", name: "ci" },
+    action: "job.pause",
+    subject: { type: "job", id: null, name: `job-${second}` },
+    namespace: "default",
+    address: null,
+    before: null,
+    after: null,
+  });
+  const sizes = (entries: AuditEntryOut[]) => groupEntries(entries).map((group) => group.length);
+  const five = [1, 2, 3, 4, 5].map(entry);
+
+  it("needs five entries in quick succession", () => {
+    expect(sizes([...five, entry(6), entry(17)])).toEqual([6, 1]);
+    expect(sizes(five.slice(1))).toEqual([1, 1, 1, 1]);
+  });
+
+  it.each([
+    { action: "job.delete" },
+    { namespace: "payments" },
+    { address: "192.0.2.1" },
+    { actor: { type: "key", id: "other", name: "ci" } },
+  ])("never hides an entry with %j in a group", (change) => {
+    expect(sizes([...five, { ...entry(6), ...change }])).toEqual([5, 1]);
   });
 });

@@ -1,4 +1,5 @@
 import { isLosslessNumber, stringify } from "lossless-json";
+import type { AuditEntryOut } from "../api/schema";
 
 const VERBS: Record<string, string> = {
   create: "Created",
@@ -26,12 +27,15 @@ const VERBS: Record<string, string> = {
   create_batch: "Created",
   acknowledge: "Acknowledged",
   close: "Closed",
+  drain: "Drained",
 };
 
 const SUBJECTS: Record<string, string> = {
   signing: "signing key",
   audit: "audit log",
   jobs: "multiple jobs",
+  owner: "file set",
+  enrolment_token: "enrolment token",
 };
 
 /** The display label of an audit action, such as `Paused` for `job.pause`. */
@@ -44,6 +48,39 @@ export function actionLabel(action: string): string {
 /** The display label of an audit entry's subject type. */
 export function subjectLabel(type: string): string {
   return SUBJECTS[type] ?? type;
+}
+
+/** Fewer similar entries than this keep their own rows. */
+const MIN_GROUP_SIZE = 5;
+const MAX_GROUP_GAP_MS = 10_000;
+
+/**
+ * Splits entries into rows. Consecutive entries in which one actor did the same thing in quick
+ * succession, as in a bulk retry, share a row.
+ */
+export function groupEntries(entries: readonly AuditEntryOut[]): AuditEntryOut[][] {
+  const keyOf = ({ action, actor, namespace, address }: AuditEntryOut) =>
+    JSON.stringify([action, actor.id, actor.name, namespace, address]);
+  const groups: AuditEntryOut[][] = [];
+  for (const entry of entries) {
+    const group = groups.at(-1);
+    const newer = group?.at(-1);
+    const similar =
+      newer &&
+      keyOf(newer) === keyOf(entry) &&
+      Date.parse(newer.at) - Date.parse(entry.at) <= MAX_GROUP_GAP_MS;
+    if (similar) group?.push(entry);
+    else groups.push([entry]);
+  }
+  return groups.flatMap((group) =>
+    group.length >= MIN_GROUP_SIZE ? [group] : group.map((entry) => [entry]),
+  );
+}
+
+/** The details of an entry. A retry changes nothing in the execution that it repeats. */
+export function detailLines({ action, before, after }: AuditEntryOut): string[] {
+  if (action !== "execution.retry") return changeLines(before, after);
+  return changeLines(null, after).map((line) => line.replace(/^execution:/, "new execution:"));
 }
 
 /** One line per changed field, as `path: old → new`, with the API's field names. */

@@ -1,124 +1,126 @@
-import { Button } from "@mantine/core";
-import { useInfiniteQuery } from "@tanstack/react-query";
-import { type AuditOut, auditQuery } from "../api/audit";
+import { Button, Menu } from "@mantine/core";
+import { IconDownload } from "@tabler/icons-react";
+import { useInfiniteQuery, useMutation } from "@tanstack/react-query";
+import { useEffect, useMemo, useState } from "react";
+import { AUDIT_FORMATS, auditQuery, exportAudit } from "../api/audit";
+import { AuditRows } from "../audit/AuditRows";
+import { AuditToolbar, useAuditFilter } from "../audit/AuditToolbar";
 import { ErrorNote } from "../components/ErrorNote";
 import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
-import { ClockTime } from "../components/Time";
-import { actionLabel, changeLines, subjectLabel } from "../lib/audit";
+import { groupEntries } from "../lib/audit";
+import { download } from "../lib/download";
 import { useTitle } from "../lib/useTitle";
+
+/** If grouping leaves fewer new rows than this, further pages are loaded, up to a limit. */
+const MIN_ROWS = 20;
+const MAX_PAGES_AT_ONCE = 25;
+const NOTHING_LOADED = { rows: 0, pages: 0 };
 
 export default function Audit() {
   useTitle("Audit log");
-  const audit = useInfiniteQuery(auditQuery());
-  const items = audit.data?.pages.flatMap((page) => page.items) ?? [];
+  const filter = useAuditFilter();
+  const audit = useInfiniteQuery(auditQuery(filter));
+  const entries = useMemo(
+    () => audit.data?.pages.flatMap((page) => page.items) ?? [],
+    [audit.data],
+  );
+  const groups = useMemo(() => groupEntries(entries), [entries]);
+  const pages = audit.data?.pages.length ?? 0;
+
+  const filterKey = JSON.stringify(filter);
+  const [lastClick, setLastClick] = useState({ filterKey, ...NOTHING_LOADED });
+  const before = lastClick.filterKey === filterKey ? lastClick : NOTHING_LOADED;
+  const wantsMore =
+    groups.length < before.rows + MIN_ROWS && pages < before.pages + MAX_PAGES_AT_ONCE;
+  const canLoad = audit.hasNextPage && !audit.isFetching && !audit.error;
+  const { fetchNextPage } = audit;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: runs again after each page
+  useEffect(() => {
+    if (wantsMore && canLoad) void fetchNextPage();
+  }, [wantsMore, canLoad, pages]);
+
+  const save = useMutation({
+    mutationFn: async (format: keyof typeof AUDIT_FORMATS) =>
+      download(`audit-${filter.namespace ?? "all"}.${format}`, await exportAudit(filter, format)),
+  });
   return (
     <>
       <div className="page-head">
-        <h1>Audit log</h1>
-      </div>
-      {audit.error ? (
-        <ErrorNote error={audit.error} retry={() => void audit.refetch()} />
-      ) : (
-        <ScrollX panel label="Audit log">
-          {!audit.data ? (
-            <SkeletonLines />
-          ) : items.length === 0 ? (
-            <div className="blank">No audit entries yet.</div>
-          ) : (
-            <table className="table stacked">
-              <thead>
-                <tr>
-                  <th>Time</th>
-                  <th>Actor</th>
-                  <th>Action</th>
-                  <th>Resource</th>
-                  <th>Source</th>
-                  <th>Details</th>
-                </tr>
-              </thead>
-              <tbody>
-                {items.map((entry, index) => (
-                  <tr key={entry.id ?? index}>
-                    <td className="nowrap">{entry.at && <ClockTime at={entry.at} />}</td>
-                    <td data-label="Actor" className="nowrap" title={entry.actor.type}>
-                      {entry.actor.name}
-                    </td>
-                    <td data-label="Action" className="nowrap" data-tip={entry.action}>
-                      {actionLabel(entry.action)}
-                    </td>
-                    <td
-                      data-label="Resource"
-                      className="audit-on"
-                      title={entry.subject.id ?? undefined}
-                    >
-                      <span className="dim">{subjectLabel(entry.subject.type)}</span>{" "}
-                      {entry.subject.name}
-                    </td>
-                    <td data-label="Source" className="dim nowrap">
-                      {entry.address ?? "–"}
-                    </td>
-                    <td className="dim audit-rest">
-                      <Details lines={linesOf(entry)} />
-                    </td>
-                  </tr>
-                ))}
-              </tbody>
-            </table>
-          )}
-          {audit.hasNextPage && (
-            <div className="blank">
+        <div>
+          <h1>Audit log</h1>
+          <div className="dim">Who changed what in {filter.namespace ?? "all namespaces"}.</div>
+        </div>
+        <div className="actions">
+          <Menu position="bottom-end">
+            <Menu.Target>
               <Button
                 variant="default"
-                loading={audit.isFetchingNextPage}
-                onClick={() => void audit.fetchNextPage()}
+                disabled={!audit.data}
+                loading={save.isPending}
+                leftSection={<IconDownload size={15} aria-hidden="true" />}
               >
-                Load more
+                Export
               </Button>
-            </div>
-          )}
-        </ScrollX>
-      )}
+            </Menu.Target>
+            <Menu.Dropdown>
+              {(["csv", "jsonl"] as const).map((format) => (
+                <Menu.Item key={format} onClick={() => save.mutate(format)}>
+                  {AUDIT_FORMATS[format].label}
+                </Menu.Item>
+              ))}
+            </Menu.Dropdown>
+          </Menu>
+        </div>
+      </div>
+      <AuditToolbar entries={entries} />
+      <div className="grid">
+        {save.error && <ErrorNote error={save.error} />}
+        {audit.error ? (
+          <ErrorNote error={audit.error} retry={() => void audit.refetch()} />
+        ) : (
+          <ScrollX panel label="Audit log">
+            {!audit.data ? (
+              <SkeletonLines />
+            ) : entries.length === 0 ? (
+              <div className="blank">
+                {Object.keys(filter.params).length > 0
+                  ? "No entries match. Names must match exactly."
+                  : "No audit entries yet."}
+              </div>
+            ) : (
+              <table className="table stacked" aria-busy={audit.isPlaceholderData || undefined}>
+                <thead>
+                  <tr>
+                    <th>Time</th>
+                    <th>Namespace</th>
+                    <th>Actor</th>
+                    <th>Action</th>
+                    <th>Resource</th>
+                    <th>Details</th>
+                  </tr>
+                </thead>
+                <tbody>
+                  {groups.map((group) => (
+                    <AuditRows key={group[0]?.id} entries={group} />
+                  ))}
+                </tbody>
+              </table>
+            )}
+            {audit.hasNextPage && (
+              <div className="blank">
+                <Button
+                  variant="default"
+                  loading={audit.isFetchingNextPage}
+                  onClick={() => setLastClick({ filterKey, rows: groups.length, pages })}
+                >
+                  Load more
+                </Button>
+              </div>
+            )}
+          </ScrollX>
+        )}
+      </div>
     </>
   );
-}
-
-/** Longer details are collapsed, because a batch can name a thousand jobs. */
-const MAX_LINES = 3;
-const MAX_CHARACTERS = 220;
-
-function Details({ lines }: { lines: readonly string[] }) {
-  const text = lines.join("\n");
-  if (lines.length <= MAX_LINES && text.length <= MAX_CHARACTERS) return text;
-  const start = lines.slice(0, MAX_LINES).join("\n").slice(0, MAX_CHARACTERS);
-  return (
-    <details>
-      <summary>{start}…</summary>
-      {text}
-    </details>
-  );
-}
-
-const KNOWN_FIELDS = new Set([
-  "id",
-  "at",
-  "actor",
-  "action",
-  "subject",
-  "address",
-  "namespace",
-  "before",
-  "after",
-]);
-
-/** The changes of an entry, followed by any fields that this UI does not know. */
-function linesOf(entry: AuditOut): string[] {
-  const more = Object.fromEntries(
-    Object.entries(entry).filter(([name]) => !KNOWN_FIELDS.has(name)),
-  );
-  const elsewhere =
-    entry.namespace === "default" || entry.namespace === "*"
-      ? []
-      : [`namespace: ${entry.namespace}`];
-  return [...elsewhere, ...changeLines(entry.before, entry.after), ...changeLines(null, more)];
 }

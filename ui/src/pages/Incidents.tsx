@@ -1,4 +1,4 @@
-import { Button, TextInput } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { IconSearch } from "@tabler/icons-react";
 import {
   type InfiniteData,
@@ -6,7 +6,7 @@ import {
   useInfiniteQuery,
   useQuery,
 } from "@tanstack/react-query";
-import { type FormEvent, useEffect, useState } from "react";
+import { useState } from "react";
 import { useNavigate } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { byUrgency, SEVERITIES } from "../alerts/format";
@@ -15,6 +15,7 @@ import { closedIncidentsQuery, type IncidentQuery, incidentsQuery } from "../ale
 import { SeverityBadge } from "../alerts/Severity";
 import type { IncidentOut, IncidentPage } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
+import { NameFilter } from "../components/NameFilter";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { usePageShortcuts } from "../components/shortcuts";
 import { useTitle } from "../lib/useTitle";
@@ -45,7 +46,16 @@ export default function Incidents() {
         <h1>Incidents</h1>
       </div>
       <div className="toolbar">
-        <SubjectInput value={subject} onChange={(value) => change({ subject: value })} />
+        <NameFilter
+          className="search"
+          miw={220}
+          data-page-search
+          aria-label="Job or monitor"
+          placeholder="Name of a job or monitor"
+          leftSection={<IconSearch size={14} aria-hidden="true" />}
+          value={subject}
+          onChange={(value) => change({ subject: value })}
+        />
         <fieldset className="chips" style={{ border: 0, padding: 0, margin: 0 }}>
           <legend className="sr-only">Severity</legend>
           {SEVERITIES.map((level) => (
@@ -159,39 +169,5 @@ function ClosedIncidents({
         </div>
       )}
     </Panel>
-  );
-}
-
-/** A filter for the exact name of a job or monitor, applied on Enter or blur. */
-function SubjectInput({ value, onChange }: { value: string; onChange: (value: string) => void }) {
-  const [text, setText] = useState(value);
-  useEffect(() => setText(value), [value]);
-  const commit = () => {
-    if (text.trim() !== value) onChange(text.trim());
-  };
-  return (
-    <form
-      className="search"
-      onSubmit={(event: FormEvent) => {
-        event.preventDefault();
-        commit();
-      }}
-    >
-      <TextInput
-        size="xs"
-        miw={220}
-        type="search"
-        data-page-search
-        aria-label="Job or monitor"
-        placeholder="Name of a job or monitor"
-        leftSection={<IconSearch size={14} aria-hidden="true" />}
-        value={text}
-        onChange={(event) => {
-          setText(event.currentTarget.value);
-          if (event.currentTarget.value === "") onChange("");
-        }}
-        onBlur={commit}
-      />
-    </form>
   );
 }

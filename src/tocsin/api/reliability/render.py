@@ -5,6 +5,7 @@ import io
 from collections.abc import Iterator
 from functools import lru_cache
 
+from tocsin.api.http.spreadsheet import escape_csv_cell
 from tocsin.domain.reliability.codec import (
     COMPARED,
     StatValues,
@@ -18,6 +19,7 @@ from tocsin.domain.reliability.period import format_day
 from tocsin.domain.reliability.report import ReliabilityReport, ReportStats
 
 _FIGURES = tuple(stats_by_name(ReportStats()))
+_escape_name = lru_cache(maxsize=1_024)(escape_csv_cell)
 
 
 def report_json(report: ReliabilityReport, limit: int) -> dict[str, object]:
@@ -66,7 +68,7 @@ def _csv_lines_by_row(report: ReliabilityReport) -> Iterator[list[object]]:
         yield [
             *dates,
             label.kind.value,
-            *map(escape_csv_cell, names),
+            *map(_escape_name, names),
             "true" if label.deleted else "false",
             *_format_numbers(current),
             *_format_numbers(change),
@@ -82,19 +84,3 @@ def _format_numbers(figures: StatValues) -> tuple[object, ...]:
 def _format_rate(rate: float | None) -> str:
     """Format a rate with six decimals, never rounding up to 1, which would hide a failure."""
     return "" if rate is None else f"{0.999999 if 0.999999 < rate < 1 else rate:.6f}"
-
-
-_MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
-
-
-@lru_cache(maxsize=1_024)
-def escape_csv_cell(cell: str) -> str:
-    """Prefix a CSV cell with an apostrophe if a spreadsheet might not treat it as text.
-
-    This applies to formulas (``=``, ``+``, ``-``, ``@``), numbers (``007``), dates (``mar-1``) and
-    booleans. Some spreadsheets split cells at semicolons, so the text after each is checked too.
-    """
-    lower = cell.lower()
-    is_date = lower.startswith(_MONTHS) and any(map(str.isdigit, cell))
-    plain = not cell or (cell[0].isalpha() and not is_date and lower not in {"true", "false"})
-    return (cell if plain else f"'{cell}").replace(";", ";'")
