@@ -49,7 +49,7 @@ export function LimitForm({ name, onDone }: { name: string | undefined; onDone: 
           />
           <TextInput
             label="Shortest interval"
-            description="Between two fires of a job, such as 1m."
+            description="Between two runs of a job, such as 1m."
             placeholder="No limit"
             {...editor.input("min_interval", 12)}
           />

@@ -38,7 +38,7 @@ export function SilenceFields({ editor }: { editor: Props }) {
           {...editor.input("passes", 4)}
         />
       </Section>
-      <Section title="Schedule" description="Anything still down at the end triggers an alert.">
+      <Section title="Schedule" description="Anything still down at the end raises an alert.">
         <div style={{ gridColumn: "1 / -1" }}>
           <Segments
             label="Recurrence"

@@ -162,6 +162,6 @@ export function channelResource(kind: ChannelKindOut): Resource<ChannelForm, Cha
     }),
     secrets: secrets.map((setting) => `settings.${setting.name}`),
     deletion:
-      "Its credentials and history are deleted too. Alerts with no other channel will not be delivered. This cannot be undone.",
+      "Its history is deleted too. Alerts with no other channel will not be delivered. This cannot be undone.",
   };
 }

@@ -97,7 +97,7 @@ export function notificationTypeLabel(notificationType: string): string {
   const labels: Record<NotificationType, string> = {
     opened: "Opened",
     changed: "Updated",
-    grew: "Expanded",
+    grew: "More affected",
     reopened: "Reopened",
     reminder: "Reminder",
     escalated: "Escalated",
@@ -105,7 +105,7 @@ export function notificationTypeLabel(notificationType: string): string {
     closed: "Closed",
     test: "Test",
     board: "Board",
-    digest: "Reliability digest",
+    digest: "Digest",
     output: "Output of a run",
   };
   return labels[notificationType as NotificationType] ?? capitalize(notificationType);

@@ -41,7 +41,7 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
             <th>Node</th>
             <th>Lease</th>
             <th>In flight</th>
-            <th>Claimed</th>
+            <th>Executions</th>
             <th className="right">Clock offset</th>
             <th className="right">Uptime</th>
             <th>Heartbeat</th>
@@ -74,7 +74,7 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
                 <td data-label="In flight">
                   <LoadBar value={node.load.in_flight} max={node.load.max_in_flight} />
                 </td>
-                <td data-label="Claimed">
+                <td data-label="Executions">
                   <LoadBar value={node.load.held} max={node.load.max_held} />
                 </td>
                 <td

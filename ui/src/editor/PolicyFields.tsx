@@ -213,7 +213,7 @@ export function PolicyFields({ form, set, errors }: Props) {
         minRows={1}
         spellCheck={false}
         classNames={{ input: "mono" }}
-        placeholder='{"owner": "ops"}'
+        placeholder='{"ticket": "OPS-42"}'
         value={form.metadata}
         error={(form.metadata.trim() && jsonProblem(form.metadata)) || errorsAt(errors, "metadata")}
         onChange={(event) => set({ metadata: event.currentTarget.value })}

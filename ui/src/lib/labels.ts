@@ -254,7 +254,7 @@ export function explainError(kind: string, status: number | null, target = ""): 
     },
     blocked: {
       title: "Address not allowed",
-      description: "The egress policy blocks private, loopback and other reserved addresses.",
+      description: "The egress rules block private, loopback and other reserved addresses.",
       remedy: "An administrator can allow the network with TOCSIN_EGRESS_ALLOW.",
     },
     exception: {
@@ -298,7 +298,7 @@ function statusTitle(status: number | null): string {
 
 function statusRemedy(status: number | null): string {
   if (status === 401 || status === 403)
-    return "Check the job's credentials. They may have expired.";
+    return "Check the job's authentication. Its token or password may have expired.";
   if (status === 404 || status === 410) return "Check the URL path and the method.";
   if (status === 429) return "Run the job less often, or add jitter.";
   if (status !== null && status >= 500) return "Check the target's logs.";

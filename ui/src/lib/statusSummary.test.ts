@@ -19,7 +19,7 @@ const FINE: StatusInput = {
   monitors: 0,
   down: collectProblems([], []),
   downMore: false,
-  skipped: 0,
+  missed: 0,
   lapsedNodes: 0,
   replication: null,
   window: "1h",
@@ -61,7 +61,7 @@ describe("the overview's headline", () => {
       "More than 2 jobs are failing",
     ],
     ["a silent node", { lapsedNodes: 1 }, "warn", "1 node not responding"],
-    ["skipped runs", { skipped: 2 }, "warn", "Some runs were missed"],
+    ["skipped runs", { missed: 2 }, "warn", "Some runs were missed"],
     ["what fails not known yet", { down: undefined }, "quiet", "Loading…"],
     ["the nodes not known yet", { lapsedNodes: undefined }, "quiet", "Loading…"],
     [
@@ -120,7 +120,7 @@ describe("the overview's headline", () => {
       ready: false,
       recent: { failed: 5, succeeded: 4, degraded: true },
       down: failing("a"),
-      skipped: 9,
+      missed: 9,
     });
     expect(worst.title).toBe("This node is not ready");
   });

@@ -19,7 +19,7 @@ export interface StatusInput {
   down: Problems | undefined;
   /** Whether `down` is incomplete, because a list was truncated. */
   downMore: boolean;
-  skipped: number;
+  missed: number;
   /** The number of nodes whose lease has expired; `undefined` while loading. */
   lapsedNodes: number | undefined;
   replication: Pick<ReplicationOut, "leader" | "problems"> | null;
@@ -124,11 +124,11 @@ export function summarizeStatus(status: StatusInput): StatusSummary {
         : "All jobs are completed or cancelled.",
     };
   }
-  if (status.skipped > 0) {
+  if (status.missed > 0) {
     return {
       tone: "warn",
       title: "Some runs were missed",
-      detail: `${count(status.skipped, "run")} missed in the last ${status.window}. Nothing is down.`,
+      detail: `${count(status.missed, "run")} missed in the last ${status.window}. Nothing is down.`,
     };
   }
   const counts = [

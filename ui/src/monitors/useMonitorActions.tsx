@@ -54,7 +54,7 @@ export function useMonitorActions(monitor: MonitorOut, onRemoved: () => void) {
     askToCancel: () =>
       askForNote({
         title: `Stop waiting for ${monitor.name}?`,
-        text: "The current run will not trigger an alert. The program is not stopped, and its next run is expected as usual.",
+        text: "The current run will not raise an alert. The program is not stopped, and its next run is expected as usual.",
         labels: { confirm: "Stop waiting", cancel: "Keep waiting" },
         onConfirm: (note) => cancel.mutate(note),
       }),

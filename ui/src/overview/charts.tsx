@@ -16,7 +16,7 @@ function useAxis(windowMs: number, step: number): [number, number] {
   return [until - windowMs, until];
 }
 
-const RESULTS = ["succeeded", "failed", "missed"] as const;
+const RESULTS = ["succeeded", "failed", "skipped or cancelled"] as const;
 
 interface ChartProps {
   minutes: readonly MinuteOut[];
@@ -60,7 +60,7 @@ export function ResultsChart({ minutes, windowMs, step }: ChartProps) {
           <br />
           {bar.values[1]?.toLocaleString("en")} failed
           <br />
-          {bar.values[2]?.toLocaleString("en")} missed
+          {bar.values[2]?.toLocaleString("en")} skipped or cancelled
         </>
       )}
     />

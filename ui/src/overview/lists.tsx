@@ -43,17 +43,17 @@ function Countdown({ at }: { at: string }) {
 }
 
 /** Recent skipped and cancelled executions, with their reasons. */
-export function Missed() {
-  const missed = useQuery(
+export function SkippedRuns() {
+  const skipped = useQuery(
     executionPageQuery({ state: ["skipped", "cancelled"], limit: LIST_LENGTH }),
   );
-  if (!missed.data) return <SkeletonLines count={4} />;
-  if (missed.data.items.length === 0) {
-    return <div className="blank">No missed runs.</div>;
+  if (!skipped.data) return <SkeletonLines count={4} />;
+  if (skipped.data.items.length === 0) {
+    return <div className="blank">No runs were skipped or cancelled.</div>;
   }
   return (
     <ul className="rows">
-      {missed.data.items.map((execution: ExecutionOut) => (
+      {skipped.data.items.map((execution: ExecutionOut) => (
         <li key={execution.id}>
           <StateMark state={execution.state} />
           <Link className="name wrap" to={`/executions/${execution.id}`}>

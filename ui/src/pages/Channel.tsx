@@ -91,13 +91,13 @@ function Failure({ channel }: { channel: ChannelOut }) {
   const test = channel.last_delivery?.telling === "test";
   return (
     <div className="note bad">
-      <div>
-        <strong>{test ? "The last test failed." : "Delivery failed."}</strong> {channel.error}{" "}
-        <span className="dim">
+      <div className="wrap">
+        <strong>{test ? "The last test failed." : "Delivery failed."}</strong> {channel.error}
+        <div className="dim">
           {test
             ? "Tests are not retried."
             : "An alert is retried until a day after its incident closes."}
-        </span>
+        </div>
       </div>
     </div>
   );

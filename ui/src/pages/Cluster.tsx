@@ -56,12 +56,12 @@ export default function Cluster() {
               note={capacity ? `of ${capacity.max_in_flight?.toLocaleString("en")}` : ""}
             />
             <Figure
-              label="Claimed executions"
+              label="Assigned executions"
               value={data?.totals.load.held?.toLocaleString("en") ?? "–"}
               note={capacity ? `of ${capacity.max_held?.toLocaleString("en")}` : ""}
             />
             <Figure
-              label="Pending writes"
+              label="Unsaved results"
               value={data?.totals.load.waiting_results?.toLocaleString("en") ?? "–"}
             />
             <Figure

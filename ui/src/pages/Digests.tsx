@@ -24,7 +24,7 @@ export default function Digests() {
           <div className="dim">
             Send the{" "}
             <Link className="link" to="/reliability">
-              reliability report
+              reliability summary
             </Link>{" "}
             to a channel every week or month.
           </div>

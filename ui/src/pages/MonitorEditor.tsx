@@ -52,7 +52,7 @@ function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string 
         <Textarea label="Description" autosize minRows={1} {...editor.input("description")} />
         <TagsInput label="Tags" {...editor.list("tags")} />
       </Section>
-      <Section title="Schedule" description="A missed run triggers an alert." plain>
+      <Section title="Schedule" description="A missed run raises an alert." plain>
         <div className="choice">
           <Segments
             label="Scheduling"
@@ -72,7 +72,7 @@ function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string 
             errors={withPreviewErrors(editor.errors, preview, true)}
           />
         ) : (
-          <span className="dim">Only failures and runs that take too long trigger an alert.</span>
+          <span className="dim">Only failures and runs that take too long raise an alert.</span>
         )}
       </Section>
       <AlertConditionFields editor={editor} />

@@ -28,7 +28,7 @@ import { monitorCountQuery } from "../monitors/queries";
 import { CurrentProblems } from "../overview/CurrentProblems";
 import { ResultsChart, StartDelayChart } from "../overview/charts";
 import { Figures } from "../overview/Figures";
-import { LIST_LENGTH, Missed, NextRuns, Nodes } from "../overview/lists";
+import { LIST_LENGTH, NextRuns, Nodes, SkippedRuns } from "../overview/lists";
 import { MonitorCounts } from "../overview/MonitorCounts";
 import { collectProblems } from "../overview/problems";
 
@@ -61,7 +61,7 @@ export default function Overview() {
 
   const data = stats.data;
   const nextRuns = limited ? upcomingJobs.data?.items.flatMap(nextRunOf) : data?.next_fires;
-  const missed = data ? data.executions.skipped : 0;
+
   const incidents = open.data?.items ?? (open.error ? [] : undefined);
   const down =
     incidents && failing.data ? collectProblems(incidents, failing.data.items) : undefined;
@@ -79,7 +79,7 @@ export default function Overview() {
     limited,
     down,
     downMore: Boolean(open.data?.next_cursor || failing.data?.next_cursor),
-    skipped: missed,
+    missed: data?.missed ?? 0,
     lapsedNodes: cluster.data?.totals.leases.lapsed,
     replication,
     window,
@@ -124,7 +124,7 @@ export default function Overview() {
               data={WINDOWS}
               value={window}
               onChange={(value) => change({ window: value === "1h" ? null : value })}
-              label="Period"
+              label="Time range"
             />
           }
         />
@@ -149,7 +149,8 @@ export default function Overview() {
                       <i style={{ background: "var(--bad-fill)" }} /> failed
                     </span>
                     <span>
-                      <i style={{ boxShadow: "inset 0 0 0 1.5px var(--warn-fill)" }} /> missed
+                      <i style={{ boxShadow: "inset 0 0 0 1.5px var(--warn-fill)" }} /> skipped or
+                      cancelled
                     </span>
                   </span>
                 }
@@ -195,7 +196,7 @@ export default function Overview() {
             </Panel>
             <MonitorCounts />
             <Panel
-              title="Missed runs"
+              title="Skipped and cancelled"
               flush
               aside={
                 <Link className="link" to="/executions?state=skipped&state=cancelled">
@@ -203,7 +204,7 @@ export default function Overview() {
                 </Link>
               }
             >
-              <Missed />
+              <SkippedRuns />
             </Panel>
           </div>
           <Nodes />

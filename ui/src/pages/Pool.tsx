@@ -75,7 +75,7 @@ function StoppedNotice({ pool }: { pool: PoolOut }) {
         )}
         {pool.held_until && (
           <div>
-            <strong>Held back.</strong> A target responded 429 with Retry-After, which ends{" "}
+            <strong>Throttled.</strong> A target responded 429 with Retry-After, which ends{" "}
             <RelTime at={pool.held_until} />.
           </div>
         )}

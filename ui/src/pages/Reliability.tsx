@@ -34,7 +34,7 @@ const TOTALS: Metric[] = [...RATES, "incidents", "time_to_acknowledge_ms", "time
 const FIRST_ROWS = 25;
 const MAX_ROWS = 1_600;
 
-/** The reliability report of a month or a range of days. */
+/** The reliability summary of a month or a range of days. */
 export default function Reliability() {
   useTitle("Reliability");
   const [params, change] = useUrlState();
@@ -137,7 +137,7 @@ export default function Reliability() {
 }
 
 function Summary({ report }: { report: ReliabilityOut }) {
-  const { current, previous, change, days } = report;
+  const { current, previous, days } = report;
   const empty = days.filter((day) => day.figures === null).length;
   return (
     <>
@@ -154,7 +154,7 @@ function Summary({ report }: { report: ReliabilityOut }) {
         {current ? (
           <div className="figures">
             {TOTALS.map((metric) => {
-              const moved = formatChange(metric, change[metric]);
+              const moved = formatChange(metric, current[metric], previous?.[metric]);
               const before = previous?.[metric] ?? null;
               return (
                 <Figure

@@ -30,7 +30,7 @@ export const poolUsageQuery = (name: string) =>
 /** The label for a pool's state. */
 export function poolStateLabel({ paused, concurrency, held_until }: PoolOut): string {
   if (paused || concurrency === 0) return "Paused";
-  return held_until ? "Held back" : "Active";
+  return held_until ? "Throttled" : "Active";
 }
 
 /** A pool's limits in words: `2 at a time, 10/second`. */

@@ -48,7 +48,7 @@ export function RowTable({
                 </td>
               )}
               {shown.map((metric) => {
-                const change = formatChange(metric, row.change[metric]);
+                const change = formatChange(metric, row.current?.[metric], row.previous?.[metric]);
                 const value = row.current?.[metric] ?? null;
                 return (
                   <td

@@ -24,5 +24,5 @@ export const DIGEST: Resource<typeof NEW_DIGEST, DigestOut> = {
     enabled,
   }),
   toBody: (form) => ({ ...form, name: form.name.trim() }),
-  deletion: "Its channel no longer receives this report.",
+  deletion: "Its channel no longer receives the reliability summary.",
 };

@@ -6,10 +6,16 @@ test("a rate is 100% only without any failure", () => {
 });
 
 test("a change is good if a rate rises or anything else falls", () => {
-  expect(formatChange("uptime", 0.0042)).toEqual({ text: "+0.42 pp", tone: "good" });
-  expect(formatChange("incidents", 2)).toEqual({ text: "+2", tone: "bad" });
-  expect(formatChange("time_to_recover_ms", -120_000)).toEqual({ text: "−2m", tone: "good" });
-  expect(formatChange("uptime", 0.000001)).toBeNull();
+  expect(formatChange("uptime", 0.9942, 0.99)).toEqual({ text: "+0.42 pp", tone: "good" });
+  expect(formatChange("incidents", 3, 1)).toEqual({ text: "+2", tone: "bad" });
+  expect(formatChange("time_to_recover_ms", 60_000, 180_000)).toEqual({
+    text: "−2m",
+    tone: "good",
+  });
+  expect(formatChange("uptime", 0.990001, 0.99)).toBeNull();
+  expect(formatChange("uptime", 1 / 47, 0)?.text).toBe(
+    `+${formatRate(1 / 47).replace("%", " pp")}`,
+  );
 });
 
 test("months and periods cross the end of a year", () => {

@@ -18,7 +18,11 @@ const isRate = (metric: Metric) => RATES.some((other) => other === metric);
 
 /** Rounded down, so that `100%` means no failure at all. */
 export function formatRate(rate: number): string {
-  return `${Math.floor(rate * 10_000 + 1e-9) / 100}%`;
+  return `${basisPoints(rate) / 100}%`;
+}
+
+function basisPoints(rate: number): number {
+  return Math.floor(rate * 10_000 + 1e-9);
 }
 
 export function formatMetric(metric: Metric, value: number | null | undefined): string {
@@ -31,12 +35,15 @@ export function formatMetric(metric: Metric, value: number | null | undefined): 
 /** A change with its sign, such as `−0.42 pp`; `null` if it is unknown or too small to show. */
 export function formatChange(
   metric: Metric,
-  change: number | null,
+  current: number | null | undefined,
+  previous: number | null | undefined,
 ): { text: string; tone: "good" | "bad" } | null {
-  const smallest = isRate(metric) ? 0.00005 : metric.startsWith("time_to") ? 1_000 : 1;
-  if (change === null || Math.abs(change) < smallest) return null;
+  if (typeof current !== "number" || typeof previous !== "number") return null;
+  // Subtract the rates as they are shown, so that the three numbers agree.
+  const change = isRate(metric) ? basisPoints(current) - basisPoints(previous) : current - previous;
+  if (Math.abs(change) < (metric.startsWith("time_to") ? 1_000 : 1)) return null;
   const size = Math.abs(change);
-  const text = isRate(metric) ? `${(size * 100).toFixed(2)} pp` : formatMetric(metric, size);
+  const text = isRate(metric) ? `${(size / 100).toFixed(2)} pp` : formatMetric(metric, size);
   const rose = change > 0;
   return { text: `${rose ? "+" : "−"}${text}`, tone: rose === isRate(metric) ? "good" : "bad" };
 }

@@ -44,7 +44,7 @@ def print_pools(pools: Sequence[Mapping[str, Any]]) -> None:
     for pool in pools:
         since = format_relative_time(pool["waiting_since"], now) if pool["waiting"] else ""
         paused = pool.get("paused") or pool["concurrency"] == 0
-        state = "paused" if paused else "held" if pool.get("held_until") else "active"
+        state = "paused" if paused else "throttled" if pool.get("held_until") else "active"
         counts = str(pool["running"]), str(pool["waiting"])
         table.add(pool["name"], state, format_limits(pool), *counts, since)
     table.print("no pools; create one with 'tocsin pools set NAME --concurrency 1'")
