@@ -164,8 +164,51 @@ def test_incidents_are_handled_by_keyboard(visit: VisitFactory) -> None:
 
 
 @pytest.mark.exhaustive
-def test_all_pages_of_the_sidebar_fit_into_a_low_window(visit):
-    page = visit().open("/jobs")
+@pytest.mark.parametrize("height", [800, 730])
+def test_all_pages_of_the_sidebar_fit_into_a_low_window(visit, height):
+    page = visit(viewport={"width": 1280, "height": height}).open("/jobs")
     expect(page.get_by_role("link", name="All namespaces")).to_be_visible()
     expect(page.get_by_role("link", name="Audit log")).to_be_in_viewport(ratio=1)
     expect(page.get_by_role("button", name="Sign out")).to_be_in_viewport(ratio=1)
+
+
+@pytest.mark.exhaustive
+def test_a_namespace_that_does_not_exist_says_so_until_its_first_key(visit, node):
+    page = visit().open("/ns/payments/namespaces")
+    warning = page.get_by_text("does not exist")
+    expect(warning).to_have_count(0)
+    page.get_by_role("button", name="New namespace").click()
+    name = page.get_by_role("dialog").get_by_label("Name")
+    for wrong, message in (("storage", "already exists"), ("Growth/EU", "Use up to 63")):
+        name.fill(wrong)
+        expect(page.get_by_role("dialog")).to_contain_text(message)
+        expect(page.get_by_role("button", name="Continue")).to_be_disabled()
+    name.fill("growth")
+    name.press("Enter")
+    expect(warning).to_contain_text("The namespace growth does not exist.")
+    page.get_by_role("textbox", name="Name", exact=True).fill("growth-lead")
+    page.get_by_role("button", name="Create key").click()
+    expect(warning).to_have_count(0)
+    assert {"name": "growth"} in node.get("/namespaces")["items"]
+
+
+@pytest.mark.exhaustive
+def test_snippets_name_the_namespace(visit):
+    look = visit()
+    page = look.open("/ns/payments/monitors")
+    command = page.get_by_role("region", name="Command to create a monitor")
+    expect(command).to_contain_text(" --namespace payments ")
+    look.open("/ns/storage/monitors/pg-nightly-backup").get_by_text("tocsin exec").click()
+    expect(page.get_by_role("region", name="For tocsin exec")).to_contain_text(
+        " --namespace storage --monitor pg-nightly-backup "
+    )
+
+
+@pytest.mark.exhaustive
+def test_a_search_for_an_incident_lists_it_before_its_silence(visit, node):
+    call(node, "payments", "PUT", "/silences/incident-1-quiet", {})
+    page = visit().open("/ns/payments")
+    page.get_by_role("button", name="Search Ctrl K").click()
+    page.get_by_role("dialog").get_by_role("textbox").fill("incident 1")
+    expect(page.get_by_role("option").nth(1)).to_contain_text("incident-1-quiet")
+    expect(page.get_by_role("option").first).to_contain_text("Incident 1")
