@@ -21,7 +21,10 @@ _NUMBERED_WORD = re.compile(r"\w*\d\w*")
 
 
 class AttemptDescription(Value, frozen=True, kw_only=True):
-    """What alerts, incidents, pages and the command line show of an attempt of any kind."""
+    """What alerts, incidents, pages and the command line show of an attempt of any kind.
+
+    It is derived when it is read, so that a successful call stores nothing for it.
+    """
 
     kind: str
     """The kind of target that gave this description."""
