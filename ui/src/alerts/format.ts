@@ -119,8 +119,11 @@ const COMPONENT_PAGES: Record<string, string> = {
 
 /** The page of a job or a monitor, or the list that has a component; `null` if there is none. */
 export function subjectPath(subject: Pick<SubjectOut, "kind" | "name">): string | null {
-  if (subject.kind === "component")
-    return COMPONENT_PAGES[subject.name.split("/")[0] ?? ""] ?? null;
+  if (subject.kind === "component") {
+    const [component = "", name = ""] = subject.name.split("/");
+    if (component === "backfill") return `/jobs/${encodeURIComponent(name)}`;
+    return COMPONENT_PAGES[component] ?? null;
+  }
   return `/${subject.kind}s/${encodeURIComponent(subject.name)}`;
 }
 

@@ -4638,6 +4638,13 @@ export interface components {
              */
             node: string | null;
             open_attempt?: components["schemas"]["OpenAttemptOut"];
+            /**
+             * Original Fire Time
+             * Format: date-time
+             * @description The past scheduled time that it runs, if any.
+             * @example 2026-12-24T18:00:00Z
+             */
+            original_fire_time?: string;
             output_excerpt?: components["schemas"]["OutputExcerptOut"];
             pool_wait?: components["schemas"]["PoolWaitOut"];
             /**

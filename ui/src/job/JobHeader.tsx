@@ -1,9 +1,11 @@
-import { Button, Menu } from "@mantine/core";
+import { Button, Menu, Modal } from "@mantine/core";
+import { useDisclosure } from "@mantine/hooks";
 import { notifications } from "@mantine/notifications";
 import {
   IconClockPause,
   IconCopy,
   IconDots,
+  IconHistory,
   IconPencil,
   IconPlayerPause,
   IconPlayerPlay,
@@ -27,6 +29,7 @@ import type { Job } from "../lib/definition";
 import { asCurl, asPython, asYaml } from "../lib/export";
 import { useZone } from "../lib/prefs";
 import { refusalToDefine } from "../targets/permissions";
+import { BackfillForm } from "./BackfillForm";
 
 /** The header of a job's page, with its name, status and actions. */
 export function JobHeader({ job }: { job: Job }) {
@@ -34,6 +37,7 @@ export function JobHeader({ job }: { job: Job }) {
   const { refusal } = useSession();
   const connection = useConnection();
   const zone = useZone();
+  const [backfilling, backfillDialog] = useDisclosure();
   const { confirmAndRun, run } = useJobActions((action) => {
     if (action === "remove") void navigate("/jobs");
   });
@@ -150,6 +154,15 @@ export function JobHeader({ job }: { job: Job }) {
             </Button>
           </Menu.Target>
           <Menu.Dropdown>
+            {refusal("retry") === null && (
+              <Menu.Item
+                leftSection={<IconHistory size={15} aria-hidden="true" />}
+                disabled={!triggerable}
+                onClick={backfillDialog.open}
+              >
+                Backfill…
+              </Menu.Item>
+            )}
             {refusal("pause") === null && (
               <>
                 <Menu.Item
@@ -212,6 +225,9 @@ export function JobHeader({ job }: { job: Job }) {
           </Menu.Dropdown>
         </Menu>
       </div>
+      <Modal opened={backfilling} onClose={backfillDialog.close} title={`Backfill ${job.name}`}>
+        <BackfillForm job={job} onDone={backfillDialog.close} />
+      </Modal>
     </div>
   );
 }

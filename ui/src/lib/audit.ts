@@ -14,6 +14,8 @@ const VERBS: Record<string, string> = {
   cancel: "Cancelled",
   purge: "Purged",
   retry: "Retried",
+  backfill: "Backfilled",
+  cancel_backfill: "Cancelled a backfill of",
   revoke: "Revoked",
   rotate: "Rotated",
   recover: "Recovered",

@@ -180,6 +180,14 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                   </Link>{" "}
                   <span className="dim">version {execution.job_version}</span>
                 </dd>
+                {execution.original_fire_time && (
+                  <>
+                    <dt>For the period</dt>
+                    <dd>
+                      <ClockTime at={execution.original_fire_time} />
+                    </dd>
+                  </>
+                )}
                 <dt>Due</dt>
                 <dd>
                   <ClockTime at={execution.due} />

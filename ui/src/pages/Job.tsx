@@ -9,6 +9,7 @@ import { History } from "../components/History";
 import { SkeletonLines } from "../components/Panel";
 import { PauseNote } from "../components/PauseNote";
 import { useJobActions } from "../components/useJobActions";
+import { JobBackfill } from "../job/JobBackfill";
 import { JobBlockers } from "../job/JobBlockers";
 import { JobDefinition } from "../job/JobDefinition";
 import { JobHeader } from "../job/JobHeader";
@@ -57,6 +58,7 @@ function JobView({ job }: { job: JobRead }) {
       <JobBlockers job={job} />
       <SubjectSilences kind="job" id={job.id} />
       <JobProblem job={job} />
+      <JobBackfill jobId={job.id} />
       <Tabs
         value={tab}
         onChange={(value) =>

@@ -53,6 +53,8 @@ def execution_json(execution: Execution, latest: AttemptDescription | None = Non
     """Render an execution as JSON, including all its attempts."""
     rendered = cast("ExecutionOut", summary_json(execution))
     rendered["attempts"] = cast("list[Any]", attempts_to_json(execution.attempts))
+    if execution.original_fire_time is not None:
+        rendered["original_fire_time"] = format_instant(execution.original_fire_time)
     if latest is not None:
         rendered["latest_attempt"] = {
             "kind": latest.kind,

@@ -169,6 +169,9 @@ class ExecutionOut(ExecutionSummary):
     """
 
     attempts: list[AttemptOut]
+    original_fire_time: NotRequired[
+        Annotated[Instant, Field(description="The past scheduled time that it runs, if any.")]
+    ]
     latest_attempt: NotRequired[AttemptDescriptionOut]
     output_excerpt: NotRequired[OutputExcerptOut]
     open_attempt: NotRequired[OpenAttemptOut]

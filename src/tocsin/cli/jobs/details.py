@@ -132,6 +132,8 @@ def print_execution(execution: Item) -> None:
     }
     trigger_name = str(execution.get("trigger"))
     table.add("Triggered by", trigger.get(trigger_name, trigger_name))
+    if period := execution.get("original_fire_time"):
+        table.add("For the period", format_timestamp(period, now))
     if of := execution.get("retry_of"):
         table.add("Retry of", str(of))
     if reason := execution.get("reason"):

@@ -1,0 +1,113 @@
+import { Button, Checkbox, Group, TextInput } from "@mantine/core";
+import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useState } from "react";
+import { backfillsQuery, previewBackfill, startBackfill } from "../api/backfills";
+import { ApiError } from "../api/problem";
+import type { BackfillIn, BackfillPreviewOut } from "../api/schema";
+import { ErrorNote } from "../components/ErrorNote";
+import { SkeletonLines } from "../components/Panel";
+import { serverTime } from "../lib/clock";
+import type { Job } from "../lib/definition";
+import { capitalize, count } from "../lib/text";
+import { DAY, toWallTime } from "../lib/time";
+import { randomUuid } from "../lib/uuid";
+import { formatPeriod } from "./JobBackfill";
+import "./backfill.css";
+
+/** Chooses a range of days, previews its periods, and starts their backfill. */
+export function BackfillForm({ job, onDone }: { job: Job; onDone: () => void }) {
+  const client = useQueryClient();
+  const zone = job.schedule.timezone ?? "UTC";
+  const day = (daysAgo: number) => toWallTime(serverTime.now() - daysAgo * DAY, zone).slice(0, 10);
+  const [request, setRequest] = useState<BackfillIn>({ from: day(7), to: day(0), all: false });
+  const [key, setKey] = useState(randomUuid);
+  const change = (part: Partial<BackfillIn>) => {
+    setRequest({ ...request, ...part });
+    setKey(randomUuid());
+  };
+  const preview = useQuery({
+    queryKey: ["backfill-preview", job.id, request],
+    queryFn: ({ signal }) => previewBackfill(job.id, request, signal),
+    enabled: request.from !== "",
+    gcTime: 0,
+    retry: false,
+  });
+  const start = useMutation({
+    mutationFn: () => startBackfill(job.id, request, key),
+    onSuccess: onDone,
+    onSettled: () => client.invalidateQueries({ queryKey: backfillsQuery(job.id).queryKey }),
+  });
+  const error = preview.error ?? start.error;
+  const fieldError = error instanceof ApiError ? error.fields[0]?.message : undefined;
+  const total = preview.data?.total ?? 0;
+  return (
+    <form
+      className="grid"
+      onSubmit={(event) => {
+        event.preventDefault();
+        start.mutate();
+      }}
+    >
+      <div>
+        Runs past periods one at a time, oldest first, between the scheduled runs. Both days are
+        included, in the time zone {zone}.
+      </div>
+      <Group grow>
+        <TextInput
+          type="date"
+          label="From"
+          required
+          withAsterisk={false}
+          value={request.from}
+          onChange={(event) => change({ from: event.currentTarget.value })}
+        />
+        <TextInput
+          type="date"
+          label="To"
+          value={request.to ?? ""}
+          onChange={(event) => change({ to: event.currentTarget.value || null })}
+        />
+      </Group>
+      <Checkbox
+        label="Also run periods that have succeeded"
+        checked={request.all ?? false}
+        onChange={(event) => change({ all: event.currentTarget.checked })}
+      />
+      {preview.isLoading && <SkeletonLines count={3} />}
+      {preview.data && <Preview preview={preview.data} />}
+      {error && <ErrorNote error={fieldError ? `${capitalize(fieldError)}.` : error} />}
+      <Button type="submit" size="md" disabled={total === 0} loading={start.isPending}>
+        {total === 0 ? "Start backfill" : `Run ${count(total, "period")}`}
+      </Button>
+    </form>
+  );
+}
+
+function Preview({ preview }: { preview: BackfillPreviewOut }) {
+  const { total, scheduled, succeeded, unfinished, periods, timezone } = preview;
+  const leftOut = [
+    succeeded > 0 && `${succeeded.toLocaleString("en")} succeeded`,
+    unfinished > 0 && `${unfinished.toLocaleString("en")} unfinished`,
+  ].filter(Boolean);
+  return (
+    <div>
+      <div role="status">
+        <strong>
+          {total.toLocaleString("en")} of {count(scheduled, "period")} will run.
+        </strong>
+        {leftOut.length > 0 && ` Left out: ${leftOut.join(", ")}.`}
+      </div>
+      {total > 0 && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+        <ul className="backfill-periods dim" aria-label="Periods" tabIndex={0}>
+          {periods.map((period) => (
+            <li key={period}>{formatPeriod(period, timezone)}</li>
+          ))}
+          {total > periods.length && (
+            <li>and {(total - periods.length).toLocaleString("en")} more</li>
+          )}
+        </ul>
+      )}
+    </div>
+  );
+}
