@@ -25,8 +25,8 @@ FALLBACK = 150
 RECOVERY = 10 * MINUTE
 MESSAGES_PER_MINUTE = 20
 
-COMPONENT = ("runner/", "runner ")
-"""How the subjects begin that tests/simulation/components checks."""
+COMPONENT = ("runner/", "runner ", "backfill/", "backfill ")
+"""How the subjects begin that tests/simulation/components and backfills.py check."""
 UNDELIVERABLE = "tocsin_incidents_undeliverable"
 
 

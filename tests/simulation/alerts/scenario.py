@@ -51,6 +51,7 @@ class Scenario:
             ):
                 for _ in range(rng.choice(counts)):
                     await add(namespace)
+        self.world.spawn(self.world.backfills.run())
         steps = rng.choices(actions, k=self.pick(8, 12, 20))
         for step in (self.storm, self.escalate, self.run_in_parallel, *[self.reschedule] * 3):
             if rng.random() < 0.3:
@@ -342,7 +343,9 @@ class Scenario:
         url = f"/api/v1/incidents/{message.incident}/{verb}"
         await self.world.api(namespace, "POST", url, may_conflict=True)
         self.world.log(verb, message)
-        return [namespace.subjects[name] for name in sorted(message.down)]
+        return [
+            namespace.subjects[name] for name in sorted(message.down & namespace.subjects.keys())
+        ]
 
     async def acknowledge(self, namespace):
         for subject in await self._act_on_incident(namespace, "acknowledge"):

@@ -9,7 +9,8 @@ from contextlib import suppress
 from urllib.parse import urlsplit
 
 from tests.simulation.alerts import caps
-from tests.simulation.alerts.clock import MINUTE, now, to_rfc3339
+from tests.simulation.alerts.backfills import Backfills
+from tests.simulation.alerts.clock import MINUTE, from_rfc3339, now, to_rfc3339
 from tests.simulation.alerts.deployment import Deployment
 from tests.simulation.alerts.oracle import Namespace, Oracle
 from tests.support.virtual_loop import VirtualLoop
@@ -30,6 +31,7 @@ class World:
         self.deployment = Deployment(store, random.Random(seed), self._respond)
         self.receivers = {}
         self.jobs = {}
+        self.backfills = Backfills(self)
         self.restarting = False
         self._tasks = []
         self._attempts = {}
@@ -109,6 +111,11 @@ class World:
         parts = urlsplit(url)
         if parts.hostname not in self.receivers:
             job = self.jobs[parts.path[1:]]
+            if (
+                job.name in self.backfills.failing
+                and from_rfc3339(headers["tocsin-fire-time"].upper()) < 0
+            ):
+                return await self.backfills.respond(job), None
             if "deferred" in job.definition["target"]:
                 return await job.respond(self, headers), None
             return await self._run_job(job, headers["webhook-id"]), None

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.clock import MINUTE, to_rfc3339
+from tests.simulation.alerts.clock import HOUR, MINUTE, to_rfc3339
 from tests.simulation.alerts.deployment import STORES
 from tests.simulation.backfills.site import NOONS, WEEK, simulate
 
@@ -95,6 +95,26 @@ def test_periods_whose_success_may_have_expired_need_all():
         assert (await site.preview({**TODAY, "all": True}))["total"] == 12
 
     simulate(story, retention="5m")
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("field", ["retention", "success_retention"])
+def test_periods_that_a_job_s_own_retention_deleted_need_all_even_after_it_is_raised(field):
+    async def story(site):
+        schedule = {"cron": "*/10 0-9 0 12 1 *"}
+        await site.add_job(schedule=schedule, **{field: "1d"})
+        await asyncio.sleep(11 * MINUTE)
+        for _ in range(2):  # After a whole day, a node would doubt its clock.
+            await site.kill("node-1")
+            await asyncio.sleep(13 * HOUR)
+            await site.start("node-1")
+            await asyncio.sleep(2 * MINUTE)
+        await site.api("PATCH", "/jobs/load", {field: "20d"})
+        assert len((await site.api("GET", "/executions"))["items"]) < len(site.calls)
+        (error,) = (await site.backfill({"from": "2027-01-12T00:00:10"}, status=422))["errors"]
+        assert error["code"] == "history_expired"
+
+    simulate(story, retention_interval="1s")
 
 
 def test_periods_that_ran_under_another_schedule_need_all():

@@ -8,6 +8,7 @@ import pytest
 from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.backfills.site import NOONS, simulate
 from tests.simulation.backfills.test_periods import EVERY_STORE, MINUTELY
+from tests.support.scale import sampled
 
 PAST = {"from": "2027-01-11T00:00", "to": "2027-01-11T00:11"}
 
@@ -20,7 +21,7 @@ def overlapping(calls):
     return [(one, other) for one, other in combinations(calls, 2) if other.started < one.ended]
 
 
-@pytest.mark.parametrize("overlap", ["skip", "queue", "replace"])
+@pytest.mark.parametrize("overlap", sampled(["skip", "queue", "replace"], "skip"))
 def test_no_scheduled_run_is_late_or_overlaps(overlap):
     async def story(site):
         await site.add_job(schedule=MINUTELY, overlap=overlap)
@@ -63,7 +64,9 @@ def test_a_run_that_is_unexpectedly_long_costs_no_scheduled_run(overlap, store):
 
 
 @pytest.mark.parametrize("store", EVERY_STORE)
-@pytest.mark.parametrize("limit", [{"concurrency": 1}, {"rate": "4/minute"}])
+@pytest.mark.parametrize(
+    "limit", sampled([{"concurrency": 1}, {"rate": "4/minute"}], {"concurrency": 1})
+)
 def test_the_scheduled_runs_of_other_jobs_keep_their_place_in_the_pool(limit, store):
     async def story(site):
         await site.api("PUT", "/pools/db", limit)

@@ -40,7 +40,7 @@ def _check_once(job, runs, require):
             met = all(original.period <= call.period <= original.last_period for call in run.calls)
             require("retry of another period", met, run.started, job, run, "retries", original)
     for first, second in combinations([run for run in job.runs if run.calls], 2):
-        if second.retry_of and _same_period(first, second):
+        if (second.retry_of or second.backfill) and _same_period(first, second):
             met = first.ended <= second.created + INSTANT
             require("period ran twice", met, second.created, job, first, second)
 

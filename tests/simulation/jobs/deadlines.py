@@ -32,6 +32,7 @@ def alerting(history, job, time, *, threshold=True):
         return []
     forgiven = max(at for at in (-inf, *job.closed_at, *job.times("active")) if at <= time)
     runs = [run for run in job.runs if forgiven < run.due <= min(time, run.ended)]
+    runs = [run for run in runs if not run.backfill]
     rules = history.rules_during(job, time - SWEEP, time)
     found = list(_too_many_skips(history, job, runs, time))
     for run in runs:
@@ -187,7 +188,7 @@ def _no_success(job, since, time):
 
 def is_healthy(history, job, time):
     """Whether all runs were flawless, from the start or since a scheduled success."""
-    runs = [run for run in job.runs if run.created <= time]
+    runs = [run for run in job.runs if run.created <= time and not run.backfill]
     successes = [
         run.due
         for run in runs

@@ -38,7 +38,6 @@ EXEMPTIONS = {
     "It sends a copy of a result, and affects no run or alert.": ["Job*.notify_output"],
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
     "It can only refuse a request that saves a job.": ["* /limits*"],
-    "See simulation/backfills.": ["POST /jobs/{ref}/backfills*"],
     "It is a precondition: the request has its usual effect, or none.": ["JobIn.if_version"],
 }
 

@@ -105,6 +105,8 @@ VALUES = {
     "until": after(20, 100, 300),
     "RetriesIn.since": after(-100, -3_600, -3_600),
     "RetriesIn.until": after(-60, 0),
+    "BackfillIn.from": after(-130, -130, -400),
+    "BackfillIn.to": after(-60, 0),
     "error_kind": ["http_status", "timeout"],
 }
 """Values to choose from, or a function of the random generator; ``None`` defers to the schema."""

@@ -80,9 +80,12 @@ class Run:
         self.calls = calls
         self.state, self.reason = listed["state"], listed["reason"]
         self.scheduled = listed["trigger"] == "schedule"
+        self.backfill = listed["trigger"] == "backfill"
         self.retry_of = listed["retry_of"]
         self.created = instant(listed["fire_time"])
-        self.period = calls[0].period if calls else self.created
+        self.period = (
+            calls[0].period if calls else instant(listed.get("original_fire_time"), self.created)
+        )
         self.last_period = instant(listed["skipped_until"], self.period)
         self.count = listed["skipped_count"] or 1
         self.due = instant(listed["due"])
@@ -160,6 +163,8 @@ class History:
     """Times, each with the type of a message and one of its incidents."""
     errors: list = field(default_factory=list)
     """Exceptions that the node logged."""
+    backfills: dict = field(default_factory=dict)
+    """By id, as listed at the end."""
     report: dict | None = None
     end: float = inf
 

@@ -16,6 +16,8 @@ async def make_trouble(world):
     for behaviour in ("reject", "hang"):
         job = await world.add_job(behaviour, schedule={"every": "1h"})
         await world.send("POST /jobs/{ref}/trigger", job.id)
+    job = await world.add_job("reject", schedule={"cron": "0 12 * * *"})
+    await world.send("POST /jobs/{ref}/backfills", job.id, {"from": "2027-01-11"})
     await asyncio.sleep(1)
 
 

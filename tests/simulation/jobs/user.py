@@ -18,6 +18,8 @@ WEIGHTS = {
     "POST /executions/{ref}/cancel": 3,
     "POST /executions:retry": 4,
     "POST /incidents/{ref}/retry": 4,
+    "POST /jobs/{ref}/backfills": 6,
+    "POST /jobs/{ref}/backfills:cancel": 2,
     "POST /jobs/{ref}/skip": 2,
     "POST /pools/{name}/pause": 2,
     "POST /pools/{name}/resume": 2,
@@ -168,6 +170,9 @@ class User:
         jobs = (await self.world.get("/jobs"))["items"]
         paused = [one for one in jobs if one["status"] == "paused" and verb == "resume"]
         ids = [one["id"] for one in paused or jobs]
+        if verb == "backfills:cancel":
+            started = self.world.history.done("POST /jobs/{ref}/backfills")
+            ids = [one.ref for one in started[-1:]] or ids
         if self._job not in ids or self.rng.random() < 0.4:
             self._job = self._pick(ids)
         return self._job

@@ -189,6 +189,9 @@ class World:
             if entry["actor"]["type"] == "system":
                 job = history.jobs[entry["subject"]["id"]]
                 job.state.set(instant(entry["at"]) + 0.001, "paused by rule")  # It is rounded down.
+        for job in (await self.get("/jobs"))["items"]:
+            listed = (await self.get(f"/jobs/{job['id']}/backfills"))["items"]
+            history.backfills |= {one["id"]: one for one in listed}
         listing = await self.get("/executions?sort=fire_time&limit=1000")
         assert not listing["next_cursor"]
         runs = {}

@@ -1,0 +1,98 @@
+"""A backfill runs each period that needs it once, in order, and costs no scheduled run.
+
+The specification is docs/usage/backfill.md.
+"""
+
+from itertools import pairwise
+from math import inf
+
+from tests.simulation.jobs.check_runs import fire_times, is_fire_time
+from tests.simulation.jobs.history import INSTANT, instant
+
+START = "POST /jobs/{ref}/backfills"
+ALERT_WITHIN = 110
+
+
+def check_backfills(history, require):
+    for job in history.jobs.values():
+        starts = [action for action in history.done(START) if action.ref == job.id]
+        for action, until in zip(starts, [*(one.at for one in starts[1:]), inf], strict=False):
+            runs = [
+                run
+                for run in job.runs
+                if run.backfill and action.at - INSTANT < run.created < until - INSTANT
+            ]
+            _check_runs(history, job, action, runs, require)
+            if (listed := history.backfills.get(action.response["id"])) is not None:
+                _check_result(job, action, listed, runs, require)
+                _check_alert(history, job, listed, runs, require)
+        _check_scheduled_runs(job, require)
+
+
+def _of_period(job, period):
+    """A trigger stands for no period, even if it came at a scheduled time."""
+    runs = (run for run in job.runs if run.listed["trigger"] != "manual")
+    return [run for run in runs if abs(run.period - period) < INSTANT / 100]
+
+
+def _check_runs(history, job, action, runs, require):
+    schedule = job.definition.at(action.at)["schedule"]
+    first, last = instant(action.body["from"]), instant(action.body.get("to"), action.at)
+    cancels = [one.at for one in history.done(f"{START}:cancel") if one.ref == job.id]
+    for run in runs:
+        at = run.created
+        met = first - INSTANT <= run.period <= last + INSTANT and is_fire_time(schedule, run.period)
+        require("backfill outside its range", met, at, job, run)
+        earlier = [one for one in _of_period(job, run.period) if one.created < at - INSTANT]
+        done = any(one.state == "succeeded" for one in earlier)
+        failed = any(one.backfill and one.state != "succeeded" for one in earlier)
+        met = action.body.get("all") or failed or not done
+        require("backfill repeats a success", met, at, job, run)
+        require("backfill beside a run", all(one.ended <= at + INSTANT for one in earlier), at, run)
+        stopped = any(action.at < one < at - INSTANT for one in cancels)
+        require("backfill run after a cancel", not stopped, at, job, run)
+        states = job.state.during(action.at, at - INSTANT)
+        held = "paused" in states[-1] and "active" in states
+        require("backfill run in a later pause", not held, at, job, run)
+    for before, after in pairwise(runs):
+        in_order = before.period < after.period or before.reason == "paused"
+        met = in_order and before.ended <= after.created + INSTANT
+        require("backfill out of order", met, after.created, job, before, after)
+
+
+def _check_result(job, action, listed, runs, require):
+    succeeded = sum(run.state == "succeeded" for run in runs)
+    met = listed["succeeded"] == succeeded or listed["state"] == "cancelled"
+    require("backfill miscounts", met, action.at, job, listed)
+    if listed["state"] != "succeeded":
+        return
+    schedule = job.definition.at(action.at)["schedule"]
+    for period in fire_times(schedule, instant(listed["first"]), instant(listed["last"])):
+        covered = any(
+            run.state == "succeeded" or (not run.backfill and run.ended >= action.at - INSTANT)
+            for run in _of_period(job, period)
+        )
+        require("backfill misses a period", covered, action.at, job, period)
+
+
+def _check_alert(history, job, listed, runs, require):
+    failed = [one["execution_id"] for one in listed["failures"]]
+    since = min((run.ended for run in runs if run.id in failed), default=inf)
+    if since + ALERT_WITHIN > history.end or listed["dismissed"]:
+        return
+    if job.state.during(since, history.end) == ["active"] and not history.outages:
+        names = {one["name"] for each in history.listings[-1][1] for one in each["subjects"]}
+        require("unreported: backfill failure", f"backfill/{job.name}" in names, since, job)
+
+
+def _check_scheduled_runs(job, require):
+    for run in job.runs:
+        if run.backfill:
+            require(
+                "backfill run is dropped", run.reason not in {"overlap", "replaced"}, run.ended, run
+            )
+        elif run.reason == "overlap" and not job.definition.during(run.due - 1, run.ended)[1:]:
+            live = [one for one in job.runs if one.created <= run.ended <= one.ended + 0.2]
+            causes = [one for one in live if one is not run]
+            met = not causes or not all(one.backfill for one in causes)
+            require("run is skipped for a backfill", met, run.ended, job, run, *causes)
