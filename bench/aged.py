@@ -1,7 +1,7 @@
 """Databases with a long history: written once by SQL, and copied for each measurement.
 
 The rows are copies of what a real node stored, with shifted times, and reach PostgreSQL through
-``tocsin database copy``. So they follow changes of the schema and of the partitions.
+``tocsin database copy``. So they follow changes of the schema.
 """
 
 import contextlib
@@ -27,7 +27,8 @@ JOBS = 500
 """The jobs that the history belongs to. They do not run during a measurement."""
 
 EXPIRING = 0.04
-"""The share of further executions that lie in the ten minutes that retention is about to delete."""
+EXPIRING_FOR = 10 * MINUTE
+"""A further share of executions, and the span that they lie in, for retention to delete."""
 
 _INSTANT = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
 _FORMAT = "strftime('%Y-%m-%dT%H:%M:%fZ', {} / 1000.0, 'unixepoch')"
@@ -38,16 +39,16 @@ class History:
     """A SQLite file with history."""
 
     file: Path
-    edge: int
-    """The midnight before the history begins. The expiring executions lie around it."""
+    start: int
+    """When the history begins. The expiring executions lie before that."""
 
     def retention(self) -> str:
-        """A retention that starts to delete now, and passes the end of a day in a minute."""
-        return f"{(now_ms() - self.edge + MINUTE) // 1_000}s"
+        """A retention under which executions expire from now on."""
+        return f"{(now_ms() - self.start + EXPIRING_FOR - MINUTE) // 1_000}s"
 
     def expiring(self, cluster: Cluster) -> int:
         """How many of the expiring executions a copy still has."""
-        bound = min_id_at_time(self.edge + 9 * MINUTE)
+        bound = min_id_at_time(self.start)
         return int(cluster.query(f"SELECT count(*) FROM executions WHERE id < '{bound}'")[0][0])
 
 
@@ -75,7 +76,7 @@ def _build(bench: Bench, days: int) -> History:
     bench.say(f"writing {count:,} executions over {days} days")
     now = now_ms()
     first = now - days * DAY
-    past = History(file=bench.home / f"history-{days}.db", edge=first - first % DAY)
+    past = History(file=bench.home / f"history-{days}.db", start=first)
     with bench.cluster(env={"TOCSIN_RETENTION": f"{days + 2}d"}) as seeded:
         node = seeded.first
         _run_once(bench, seeded)
@@ -84,7 +85,7 @@ def _build(bench: Bench, days: int) -> History:
             db.executescript("PRAGMA synchronous = OFF; PRAGMA cache_size = -1000000")
             db.execute("CREATE TEMP TABLE owners AS SELECT id, name FROM jobs ORDER BY name")
             db.execute("CREATE TEMP TABLE seeds AS SELECT * FROM executions")
-            _copy_executions(db, past.edge - MINUTE, 10 * MINUTE, round(count * EXPIRING))
+            _copy_executions(db, first - EXPIRING_FOR, EXPIRING_FOR, round(count * EXPIRING))
             _copy_executions(db, first, days * DAY - MINUTE, count)
             apart = MINUTE * max(1, days * DAY // MINUTE // count)
             db.execute(

@@ -40,24 +40,24 @@ def age(bench: Bench, *, postgres: bool = False) -> list[Figure]:
                 add("idle CPU", "%", pairs.idle_percent(pair, seconds))
                 paths = [browsing.requests(one.first.get("/jobs/past-2")["id"]) for one in pair]
                 for name in paths[0]:
-                    costs = [
-                        _request_ms(one, of[name], 3 if bench.quick else REPEATS)
-                        for one, of in zip(pair, paths, strict=True)
-                    ]
-                    add(f"CPU, {name}", "ms", costs)
+                    repeats = 3 if bench.quick else REPEATS
+                    add(
+                        f"CPU, {name}", "ms", _request_ms(pair, [of[name] for of in paths], repeats)
+                    )
                 for one in pair:
                     one.create(lateness.definitions(receiver, RATE, now_ms()))
                 add("CPU per fire", "µs", pairs.cpu_per_fire(pair, RATE, seconds))
     return figures.all()
 
 
-def _request_ms(cluster: Cluster, path: str, repeats: int) -> float:
-    for _ in range(repeats // 2):  # Each connection prepares its statements.
-        browsing.get(cluster.first, path)
-    (used,) = pairs.cpu_during(
-        [cluster], lambda: [browsing.get(cluster.first, path) for _ in range(repeats)]
-    )
-    return 1_000 * used / repeats
+def _request_ms(pair: Sequence[Cluster], paths: Sequence[str], repeats: int) -> list[float]:
+    def request() -> None:
+        for _ in range(repeats):
+            for cluster, path in zip(pair, paths, strict=True):
+                browsing.get(cluster.first, path)
+
+    request()  # Each connection prepares its statements.
+    return [1_000 * used / repeats for used in pairs.cpu_during(pair, request)]
 
 
 def active_jobs(bench: Bench, *, postgres: bool = False) -> list[Figure]:

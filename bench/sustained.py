@@ -44,8 +44,8 @@ LIMIT = 1_000
 GROWTH = 250
 """Milliseconds by which the median start delay may rise from the first to the last tenth."""
 
-WARM_UP = 5
-"""Seconds of load before anything counts."""
+WARM_UP = 10
+"""Seconds of load before anything counts: connections open, and each job runs once."""
 
 PROBE = 15
 """Seconds that a probe counts."""
@@ -191,9 +191,10 @@ class _Trials:
             served: Nginx | Hosts = receiver
             origins, network = [], None
             if self._https:
-                served = stack.enter_context(hosts.serve(home / "hosts-served", range(HOSTS)))
-                origins = [served.origin(host) for host in range(HOSTS)]
-                network = hosts.network(home, HOSTS)
+                count = HOSTS // 50 if bench.quick else HOSTS
+                served = stack.enter_context(hosts.serve(home / "hosts-served", range(count)))
+                origins = [served.origin(host) for host in range(count)]
+                network = hosts.network(home, count)
             setup = Setup(
                 bench=bench,
                 home=home,

@@ -132,7 +132,7 @@ def report(results: Results) -> str:
         shown = [(peer, row(peer, results.peers)) for peer in peers]
         # Not everything is measured each time; what failed is shown empty, and told below.
         rows = [cells for peer, cells in shown if set(cells[1:]) != {NOTHING} or peer.errors]
-        if rows:
+        if any(set(cells[1:]) - {NOTHING, "none"} for cells in rows):
             parts.append(f"### {heading}\n\n{markdown(heads, rows)}")
     failures = [f"* **{peer.title}**: {error}" for peer in peers for error in peer.errors]
     if failures:

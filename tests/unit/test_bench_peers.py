@@ -154,7 +154,7 @@ def test_the_report_shows_ratios_failures_and_what_a_peer_does_not_have() -> Non
     assert cells["Every second, all at the full second"]["Cron"][3] == "2.00"
     assert "* **Cron**: burst, run 1: no call has arrived" in lines
     assert cells["One instant"]["Cron"] == ["-"] * 8
-    assert "### Waiting" in lines  # Cron failed and is shown empty; of the others nothing is said
+    assert "### Waiting" not in lines
     assert "### Waiting" not in report(results(own, other)).splitlines()
 
 
