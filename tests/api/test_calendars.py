@@ -1,6 +1,7 @@
 """Calendars and the schedules that use them: definitions, files, refreshes, plans and refusals."""
 
 import json
+import re
 from datetime import datetime
 
 import pytest
@@ -117,6 +118,7 @@ async def test_schedules_that_people_ask_for(api, calendar, schedule, descriptio
         ({"until": "soon"}, "until", "not a date"),
         ({"import_text": "holidays.ics"}, "import_text", "neither iCalendar"),
         ({"import_text": "2027-01-04\nEaster"}, "import_text", "line 2"),
+        ({"import_text": "4 Janury 2027\n2027-01-05"}, "import_text", "line 1"),
         ({"import_text": "BEGIN:VCALENDAR\nBEGIN:VEVENT"}, "import_text", "incomplete"),
     ],
 )
@@ -137,6 +139,7 @@ async def test_an_invalid_calendar_is_refused(api, definition, field, words):
         (DAILY | {"business_day": 1, "when_closed": "next"}, "schedule.business_day", "excludes"),
         (DAILY | {"when_closed": ["next"]}, "schedule.when_closed", "skip, next, previous"),
         ({"cron": "0 9 * * *", "when_closed": "next"}, "schedule.when_closed", "needs a calendar"),
+        ({"cron": "@biweekly"}, "schedule.cron", '{"repeat": {"weeks": 2'),
         ({"every": "1d", "calendar": "office"}, "schedule.calendar", "only to cron"),
         ({"cron": "0 9 * * *", "repeat": {"weeks": 2}}, "schedule.repeat", "needs `from`"),
         (
@@ -170,7 +173,7 @@ END:VEVENT
 BEGIN:VEVENT
 UID:founders
 RECURRENCE-ID;VALUE=DATE:20281123
-DTSTART;VALUE=DATE:20281124
+DTSTART;VALUE=DATE:20281124\x20
 END:VEVENT
 BEGIN:VEVENT
 SUMMARY:Break
@@ -245,6 +248,19 @@ async def test_only_a_refresh_takes_new_holidays_and_it_shows_their_effect(api, 
     assert (await api.get(OFFICE))["known_until"] == "2036-12-31"
 
 
+async def test_a_rehearsal_warns_of_a_run_that_would_start_at_once(api, office):
+    api.clock.now += 12 * 3_600_000  # Thursday, 1 January 2026, at noon
+    await api.create(name="pay", schedule=DAILY | {"cron": "0 9 2 * *", "when_closed": "previous"})
+    await api.create(name="feed", schedule=DAILY | {"cron": "*/10 * * * *"})
+    change = await api.ask("POST", f"{OFFICE}/rehearse", json={"closed": ["2026-01-02"]})
+    assert sorted(one["text"] for one in change.json()["rehearsal"]["findings"]) == [
+        "feed loses 144 runs: all runs on 2 January (UTC)",
+        "pay has a run that moves into the past, so the misfire policy may start it at once",
+        "pay moves from 09:00 on 2 January to 09:00 on 1 January (UTC)",
+    ]
+    assert (await api.get(OFFICE))["closed"] == []
+
+
 async def test_dates_end_where_the_library_knows_only_a_part(api):
     api.clock.now = int(datetime.fromisoformat("2033-03-01T00:00Z").timestamp() * 1000)
     stored = (await api.ask("PUT", OFFICE, status=201, json={"country": "IN"})).json()
@@ -255,6 +271,22 @@ async def test_a_weekend_cannot_take_all_runs_from_a_job(api, office):
     await api.create(name="friday", schedule=DAILY | {"cron": "0 9 * * FRI"})
     refusal = await api.ask("PUT", OFFICE, status=422, json={"weekend": ["fri"]})
     assert "the job friday without runs" in refusal.text
+
+
+async def test_a_healthchecks_client_keeps_a_monitors_calendar(api, office):
+    monitor = await api.ask("PUT", "/api/v1/monitors/feed", status=201, json={"schedule": DAILY})
+    uuid = monitor.json()["ping_url"].rpartition("/")[2]
+    await api.ask("POST", f"/api/v3/checks/{uuid}", json={"schedule": "0 8 * * *"})
+    schedule = (await api.get("/api/v1/monitors/feed"))["schedule"]
+    assert (schedule["cron"], schedule["calendar"]) == ("0 8 * * *", "office")
+
+
+async def test_a_backfill_takes_only_business_days(api, office):
+    await api.create(name="load", schedule=DAILY)
+    await api.ask("PUT", OFFICE, json={"closed": ["2025-12-24..2025-12-26"]})
+    body = {"from": "2025-12-22", "to": "2025-12-29"}
+    found = await api.ask("POST", f"{JOBS}/load/backfills:preview", json=body)
+    assert sorted(set(re.findall(r"2025-12-(\d\d)", found.text))) == ["22", "23", "29"]
 
 
 async def test_a_patch_drops_the_fields_that_lose_their_meaning(api, office):

@@ -97,6 +97,17 @@ async def test_closing_today_moves_only_the_runs_that_are_not_yet_due(api):
     assert await next_run(api) == "02-26 17:00"
 
 
+async def test_a_waiting_run_of_a_skipped_day_does_not_start(api):
+    await api.ask("PUT", "/api/v1/pools/db", status=201, json={"concurrency": 0})
+    await api.create(name="pay", schedule=PAYDAY, pool="db")
+    assert await run(api, "02-25 07:00") == []
+    await close(api, "02-25", at="02-25 12:00")
+    await api.ask("PUT", "/api/v1/pools/db", json={"concurrency": 1})
+    assert await run(api, "02-25 12:01") == []
+    (execution,) = (await api.get("/api/v1/executions"))["items"]
+    assert (execution["state"], execution["reason"]) == ("cancelled", "changed")
+
+
 async def test_a_skip_follows_the_run_that_moves(api):
     await api.create(name="pay", schedule=PAYDAY | {"when_closed": "next"})
     await api.ask("POST", f"{JOBS}/pay/skip")

@@ -142,7 +142,7 @@ def test_next_fire_time_in_utc(expression: str, after: str, expected: str) -> No
                     "@yearly, @annually are accepted"
                 ],
             )
-            for macro in ("@biweekly", "@bimonthly", "@weekdays", "@fortnightly")
+            for macro in ("@bimonthly", "@weekdays")
         ),
         (
             "TZ=UTC 0 0 * * *",

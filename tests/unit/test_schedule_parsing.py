@@ -125,7 +125,8 @@ class TestRefusals:
             (
                 "colour",
                 "valid fields are cron, oncalendar, every, at, "
-                "timezone, anchor, starts_at, ends_at, jitter",
+                "timezone, anchor, starts_at, ends_at, jitter, "
+                "calendar, when_closed, business_day, repeat",
             ),
         ],
     )

@@ -16,7 +16,9 @@ MAX_CHANGED_DAYS = 15
 
 
 def _format_source(calendar: Item) -> str:
-    place = "-".join(filter(None, (calendar[key] for key in ("country", "region", "market"))))
+    place = calendar["country"] or calendar["market"]
+    if calendar["region"]:
+        place += f" ({calendar['region']})"
     count = len(calendar["closed"]) + len(calendar["open"])
     entries = f"{count:,} {'entry' if count == 1 else 'entries'}" if count else ""
     return ", ".join(filter(None, (place, entries))) or "no holidays"

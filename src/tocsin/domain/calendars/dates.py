@@ -99,7 +99,7 @@ def parse_date_list(text: str) -> list[DateRange]:
             cells = _split_cells(line.lstrip("\ufeff"))
             if not cells or cells[0].startswith("#"):
                 continue
-            dated = [cell for cell in cells if _read_date(cell) or _LOOKS_LIKE_DATE.match(cell)]
+            dated = [cell for cell in cells if _resembles_date(cell)]
             if dated or found:
                 names = [cell for cell in cells if cell not in dated and not cell.isdigit()]
                 found.append(_read_row(dated or cells[:1], names))
@@ -108,6 +108,11 @@ def parse_date_list(text: str) -> list[DateRange]:
     if not found:
         raise ValueError(f"is neither iCalendar text nor has lines such as {_EXAMPLES}")
     return found
+
+
+def _resembles_date(cell: str) -> bool:
+    """Whether a cell may be meant as a date, so that a typo is not taken for a title."""
+    return any(form.match(cell) for form in (*_FORMS, _LOOKS_LIKE_DATE))
 
 
 def _split_cells(line: str) -> list[str]:

@@ -1,6 +1,6 @@
 """How schedules, jobs and monitors follow an edit of their calendar.
 
-An edit changes only runs that are not yet due. The others are pinned to the day that they had, so
+An edit moves only runs that are not yet due. The others are pinned to the day that they had, so
 none is repeated on its new day. A run that moves into the past is overdue, so none is lost.
 """
 
@@ -17,7 +17,7 @@ from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
 from tocsin.domain.planning import Timer, build_timer
 from tocsin.domain.schedule import Schedule
-from tocsin.domain.schedule.day_filter import WHOLE_DAY, DayFilter, PinnedRuns
+from tocsin.domain.schedule.day_filter import WHOLE_DAY, DayFilter, PinnedRuns, WhenClosed
 from tocsin.domain.schedule.filtered_times import is_nominal_day, local_to_instant
 from tocsin.domain.schedule.open_days import MAX_CLOSED_RUN, OpenDays
 from tocsin.domain.schedule.zones import zone_offsets
@@ -40,6 +40,8 @@ def edit_schedule(schedule: Schedule, open_days: OpenDays, cutoff: Millis) -> Ed
     old = schedule.days
     assert old is not None  # noqa: S101  # it has a calendar
     new = replace(old, open_days=open_days)
+    if old.when_closed is WhenClosed.SKIP and old.business_day is None:
+        return EditedSchedule(replace(schedule, days=new), None)  # Nothing moves.
     today, second = _local_time_reached(cutoff, schedule.timezone)
 
     def is_recent(nominal: int, day: int) -> bool:

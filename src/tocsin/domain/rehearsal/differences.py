@@ -119,6 +119,8 @@ def _compare_counts(
             Difference(kind=Kind.REMOVED, fires=lost, days=list(lost_by_day)),
             Difference(kind=Kind.ADDED, fires=lost + gain),
         )
+    if lost and lost == -gain and after.calendar is not None:
+        return (Difference(kind=Kind.REMOVED, fires=lost, days=list(lost_by_day)),)
     # Fires that move across an edge of the window, within their day, are not lost or gained.
     whole_days = calendar.since, calendar.until
     only_moved = (

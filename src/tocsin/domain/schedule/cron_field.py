@@ -137,7 +137,8 @@ def _read_term(kind: _FieldKind, text: str) -> CronTerm:
         return CronTerm(start=start, stop=stop)
     if not _is_number(step_text) or not 1 <= int(step_text) <= kind.size:
         is_long = _is_number(step_text) and int(step_text) > kind.size
-        hint = f'; for longer intervals use {{"every": …}}; {SEE_RECIPES}' if is_long else ""
+        longer = "repeat" if kind.name.startswith("day-of") else "every"
+        hint = f'; for longer intervals use {{"{longer}": …}}; {SEE_RECIPES}' if is_long else ""
         raise ValueError(
             f"{quote_for_error(step_text)} is an invalid step; use 1-{kind.size}{hint}"
         )

@@ -171,6 +171,8 @@ def _split_fields(expression: str) -> list[str]:
         # A name that contains a macro, such as @biweekly, is not a typo.
         near = get_close_matches(macro[:20], MACROS, n=1, cutoff=0.82)
         hint = f"; did you mean {near[0]}?" if near and near[0][1:] not in macro else ""
+        if macro in {"@biweekly", "@fortnightly"}:
+            hint = '; for every other week, add {"repeat": {"weeks": 2, "from": DATE}} to @weekly'
         raise CronSyntaxError(
             f"{quote_for_error(macro)} is not a macro: {', '.join(MACROS)} are accepted{hint}"
         )

@@ -93,7 +93,8 @@ class _TimesWithGaps:
         self._gaps = gaps
 
     def next_after(self, instant: Millis) -> Millis | None:
-        found = self._times.next_after(instant)
+        start = next((gap.stop - 1 for gap in self._gaps if instant + 1 in gap), instant)
+        found = self._times.next_after(start)
         for gap in self._gaps:
             if found is not None and found in gap:
                 found = self._times.next_after(gap.stop - 1)
@@ -125,6 +126,8 @@ class _TimesWithGaps:
 def _line_times(fields: CronFields, days: DayFilter, timezone: str) -> LineTimes:
     times = CronTimes(filtered_fields(fields, days), zone_offsets(timezone))
     gaps = list(_find_gaps(fields.day_rule, days, timezone))
+    if days.repeat is not None:  # Its start may lie beyond the bound of a search.
+        gaps.insert(0, range(-DAY, (days.repeat.start - 1) * DAY - _MAX_MOVE))
     return _TimesWithGaps(times, gaps) if gaps else times
 
 

@@ -34,9 +34,7 @@ def parse_icalendar(text: str, years: range) -> list[DateRange]:
 
     try:
         # Bytes, because the library takes a string of one line for a path.
-        calendars = icalendar.Calendar.from_ical(
-            text.lstrip("\ufeff \t\r\n").encode(), multiple=True
-        )
+        calendars = icalendar.Calendar.from_ical(_tidy(text).encode(), multiple=True)
     except Exception as error:  # noqa: BLE001  # The library raises many kinds.
         raise ValueError(f"is not valid iCalendar text: {str(error)[:200]}") from None
     if not calendars:
@@ -53,6 +51,12 @@ def parse_icalendar(text: str, years: range) -> list[DateRange]:
             "an event with a time of day closes no day"
         )
     return found
+
+
+def _tidy(text: str) -> str:
+    """Unfold the lines, and remove the spaces that editors leave at their ends."""
+    unfolded = re.sub(r"\r?\n[ \t]", "", text.lstrip("\ufeff \t\r\n"))
+    return "\n".join(line.rstrip() for line in unfolded.split("\n"))
 
 
 def _list_occurrences(events: list[Any], years: range) -> Iterator[DateRange]:
