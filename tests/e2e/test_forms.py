@@ -27,6 +27,14 @@ SCHEDULES = (
     {"cron": "0 22 * * 1-5", "timezone": "Asia/Kolkata", "jitter": "90s", **BOUNDS},
     {"every": "14d", "anchor": "2026-01-01T00:00:07.5Z"},
     {"oncalendar": "Mon 09:00"},
+    {"cron": "0 9 * * *", "calendar": "office", "business_day": -2},
+    {
+        "oncalendar": "Fri 09:00",
+        "calendar": "office",
+        "when_closed": "previous",
+        "repeat": {"weeks": 2, "from": "2027-01-01"},
+    },
+    {"cron": "0 9 * * *", "repeat": {"days": 3, "from": "2027-01-01"}},
 )
 MONITOR = {
     "title": "Title",
@@ -154,6 +162,16 @@ CASES = {
         [{"channel": "chat", "title": "Ops", "every": "month", "tags": ["b"], "enabled": False}],
         "Title", "title", TEXTS, SWITCH,
     ),
+    "calendars": Case(
+        "/calendars/{}",
+        [
+            {"description": "x", "country": "DE", "region": "BY", "weekend": [], "until": "2098-01-01",
+             "closed": ["2027-01-04..2027-01-05 Break"], "open": ["2027-02-06"]},
+            {"market": "XNYS"},
+        ],
+        "Description", "description", TEXTS, ({"until": "2098-01-02"}, {"until": "2098-01-03"}),
+        exempt=frozenset({"import_text"}),
+    ),
     "pools": Case(
         "/pools/{}/edit",
         [{"description": "x", "concurrency": 0, "rate": "90/minute", "burst": 7, "max_wait": "2h",
@@ -226,6 +244,7 @@ def referenced(node, jobs):
     """The resources that the cases refer to."""
     node.post("/channels", {"name": "chat", "kind": "slack", "settings": SLACK})
     node.post("/monitors", {"name": "parent"})
+    node.post("/calendars", {"name": "office"})
     leaf = trustme.CA().issue_cert("a.test", key_type=trustme.KeyType.RSA)
     key, certificate = (
         leaf.private_key_pem.bytes().decode(),

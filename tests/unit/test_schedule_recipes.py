@@ -54,6 +54,10 @@ EXPECTED = {
     "The Friday after the second Tuesday": monthly(
         22, lambda *month: days_of(*month, [calendar.TUESDAY])[1] + timedelta(days=3)
     ),
+    "Every other Friday": [
+        datetime.combine(date(2027, 1, 1) + timedelta(weeks=2 * number), time(9))
+        for number in range(60)
+    ],
     # The clocks change in March.
     "Every 90 minutes from 08:00 to 18:00": daily(days_of(2027, 3), 8, 18, 90),
     "Every 2 minutes from 07:30 to 17:30 on weekdays": daily(workdays(2027, 3), 7.5, 17.5, 2),

@@ -1,5 +1,6 @@
 import { NativeSelect, Switch, TextInput } from "@mantine/core";
 import type { SilenceOut } from "../api/schema";
+import { DayFields } from "../calendars/DayFields";
 import { Segments } from "../components/Segments";
 import { ZoneSelect } from "../editor/ZoneSelect";
 import { Chips, type Editor, NameInput, Section } from "../forms";
@@ -8,7 +9,7 @@ import { errorsAt } from "../lib/fields";
 import { useZone } from "../lib/prefs";
 import { fromWallTime, toWallTime } from "../lib/time";
 import { ScopeFields } from "./ScopeFields";
-import type { SilenceForm } from "./silenceForm";
+import { hasDays, type SilenceForm } from "./silenceForm";
 
 type Props = Editor<SilenceForm, SilenceOut>;
 
@@ -59,6 +60,14 @@ export function SilenceFields({ editor }: { editor: Props }) {
             value={form.timezone}
             error={errorsAt(errors, "recurring.timezone")}
             onChange={(timezone) => set({ timezone })}
+          />
+        )}
+        {hasDays(form) && (
+          <DayFields
+            path="recurring"
+            value={form.dayFields}
+            errors={errors}
+            onChange={(dayFields) => set({ dayFields })}
           />
         )}
         <StartEndFields {...editor} />

@@ -1,4 +1,12 @@
 import type { ScheduleIn, ScopeOut, Severity, SilenceIn, SilenceOut } from "../api/schema";
+import {
+  ANY_DAY,
+  DAY_FIELDS,
+  type DaysForm,
+  daysForm,
+  daysFrom,
+  describeDayFields,
+} from "../calendars/days";
 import type { Resource } from "../forms";
 import { fromCron, toCron, WEEKDAYS } from "../lib/cron";
 import { compactTime, dateOf, fromWallTime, LOCAL_ZONE, parseDuration } from "../lib/time";
@@ -21,6 +29,7 @@ export interface SilenceForm {
   timezone: string;
   cron: string;
   duration: string;
+  dayFields: DaysForm;
   /** The schedule's remaining fields, which are preserved when saving. */
   rest: Record<string, unknown>;
   passes: Severity | "";
@@ -41,6 +50,7 @@ export function newSilence(timezone: string): SilenceForm {
     timezone,
     cron: "0 22 * * *",
     duration: "8h",
+    dayFields: ANY_DAY,
     rest: {},
     passes: "",
     reason: "",
@@ -62,6 +72,7 @@ export function silenceFormOf(silence: SilenceOut, zone: string): SilenceForm {
   };
   if (!recurring) return form;
   const { cron, timezone: _, description: _description, ...rest } = recurring;
+  for (const field of DAY_FIELDS) delete rest[field];
   const duration = silence.duration ?? "";
   const hours = parseQuietHours(cron, duration);
   return {
@@ -70,6 +81,7 @@ export function silenceFormOf(silence: SilenceOut, zone: string): SilenceForm {
     ...hours,
     cron: cron ?? "",
     duration,
+    dayFields: daysForm(recurring),
     rest,
   };
 }
@@ -104,10 +116,19 @@ function msBetween(from: string, to: string): number {
   return ((minutes(to) - minutes(from) + 1_440) % 1_440 || 1_440) * 60_000;
 }
 
+/** Whether the silence recurs by dates, and so can follow a calendar. */
+export function hasDays({ kind, cron, rest }: SilenceForm): boolean {
+  return kind === "hours" || (kind === "cron" && !(rest.every && !cron.trim()));
+}
+
 /** The schedule on which a recurring silence starts; `null` for a one-time silence. */
 export function recurringOf(form: SilenceForm): ScheduleIn | null {
   if (form.kind === "once") return null;
-  const { timezone, rest } = form;
+  const { timezone } = form;
+  const rest = {
+    ...form.rest,
+    ...(hasDays(form) && daysFrom(form.dayFields)),
+  } as SilenceForm["rest"];
   if (form.kind === "cron" && !form.cron.trim()) return { ...rest, timezone } as ScheduleIn;
   const { every: _every, anchor: _anchor, oncalendar: _oncalendar, ...common } = rest;
   if (form.kind === "cron") return { ...common, cron: form.cron.trim(), timezone };
@@ -162,7 +183,8 @@ export function describeSilenceTimes(form: SilenceForm, zone: string, now: numbe
   ).join(", ");
   if (form.kind === "once") return bounds || "indefinitely";
   const otherZone = form.timezone === zone ? "" : form.timezone;
-  return [describeRecurrence(form), otherZone, bounds].filter(Boolean).join(", ");
+  const days = hasDays(form) ? describeDayFields(form.dayFields) : "";
+  return [describeRecurrence(form), days, otherZone, bounds].filter(Boolean).join(", ");
 }
 
 function describeRecurrence({ kind, cron, rest, duration, days, from, to }: SilenceForm): string {

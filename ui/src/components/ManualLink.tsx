@@ -19,6 +19,7 @@ const PAGES: Record<string, string> = {
   digests: "monitoring/reliability.md",
   cluster: "clusters/cluster.md",
   credentials: "calls/credentials.md",
+  calendars: "usage/calendars.md",
   pools: "usage/pools.md",
   keys: "operations/security.md#keys",
   secrets: "calls/secrets.md",

@@ -23,6 +23,7 @@ export const NAV: readonly NavItem[] = [
   { path: "/jobs", label: "Jobs", group: "Workloads", key: "j" },
   { path: "/executions", label: "Executions", group: "Workloads", key: "e" },
   { path: "/monitors", label: "Monitors", group: "Workloads", key: "m", feature: "monitors" },
+  { path: "/calendars", label: "Calendars", group: "Workloads", key: "b", feature: "calendars" },
   { path: "/pools", label: "Pools", group: "Workloads", key: "p", feature: "pools" },
   { path: "/runners", label: "Runners", group: "Workloads", key: "u", feature: "runners" },
   {
@@ -96,6 +97,7 @@ const FEATURES_WITH_PAGE = new Set([
   "secrets",
   "credentials",
   "runners",
+  "calendars",
   "pools",
   "limits",
   "audit",

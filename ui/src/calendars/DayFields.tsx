@@ -1,0 +1,110 @@
+import { Button, NativeSelect, TextInput } from "@mantine/core";
+import { IconChevronDown } from "@tabler/icons-react";
+import { useQuery } from "@tanstack/react-query";
+import { type ChangeEvent, useId, useState } from "react";
+import { serverTime } from "../lib/clock";
+import { errorsAt, type FieldError } from "../lib/fields";
+import { dateOf, LOCAL_ZONE } from "../lib/time";
+import { calendarsQuery, describeSource } from "./calendar";
+import { type DaysForm, isMonthly } from "./days";
+
+const RULES = [
+  { value: "skip", label: "Skip closed days" },
+  { value: "next", label: "Move to the next business day" },
+  { value: "previous", label: "Move to the previous business day" },
+  { value: "monthly", label: "One business day a month" },
+];
+const UNITS = [
+  { value: "", label: "Every time" },
+  { value: "days", label: "Every few days" },
+  { value: "weeks", label: "Every few weeks" },
+];
+
+interface Props {
+  /** The field of the request that holds the schedule. */
+  path: "schedule" | "recurring";
+  value: DaysForm;
+  errors: readonly FieldError[];
+  onChange: (value: DaysForm) => void;
+}
+
+/** The calendar and repeat of a recurring schedule, collapsed while they are unused. */
+export function DayFields({ path, value, errors, onChange }: Props) {
+  const list = useId();
+  const isUsed = Boolean(value.calendar || value.unit);
+  const [expanded, setExpanded] = useState(isUsed);
+  // Only suggestions, because a key that is limited to tags cannot list calendars.
+  const [focused, setFocused] = useState(false);
+  const { data } = useQuery({ ...calendarsQuery, enabled: focused });
+  const input = (field: keyof DaysForm, span: number, errorAt?: string) => ({
+    style: { gridColumn: `span ${span}` },
+    value: value[field],
+    error: errorAt && errorsAt(errors, `${path}.${errorAt}`),
+    onChange(event: ChangeEvent<{ value: string }>) {
+      const from = value.from || (field === "unit" ? dateOf(serverTime.now(), LOCAL_ZONE) : "");
+      setExpanded(true);
+      onChange({ ...value, from, [field]: event.currentTarget.value });
+    },
+  });
+  if (!expanded && !isUsed) {
+    return (
+      <div style={{ gridColumn: "1 / -1" }}>
+        <Button
+          variant="subtle"
+          color="gray"
+          px={4}
+          leftSection={<IconChevronDown size={14} aria-hidden="true" />}
+          onClick={() => setExpanded(true)}
+        >
+          Business days and alternate weeks
+        </Button>
+      </div>
+    );
+  }
+  const monthly = isMonthly(value);
+  return (
+    <>
+      <TextInput
+        label="Calendar"
+        description="Defines weekends and holidays."
+        placeholder="none"
+        list={list}
+        spellCheck={false}
+        autoComplete="off"
+        onFocus={() => setFocused(true)}
+        {...input("calendar", 6, "calendar")}
+      />
+      <datalist id={list}>
+        {data?.items.map((one) => (
+          <option key={one.name} value={one.name} label={describeSource(one)} />
+        ))}
+      </datalist>
+      <NativeSelect
+        label="Closed days"
+        description="Runs that move to the same time run once."
+        data={RULES}
+        disabled={!value.calendar.trim()}
+        {...input("rule", 6, "when_closed")}
+      />
+      {monthly ? (
+        <TextInput
+          label="Business day"
+          description="1 is the first of the month, and -1 the last. Use it with a daily schedule."
+          {...input("business_day", 12, "business_day")}
+        />
+      ) : (
+        <NativeSelect label="Repeat" data={UNITS} {...input("unit", value.unit ? 4 : 12)} />
+      )}
+      {!monthly && value.unit && (
+        <>
+          <TextInput
+            label={`Number of ${value.unit}`}
+            inputMode="numeric"
+            {...input("count", 4, "repeat")}
+          />
+          <TextInput type="date" label="Counted from" {...input("from", 4)} />
+        </>
+      )}
+    </>
+  );
+}
