@@ -165,8 +165,9 @@ CASES = {
     "calendars": Case(
         "/calendars/{}",
         [
-            {"description": "x", "country": "DE", "region": "BY", "weekend": [], "until": "2098-01-01",
-             "closed": ["2027-01-04..2027-01-05 Break"], "open": ["2027-02-06"]},
+            {"description": "x", "country": "DE", "region": "BY", "weekend": [],
+             "until": "2098-01-01", "closed": ["2027-01-04..2027-01-05 Break"],
+             "open": ["2027-02-06"]},
             {"market": "XNYS"},
         ],
         "Description", "description", TEXTS, ({"until": "2098-01-02"}, {"until": "2098-01-03"}),

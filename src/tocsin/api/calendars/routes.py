@@ -29,7 +29,7 @@ from tocsin.services.calendars.schemas import CalendarIn
 from tocsin.services.calendars.service import CalendarChange
 from tocsin.store.port.documents import Document, DocumentKind
 
-EXAMPLE = {"weekend": ["sat", "sun"], "closed": ["2027-12-24..2027-12-31 Winter break"]}
+EXAMPLE = {"country": "DE", "region": "BY", "closed": ["2027-12-24..2027-12-31 Winter break"]}
 
 
 class ListedDayOut(TypedDict):

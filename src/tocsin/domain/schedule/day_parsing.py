@@ -34,11 +34,16 @@ def read_day_filter(reader: _Reader, kind: ScheduleKind | None) -> DayFilter | N
     given = [name for name in DAY_FIELDS if name in reader.data]
     if not given:
         return None
+    repeat = reader.data.get("repeat")
+    unknown = sorted(repeat.keys() - {*MAX_REPEAT, "from"}) if isinstance(repeat, dict) else []
+    for name in unknown[:1]:
+        message = "is an unknown field; valid fields are days, weeks, from"
+        reader.reject(f"repeat.{name[:64]}", message, "unknown_field")
     days = DayFilter(
         calendar=reader.read("calendar", _read_name),
         when_closed=reader.read("when_closed", _read_when_closed) or WhenClosed.SKIP,
         business_day=reader.read("business_day", _read_business_day),
-        repeat=reader.read("repeat", _read_repeat),
+        repeat=None if unknown else reader.read("repeat", _read_repeat),
     )
     if kind is not None and not kind.uses_timezone:
         message = 'applies only to cron and oncalendar; write the times as in {"cron": "0 9 * * *"}'
@@ -109,7 +114,7 @@ def _read_business_day(value: object) -> int:
 def _read_repeat(value: object) -> Repeat:
     given = {k: v for k, v in value.items() if v is not None} if isinstance(value, dict) else {}
     units = given.keys() & MAX_REPEAT.keys()
-    if len(units) != 1 or given.keys() - units != {"from"}:
+    if len(units) != 1 or "from" not in given:
         raise ValueError(f"needs `from` and one of `days` and `weeks`, as in {_REPEAT_EXAMPLE}")
     (unit,) = units
     if type(count := given[unit]) is not int or not 1 <= count <= MAX_REPEAT[unit]:

@@ -81,7 +81,7 @@ _DAY_FIELDS: Final = {
             "properties": {
                 "days": _nullable({"type": "integer", "minimum": 1, "maximum": 366}),
                 "weeks": _nullable({"type": "integer", "minimum": 1, "maximum": 52}),
-                "from": {"type": "string", "format": "date"},
+                "from": {"type": "string", "format": "date", "maxLength": 10},
             },
         }
     )
