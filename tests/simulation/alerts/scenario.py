@@ -5,6 +5,7 @@ import itertools
 import random
 from math import inf
 
+from tests.simulation.alerts.calendars import Calendars
 from tests.simulation.alerts.caps import STORM_SIZES
 from tests.simulation.alerts.clock import DAY, HOUR, MINUTE, now, to_rfc3339
 from tests.simulation.alerts.receivers import Message, PagerDuty, Webhook
@@ -22,6 +23,7 @@ class Scenario:
         self.world = world
         self.rng = random.Random(world.seed)
         self._numbers = itertools.count(1)
+        self._calendars = Calendars(self)
 
     def pick(self, *choices):
         return self.rng.choice(choices)
@@ -41,6 +43,7 @@ class Scenario:
         )
         actions = [action for action in optional if rng.random() < 0.4]
         actions += [self.change_behaviour] * (1 + len(actions) // 2)
+        await self._calendars.start(namespaces)
         for namespace in namespaces:
             for add, counts in (
                 (self.put_channel, (0, 1, 1, 2, 2, 3, 4, 5)),
@@ -64,7 +67,8 @@ class Scenario:
     # Jobs and monitors
 
     def _schedule(self, period):
-        return self.pick({"every": period}, {"cron": f"*/{period // MINUTE} * * * *"})
+        schedule = self.pick({"every": period}, {"cron": f"*/{period // MINUTE} * * * *"})
+        return self._calendars.follow(schedule)
 
     def _some(self, names):
         return self.rng.sample(list(names), min(len(names), self.pick(0, 1, 1, 1, 1, 2, 2)))

@@ -21,7 +21,7 @@ def export(
     ] = None,
     server: Server = DEFAULT_SERVER,
 ) -> None:
-    """Print jobs, monitors, pools, credentials and alert settings as a file for 'tocsin apply'.
+    """Print jobs, monitors, alert settings and other definitions as a file for 'tocsin apply'.
 
     Secret values are left out; comments say where to fill them in.
 
