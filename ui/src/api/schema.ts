@@ -11509,10 +11509,8 @@ export interface operations {
                 /**
                  * @example {
                  *       "name": "ops",
-                 *       "weekend": [
-                 *         "sat",
-                 *         "sun"
-                 *       ],
+                 *       "country": "DE",
+                 *       "region": "BY",
                  *       "closed": [
                  *         "2027-12-24..2027-12-31 Winter break"
                  *       ]
@@ -11734,10 +11732,8 @@ export interface operations {
             content: {
                 /**
                  * @example {
-                 *       "weekend": [
-                 *         "sat",
-                 *         "sun"
-                 *       ],
+                 *       "country": "DE",
+                 *       "region": "BY",
                  *       "closed": [
                  *         "2027-12-24..2027-12-31 Winter break"
                  *       ]
@@ -12071,10 +12067,8 @@ export interface operations {
             content: {
                 /**
                  * @example {
-                 *       "weekend": [
-                 *         "sat",
-                 *         "sun"
-                 *       ],
+                 *       "country": "DE",
+                 *       "region": "BY",
                  *       "closed": [
                  *         "2027-12-24..2027-12-31 Winter break"
                  *       ]
