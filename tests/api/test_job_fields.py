@@ -102,6 +102,11 @@ def test_every_field_has_a_cli_option():
         ],
         "target.body": ["--body", '{"a": 1}'],
         "links": ["--link", "Runbook=https://example.com/runbook?job=full"],
+        "params": [
+            "--param=customer=all",
+            "--param-pattern=customer=[a-z]+",
+            "--param-path=customer=data.id",
+        ],
         "metadata": ["--metadata", "team=ops"],
     }
     arguments = ["full"]

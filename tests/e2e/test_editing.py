@@ -36,6 +36,7 @@ COMMON = {
     "owner": "Team Billing",
     "links": [{"title": "Runbook", "url": "https://example.com/runbook"}],
     "notify_output": ["output"],
+    "params": {"id": {"default": "", "pattern": " ?", "description": "Who", "path": "data.id"}},
     "retention": "400d",
     "success_retention": "7d",
     "delivery": "at_most_once",

@@ -95,6 +95,10 @@ class Chance:
             definition["misfire"]["grace"] = rng.choice(("0s", "1s", "3s", "20s"))
         if rng.random() < 0.2:
             definition["misfire"]["max"] = rng.choice((1, 3))
+        if name.endswith(("0", "3")):  # Not random, which would change every seed.
+            definition["params"] = {"customer": {"default": "all"}}
+            if "url" in definition["target"]:
+                definition["target"]["headers"] = {"X-Run": "{{ since }} {{ param.customer }}"}
         return definition
 
     def target(self) -> dict[str, Any]:

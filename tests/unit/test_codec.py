@@ -22,6 +22,7 @@ from tocsin.domain.codec import (
 )
 from tocsin.domain.execution import Attempt, ErrorKind, RedirectStep, ResponseExcerpt, Timings
 from tocsin.domain.job import JobSpec, Misfire, MisfirePolicy
+from tocsin.domain.parameters import Parameter
 from tocsin.domain.retry import RetryPolicy
 from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.http import BodyKind, HttpTarget
@@ -118,6 +119,7 @@ def test_every_field_of_a_definition_is_written() -> None:
     full = spec(
         pool="db",
         notify_output=("mail",),
+        params={"id": Parameter(default="", pattern=".*", description="Who", path="data.id")},
         retention=2,
         success_retention=1,
         managed_by="db-1",

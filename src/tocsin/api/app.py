@@ -17,6 +17,7 @@ from tocsin.api.credentials import routes as credentials
 from tocsin.api.events import routes as events
 from tocsin.api.executions import reports as run_reports
 from tocsin.api.executions import routes as executions
+from tocsin.api.hooks import routes as hooks
 from tocsin.api.http import problems
 from tocsin.api.http.direct import DirectRouteMiddleware, direct_routes
 from tocsin.api.http.openapi import openapi_document
@@ -72,6 +73,7 @@ RESOURCES = {
     calendars: "schedules",
     executions: "executions",
     run_reports: "executions",
+    hooks: "jobs",
     events: "system",
     secrets: "secrets",
     credentials: "secrets",

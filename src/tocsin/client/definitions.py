@@ -64,6 +64,10 @@ class ScheduleFields(TypedDict, total=False):
 class JobFields(ScheduleFields, total=False):
     """A job definition; omitted fields use their defaults."""
 
+    on_demand: bool
+    """No schedule: the job runs only when it is triggered."""
+    params: Mapping[str, Mapping[str, Any]] | None
+    """By name; each may have a ``default``, ``pattern``, ``description`` and ``path``."""
     jitter: Duration
     url: str
     method: str
@@ -164,7 +168,7 @@ class CalendarFields(TypedDict, total=False):
 
 _DAYS = ("calendar", "when_closed", "business_day", "repeat")
 _KINDS = ("cron", "oncalendar", "every", "at")
-_SCHEDULE = (*_KINDS, *_DAYS, "timezone", "anchor", "starts_at", "ends_at", "jitter")
+_SCHEDULE = (*_KINDS, "on_demand", *_DAYS, "timezone", "anchor", "starts_at", "ends_at", "jitter")
 _TARGET = (
     *("url", "method", "headers", "body", "body_text", "body_base64"),
     *("sqs", "message_group", "amqp", "exchange", "routing_key"),

@@ -65,6 +65,9 @@ class Execution:
     """Where the latest attempt ran."""
     waiting_for: str | None = None
     """The runner that a claimed execution is still waiting for."""
+    params: Mapping[str, str] = field(default_factory=dict, compare=False)
+    since: datetime | None = None
+    """The value of ``{{ since }}``, if the job uses it."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @property
@@ -89,6 +92,8 @@ class Execution:
             error=data.get("error"),
             host=data.get("latest_attempt", {}).get("host"),
             waiting_for=data.get("latest_attempt", {}).get("waiting_for"),
+            params=data.get("params", {}),
+            since=instant(data.get("since")),
             data=data,
         )
 

@@ -59,6 +59,8 @@ class Received:
     fire_time: datetime | None
     attempt: int
     body: bytes
+    params: dict[str, str] = field(default_factory=dict, compare=False, kw_only=True)
+    """The job's parameters, in an embedded function. A URL receives them through placeholders."""
     _seen: _Store = field(default=None, repr=False, compare=False)
     _report_url: str | None = field(default=None, repr=False, compare=False)
 

@@ -6,7 +6,6 @@ from typing import TypeAlias
 from tocsin.delivery.credentials import Credentials, MissingSecret, resolve_secret_values
 from tocsin.delivery.request import (
     CompiledTarget,
-    placeholder_values,
     standard_headers,
 )
 from tocsin.delivery.signing import HEADER, Signer
@@ -14,6 +13,7 @@ from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.report_token import REPORT_HEADER
+from tocsin.domain.run_values import placeholder_values
 from tocsin.domain.secret_mask import Mask
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.secrets.vault import Vault
@@ -31,7 +31,7 @@ MAX_CACHED_CREDENTIALS = 4_096
 Headers: TypeAlias = Sequence[tuple[str, str]]
 _ResolvedCredentials: TypeAlias = tuple[Mapping[str, str], Headers, Mask]
 
-_NO_VALUES: Mapping[str, str] = {}
+_NO_VALUES: dict[str, str] = {}
 
 
 class RequestComposer:
@@ -68,7 +68,7 @@ class RequestComposer:
         return compiled
 
     def render(
-        self, compiled: CompiledTarget, execution: Execution
+        self, compiled: CompiledTarget, job: Job, execution: Execution
     ) -> tuple[str, Headers, bytes, Mask | None]:
         """Return the next attempt's URL, headers and body, and a ``Mask`` for their secrets.
 
@@ -77,21 +77,22 @@ class RequestComposer:
         """
         values = _NO_VALUES
         if compiled.templated:
-            values = placeholder_values(execution, len(execution.attempts) + 1)
+            values = placeholder_values(job, execution, len(execution.attempts) + 1)
         authorization: Headers = ()
         mask = None
         if compiled.credentials is not None:
             secrets, authorization, mask = self._resolve_credentials(
-                compiled.credentials, execution
+                compiled.credentials, job, execution
             )
-            values = {**values, **secrets}
+            if compiled.templated:
+                values.update(secrets)
         kind, body = compiled.execution_body(execution, values)
         headers = compiled.headers(values, kind)
         headers += authorization
         return compiled.url(values), headers, body, mask
 
     def _resolve_credentials(
-        self, credentials: Credentials, execution: Execution
+        self, credentials: Credentials, job: Job, execution: Execution
     ) -> _ResolvedCredentials:
         vault = self._vault
         if vault is None:
@@ -103,7 +104,8 @@ class RequestComposer:
         resolved = self._resolved.get(key)
         if resolved is None:
             secrets = resolve_secret_values(vault, execution.namespace, credentials.names)
-            values = placeholder_values(execution, len(execution.attempts) + 1) | secrets
+            values = placeholder_values(job, execution, len(execution.attempts) + 1)
+            values.update(secrets)
             authorization = credentials.authorization(values)
             resolved = (secrets, authorization, credentials.mask(secrets, authorization))
             if credentials.constant:

@@ -8,7 +8,6 @@ import orjson
 
 from tocsin.delivery.request import (
     CompiledTarget,
-    placeholder_values,
     standard_headers,
 )
 from tocsin.domain import redaction
@@ -18,6 +17,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.masking import mask_credentials
 from tocsin.domain.redaction import mask_parameters, mask_sensitive
+from tocsin.domain.run_values import placeholder_values
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.jobs.trials import RedactedRequest
 
@@ -29,10 +29,16 @@ _SCHEME = re.compile(r"(Bearer|Basic|Digest|Token)\s+", re.IGNORECASE)
 
 
 class _MaskedValues(dict[str, str]):
-    """A dict of template values that returns a mask for missing keys, such as secrets."""
+    """Template values with a mask for missing keys, such as secrets."""
+
+    def __init__(self, values: Mapping[str, str]) -> None:
+        self._values = values
 
     def __missing__(self, name: str) -> str:
-        return MASK
+        try:
+            return self._values[name]
+        except KeyError:
+            return MASK
 
 
 def preview_request(
@@ -43,7 +49,7 @@ def preview_request(
     if not isinstance(target, HttpTarget):
         return None
     compiled = CompiledTarget(target)
-    values: Mapping[str, str] = _MaskedValues(placeholder_values(execution, number))
+    values: Mapping[str, str] = _MaskedValues(placeholder_values(job, execution, number))
     kind, body = compiled.execution_body(execution, values)
     headers = [
         *compiled.headers(values, kind),

@@ -1,7 +1,8 @@
 """Rendering of an execution's HTTP request: template placeholders and Tocsin's standard headers."""
 
 import base64
-from collections.abc import Mapping
+import html
+from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache, partial
 from urllib.parse import quote
 
@@ -11,9 +12,10 @@ from tocsin.delivery.credentials import Credentials
 from tocsin.delivery.http import RequestHead
 from tocsin.delivery.traceparent import traceparent
 from tocsin.domain.execution import Execution
-from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
-from tocsin.domain.placeholder import SECRET, Template
+from tocsin.domain.placeholder import PARAM, SECRET, Template
+from tocsin.domain.run_values import format_fire_time
 from tocsin.domain.targets.http import BodyKind, HttpTarget, TargetAuth
 
 # Enum aliases for speed; see domain/value.py.
@@ -110,6 +112,12 @@ class CompiledTarget:
             return _encode_json(_render_json(self.target.body, values))
         if isinstance(self._body, bytes):
             return self._body
+        # Parameters come from outside, and must not change the structure of the body.
+        if escape := _choose_escape(self.target.headers):
+            values = {
+                name: escape(values[name]) if name.startswith(PARAM) else values[name]
+                for name in self._body.names
+            }
         return self._body.render(values).encode()
 
     def execution_body(
@@ -133,19 +141,6 @@ class CompiledTarget:
         return headers
 
 
-def placeholder_values(execution: Execution, number: int) -> dict[str, str]:
-    """Return the values of template placeholders, such as ``job_id``, for one attempt."""
-    return {
-        "fire_time": _fire_time(execution.logical_time),
-        "fire_time_ms": str(execution.logical_time),
-        "fire_time_s": str(execution.logical_time // 1_000),
-        "execution_id": execution.id,
-        "job_id": execution.job_id,
-        "job_name": execution.job_name,
-        "attempt": str(number),
-    }
-
-
 def standard_headers(execution: Execution, number: int, now: Millis) -> str:
     """Return the header lines that Tocsin adds to every outgoing call.
 
@@ -160,14 +155,22 @@ def standard_headers(execution: Execution, number: int, now: Millis) -> str:
         f"Idempotency-Key: {execution_id}\r\n"
         f"Tocsin-Job-Id: {execution.job_id}\r\n"
         f"Tocsin-Job-Name: {execution.job_name}\r\n"
-        f"Tocsin-Fire-Time: {_fire_time(execution.logical_time)}\r\n"
+        f"Tocsin-Fire-Time: {format_fire_time(execution.logical_time)}\r\n"
         f"Tocsin-Attempt: {number}\r\n"
         f"traceparent: {traceparent(execution_id, number)}\r\n"
     )
 
 
-_fire_time = lru_cache(1_024)(format_instant)
-"""A cached timestamp formatter, because many executions have the same fire time."""
+def _choose_escape(headers: Iterable[tuple[str, str]]) -> Callable[[str], str] | None:
+    """Return the function that escapes a value for a text body of the declared content type."""
+    declared = next(
+        (value.lower() for name, value in headers if name.lower() == "content-type"), ""
+    )
+    if "json" in declared:
+        return lambda value: orjson.dumps(value)[1:-1].decode()
+    if "x-www-form-urlencoded" in declared:
+        return partial(quote, safe="")
+    return html.escape if "xml" in declared or "html" in declared else None
 
 
 def _encode_json(value: Json) -> bytes:

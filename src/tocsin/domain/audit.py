@@ -17,8 +17,8 @@ class Actor(Value, frozen=True, kw_only=True):
     """The author of an audited action."""
 
     type: str
-    """``key``, ``user``, ``runner``, ``enrolment_token``, ``system`` (Tocsin itself) or
-    ``anonymous`` (authentication is off)."""
+    """``key``, ``user``, ``runner``, ``enrolment_token``, ``hook``, ``system`` (Tocsin itself)
+    or ``anonymous`` (authentication is off)."""
     id: str | None = None
     name: str = ""
 

@@ -15,6 +15,7 @@ from tocsin.domain.duration import Duration, format_duration, parse_duration
 from tocsin.domain.execution import Attempt, ErrorKind, RedirectStep, ResponseExcerpt, Timings
 from tocsin.domain.instant import format_instant, parse_instant
 from tocsin.domain.job import JobSpec, Json
+from tocsin.domain.parameters import Parameter, parameters_from_json, parameters_to_json
 from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.base import Target
@@ -55,6 +56,7 @@ _CODECS: dict[object, _Codec[Any] | None] = {
         lambda links: [{"title": link.title, "url": link.url} for link in links],
         lambda data: tuple(Link(title=link["title"], url=link["url"]) for link in data),
     ),
+    Mapping[str, Parameter]: _Codec(parameters_to_json, parameters_from_json),
     Duration: _Codec(format_duration, parse_duration),
     StatusCodeSet: _with_decode_cache(_Codec(lambda rule: list(rule.tokens), StatusCodeSet)),
     Schedule: _Codec(Schedule.to_json, schedule_from_json),
@@ -120,6 +122,7 @@ spec_to_json, spec_from_json = struct_codec(
         "owner",
         "links",
         "notify_output",
+        "params",
         "retention",
         "success_retention",
         "managed_by",

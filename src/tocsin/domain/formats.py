@@ -4,6 +4,7 @@ Each node publishes the newest format that it supports. A node of an older forma
 newer feature, ignore it, or drop it in an edit.
 """
 
+import re
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass
 from typing import Any
@@ -85,6 +86,7 @@ FEATURES = [
     Feature(4, "job", "notify_output"),
     Feature(4, "job", "owner"),
     Feature(4, "job", "retention"),
+    Feature(4, "job", "params"),
     Feature(4, "job", "retry.on=keyword"),
     Feature(4, "job", "success_retention"),
     Feature(4, "job", "schedule.on_demand"),
@@ -103,11 +105,18 @@ FEATURES = [
 TIMED_PAUSE = Feature(4, "pause", "until")
 SKIP = Feature(4, "skip")
 DRAIN = Feature(4, "drain")
+HOOK = Feature(4, "trigger URL")
+PAST_TRIGGER = Feature(4, "trigger", "fire_time")
 BACKFILL = Feature(4, "backfill")
 """Actions whose stored state a node of an older format would ignore."""
 
 CHANNEL_SECRETS = Feature(4, "channel", "settings")
 """References to secrets, which a node of an older format would send as text."""
+
+RUN_PLACEHOLDERS = Feature(4, "job", "target=fire_date or since")
+"""Placeholders that a node of an older format cannot render."""
+
+_RUN_PLACEHOLDER = re.compile(r"(?<!\{)(?:\{{4})*\{\{\s*(?:fire_date|since)")
 
 COMPONENT_INCIDENT = Feature(4, "incident", "subjects.kind=component")
 """Such an incident is not opened until every node can read it."""
@@ -122,13 +131,21 @@ def added_features(
     resource: str, definition: Mapping[str, Any], previous: Mapping[str, Any] | None = None
 ) -> list[Feature]:
     """List the features that a definition uses and its previous version did not."""
-    return [
+    added = [
         feature
         for feature in FEATURES
         if feature.resource == resource
         and feature.is_used(definition)
         and (previous is None or not feature.is_used(previous))
     ]
+    if resource == "job" and _has_run_placeholder(definition) > _has_run_placeholder(previous):
+        added.append(RUN_PLACEHOLDERS)
+    return added
+
+
+def _has_run_placeholder(job: Mapping[str, Any] | None) -> bool:
+    text = "" if job is None else str(job.get("target"))
+    return "{{" in text and _RUN_PLACEHOLDER.search(text) is not None
 
 
 def _matches(definition: Mapping[str, Any], selector: str, default: object) -> bool:

@@ -20,6 +20,8 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The values of the job's parameters. Retries keep them."""
     since: Millis | None = None
     """The value of ``{{ since }}``, from the first attempt on."""
+    partial: bool = False
+    """Whether a run with a window has its own body or parameters, and so does not cover it."""
 
 
 NO_CONTEXT = RunContext()

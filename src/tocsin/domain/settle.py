@@ -18,7 +18,9 @@ from tocsin.domain.execution import (
 )
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import DeliveryMode, Job, JobSpec, JobStatus
+from tocsin.domain.parameters import lacks_values
 from tocsin.domain.pools import requested_hold
+from tocsin.domain.run_context import NO_CONTEXT
 
 # Aliases for speed: see domain/value.py.
 _SUCCEEDED = State.SUCCEEDED
@@ -111,6 +113,8 @@ def cancellation_reason(execution: Execution, job: Job | None) -> Reason | None:
         return Reason.REQUESTED
     if job.status is JobStatus.PAUSED and not _was_requested_during_pause(execution, job):
         return Reason.PAUSED
+    if lacks_values(job.spec.params, (execution.context or NO_CONTEXT).params):
+        return Reason.CHANGED  # An edit added a parameter without a default.
     return Reason.CHANGED if was_rescheduled(execution, job) else None
 
 

@@ -23,7 +23,7 @@ from tocsin.domain.settle import cancellation_reason, mark_pending
 def affects_waiting(old: JobSpec, new: JobSpec) -> bool:
     """Whether an edit changes more than what a waiting execution reads when it starts."""
     return (
-        (old.schedule, old.delivery) != (new.schedule, new.delivery)
+        (old.schedule, old.delivery, old.params) != (new.schedule, new.delivery, new.params)
         or old.execution_overlap is not new.execution_overlap
         or new.retry.max_attempts < old.retry.max_attempts
         or type(old.target) is not type(new.target)

@@ -32,6 +32,7 @@ from tocsin.services.executions.deferred import DeferredService
 from tocsin.services.executions.retries import RetryService
 from tocsin.services.executions.retry_scheduler import RetryScheduler
 from tocsin.services.executions.service import ExecutionService
+from tocsin.services.hooks.service import HookService
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.limits import LimitService
 from tocsin.services.jobs.service import JobService
@@ -69,6 +70,7 @@ class Services:
 
     jobs: JobService
     executions: ExecutionService
+    hooks: HookService
     deferred: DeferredService
     runners: RunnerService
     runner_polls: RunnerPolls
@@ -203,6 +205,7 @@ def make_services(
     return Services(
         jobs=jobs,
         executions=executions,
+        hooks=HookService(store=store, bus=bus, executions=executions, now=now, new_id=new_id),
         deferred=deferred,
         runners=runners,
         runner_schedules=schedules,

@@ -103,6 +103,13 @@ class Scenario:
             "misfire": {"policy": self.pick("latest", "all", "skip"), "max": 5},
             "delivery": self.pick("at_least_once", "at_least_once", "at_most_once"),
         } | fields
+        if len(name) % 2 and "target" not in fields:  # Not random, which would change every seed.
+            definition["params"] = {"customer": {"default": "all"}}
+            definition["target"]["body"] = [
+                "{{ since }}",
+                "{{ fire_date }}",
+                "{{ param.customer }}",
+            ]
         return definition, period
 
     async def add_monitor(self, namespace):

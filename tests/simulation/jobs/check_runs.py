@@ -15,6 +15,7 @@ def check_runs(history, require):
     for job in history.jobs.values():
         _check_periods(history, job, require)
         _check_skips(history, job, require)
+        _check_windows(job, require)
         for run in job.runs:
             _check_result(history, job, run, require)
             for call in run.calls:
@@ -27,6 +28,8 @@ def fire_times(schedule, start, end):
     """Return the fire times between two instants, for the expressions that the generator uses."""
     start = max(start, instant(schedule.get("starts_at"), -inf))
     end = min(end, instant(schedule.get("ends_at"), inf))
+    if "on_demand" in schedule:
+        return []
     if "at" in schedule:
         return [at for at in [instant(schedule["at"])] if start <= at <= end]
     if "every" in schedule:
@@ -56,6 +59,17 @@ def _check_periods(history, job, require):
             ]
             require("period lost", covering, period, job)
             require("period has two runs", len(covering) < 2, period, job, *covering)
+
+
+def _check_windows(job, require):
+    """A window begins no later than the time that earlier successes had reached."""
+    created = job.definition.changes[1][0]
+    for run in job.runs:
+        if run.scheduled and "since" in run.listed:
+            done = (one for one in job.runs if one.state == "succeeded" and one.ended <= run.ended)
+            reached = max([created, *(one.period for one in done if one is not run)])
+            since = instant(run.listed["since"])
+            require("gap between windows", since <= reached + INSTANT, run.ended, job, run)
 
 
 def _check_result(history, job, run, require):

@@ -37,6 +37,8 @@ EXEMPTIONS = {
     ],
     "It sends a copy of a result, and affects no run or alert.": ["Job*.notify_output"],
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
+    "It has the effect of a trigger: see api/test_hooks.py.": ["POST /hooks/*"],
+    "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],
     "It can only refuse a request that saves a job.": ["* /limits*"],
     "It is a precondition: the request has its usual effect, or none.": ["JobIn.if_version"],
 }

@@ -38,8 +38,10 @@ VALUES = {
     "starts_at": after(-60, 45),
     "ends_at": after(150, 400, 3_600),
     "jitter": [5],
+    "on_demand": [True],
     # Jobs
     "owner": ["payments"],
+    "params": [{"customer": {"default": "all", "pattern": "[a-z0-9]+"}}],
     "links": [[{"title": "Runbook", "url": "https://wiki.example.com/close"}]],
     "metadata": [{"team": "payments"}],
     "success": [["200-204"], ["2xx", "404"]],
@@ -59,7 +61,7 @@ VALUES = {
     "failure_keywords": [["error"]],
     "method": ["PUT"],
     "headers": [{"X-Team": "payments"}],
-    "body": [{"day": "{{ fire_time }}"}],
+    "body": [{"day": "{{ fire_date-1 }}"}, {"from": "{{ since }}", "to": "{{ fire_time }}"}],
     "body_text": ["{{ fire_time }}"],
     "body_base64": ["AAEC"],
     "auth": [
@@ -74,7 +76,7 @@ VALUES = {
     "heartbeat_timeout": [30, 60],
     "start_timeout": [45, 200],
     "shell": ["/bin/sh"],
-    "env": [{"DAY": "{{ fire_time }}"}],
+    "env": [{"DAY": "{{ fire_date }}"}, {"FROM": "{{ since }}"}],
     "user": ["postgres"],
     "directory": ["/srv"],
     "stdin": ["yes"],
@@ -103,6 +105,8 @@ VALUES = {
     "recurring": [{"cron": "*/6 * * * *"}],
     # Actions
     "until": after(20, 100, 300),
+    "TriggerIn.params": [{"customer": "42"}],
+    "TriggerIn.fire_time": after(-45, -3_600),
     "RetriesIn.since": after(-100, -3_600, -3_600),
     "RetriesIn.until": after(-60, 0),
     "BackfillIn.from": after(-130, -130, -400),

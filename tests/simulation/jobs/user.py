@@ -41,6 +41,7 @@ THEMES = (
     {"TargetIn.deferred", "DeferredIn.deadline"},
     {"TargetIn.command", "JobPatch.target"},
     {"AtIn", "JobPatch.schedule"},
+    {"OnDemandIn", "JobIn.params", "TriggerIn.params", "TriggerIn.fire_time"},
 )
 """A seed favours two of these, because faults lie where features meet."""
 
@@ -194,7 +195,7 @@ class User:
         if path in {"/jobs", "/jobs/{ref}", "/jobs:batch"}:
             ref = ref or (await self._pick_job("") if method == "PUT" else None)
             name = self.world.history.jobs[ref].name if ref else f"job-{next(self._numbers)}"
-            job = make("JobIn", name=name)
+            job = make("JobIn", name=name, schedule=self.generator.value("JobIn", "schedule"))
             return {"jobs": [job]} if path == "/jobs:batch" else job
         fields = self.declarations.fields(schema)
         if "name" in fields:

@@ -13,6 +13,7 @@ import type {
   KeyOut,
   operations,
   ScheduleIn,
+  TriggerIn,
 } from "./schema";
 
 /** The first element of each query key. Live events invalidate queries by these prefixes. */
@@ -265,9 +266,10 @@ export function previewQuery(schedule: JobIn["schedule"] | null, count = 5) {
 export const jobMutations = {
   create: (body: JobIn, key: string) =>
     unwrap(api.POST("/api/v1/jobs", { body, params: { header: { "Idempotency-Key": key } } })),
-  trigger: (ref: string) =>
+  trigger: (ref: string, body: TriggerIn = {}) =>
     unwrap(
       api.POST("/api/v1/jobs/{ref}/trigger", {
+        body,
         params: { path: { ref }, header: { "Idempotency-Key": randomUuid() } },
       }),
     ),

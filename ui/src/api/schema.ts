@@ -1061,6 +1061,28 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/jobs/{ref}/hook": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Find out whether a job has a trigger URL */
+        get: operations["getHook"];
+        put?: never;
+        /**
+         * Create or replace a job's trigger URL
+         * @description An earlier URL stops working at once. The key must also allow `trigger`.
+         */
+        post: operations["createHook"];
+        /** Revoke a job's trigger URL */
+        delete: operations["deleteHook"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/jobs/{ref}/pause": {
         parameters: {
             query?: never;
@@ -2527,6 +2549,26 @@ export interface paths {
         get: operations["getHealth"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/hooks/{token}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Run a job from another service's webhook
+         * @description Declared parameters are read from the query, or else from the JSON or form body. Everything else is ignored. A repeated delivery creates no second run.
+         */
+        post: operations["callHook"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4646,6 +4688,10 @@ export interface components {
              */
             original_fire_time?: string;
             output_excerpt?: components["schemas"]["OutputExcerptOut"];
+            /** Params */
+            params?: {
+                [key: string]: string;
+            };
             pool_wait?: components["schemas"]["PoolWaitOut"];
             /**
              * Queued
@@ -4657,6 +4703,13 @@ export interface components {
             retries?: components["schemas"]["RetriesOut"];
             /** Retry Of */
             retry_of: string | null;
+            /**
+             * Since
+             * Format: date-time
+             * @description The value of `{{ since }}`.
+             * @example 2026-12-24T18:00:00Z
+             */
+            since?: string;
             /**
              * Skipped Count
              * @description Number of runs, if more than one.
@@ -5032,6 +5085,36 @@ export interface components {
             timestamp: string;
         };
         /**
+         * HookCallOut
+         * @description What a request to a trigger URL did.
+         */
+        HookCallOut: {
+            /** Execution Id */
+            execution_id: string | null;
+            /**
+             * Result
+             * @description `ignored`: the `ping` event with which GitHub checks a webhook.
+             * @enum {string}
+             */
+            result: "accepted" | "duplicate" | "ignored";
+        };
+        /**
+         * HookOut
+         * @description A job's trigger URL.
+         */
+        HookOut: {
+            /**
+             * Created At
+             * @description null: the job has none.
+             */
+            created_at: string | null;
+            /**
+             * Url
+             * @description Shown only once, when it is created.
+             */
+            url?: string;
+        };
+        /**
          * IncidentEventKind
          * @description What happened.
          * @enum {string}
@@ -5271,6 +5354,10 @@ export interface components {
              * @description Who is responsible; shown in alerts.
              */
             owner?: string | null;
+            /** Params */
+            params?: {
+                [key: string]: components["schemas"]["ParameterIn"] | null;
+            } | null;
             /**
              * Pool
              * @description A pool whose limits on concurrency and rate the job shares.
@@ -5384,6 +5471,10 @@ export interface components {
             overlap: components["schemas"]["Overlap"];
             /** Owner */
             owner?: string;
+            /** Params */
+            params?: {
+                [key: string]: components["schemas"]["ParameterOut"];
+            };
             /**
              * Paused Until
              * @description When its pause ends by itself, if it does.
@@ -5478,6 +5569,10 @@ export interface components {
              * @description Who is responsible; shown in alerts.
              */
             owner?: string | null;
+            /** Params */
+            params?: {
+                [key: string]: components["schemas"]["ParameterIn"] | null;
+            } | null;
             /**
              * Pool
              * @description A pool whose limits on concurrency and rate the job shares.
@@ -5567,6 +5662,10 @@ export interface components {
              * @description Who is responsible; shown in alerts.
              */
             owner?: string | null;
+            /** Params */
+            params?: {
+                [key: string]: components["schemas"]["ParameterIn"] | null;
+            } | null;
             /**
              * Pool
              * @description A pool whose limits on concurrency and rate the job shares.
@@ -7163,6 +7262,44 @@ export interface components {
             updated_at: string;
             /** Version */
             version: number;
+        };
+        /**
+         * ParameterIn
+         * @description A value that a trigger may set, and that the target reads as `{{ param.NAME }}`.
+         */
+        ParameterIn: {
+            /**
+             * Default
+             * @description Without one, each trigger must give a value.
+             */
+            default?: unknown;
+            /** Description */
+            description?: string | null;
+            /**
+             * Path
+             * @description Where the JSON body sent to the trigger URL has the value; by default under the parameter's name.
+             * @example repository.full_name
+             */
+            path?: string | null;
+            /**
+             * Pattern
+             * @description A regular expression for the whole value.
+             */
+            pattern?: string | null;
+        };
+        /**
+         * ParameterOut
+         * @description A value that a trigger may set. Without a `default`, it must.
+         */
+        ParameterOut: {
+            /** Default */
+            default?: string;
+            /** Description */
+            description?: string;
+            /** Path */
+            path?: string;
+            /** Pattern */
+            pattern?: string;
         };
         /**
          * PartyOut
@@ -9765,8 +9902,9 @@ export interface components {
          * @description What a fire does: exactly one kind, such as an HTTP request (`url`) or a log line (`log`).
          *
          *     URL, header values and the strings of the body may hold the placeholders `{{ fire_time }}`,
-         *     `{{ fire_time_ms }}`, `{{ fire_time_s }}`, `{{ execution_id }}`, `{{ job_id }}`,
-         *     `{{ job_name }}`, `{{ attempt }}` and `{{ secret.NAME }}`; `{{{{` writes `{{`.
+         *     `{{ fire_time_ms }}`, `{{ fire_time_s }}`, `{{ fire_date }}`, `{{ fire_date-1 }}`,
+         *     `{{ since }}`, `{{ execution_id }}`, `{{ job_id }}`, `{{ job_name }}`, `{{ attempt }}`,
+         *     `{{ param.NAME }}` and `{{ secret.NAME }}`; `{{{{` writes `{{`.
          */
         TargetIn: {
             /**
@@ -10185,6 +10323,19 @@ export interface components {
              * @description Replaces the target's body for this execution; sent as it is, without placeholders.
              */
             body?: unknown;
+            /**
+             * Fire Time
+             * @description The past time to run for: an instant, or a local time or date in the job's time zone. A date means its scheduled time on that day, or else 00:00.
+             * @example 2026-12-03
+             */
+            fire_time?: string | null;
+            /**
+             * Params
+             * @description Values of the job's parameters, in place of defaults.
+             */
+            params?: {
+                [key: string]: unknown;
+            } | null;
         };
         /**
          * TriggerKind
@@ -10383,6 +10534,8 @@ export type Health = components['schemas']['Health'];
 export type HealthCountOut = components['schemas']['HealthCountOut'];
 export type HealthOut = components['schemas']['HealthOut'];
 export type HeartbeatOut = components['schemas']['HeartbeatOut'];
+export type HookCallOut = components['schemas']['HookCallOut'];
+export type HookOut = components['schemas']['HookOut'];
 export type IncidentEventKind = components['schemas']['IncidentEventKind'];
 export type IncidentEventOut = components['schemas']['IncidentEventOut'];
 export type IncidentOut = components['schemas']['IncidentOut'];
@@ -10453,6 +10606,8 @@ export type Overlap = components['schemas']['Overlap'];
 export type OwnerIn = components['schemas']['OwnerIn'];
 export type OwnerList = components['schemas']['OwnerList'];
 export type OwnerOut = components['schemas']['OwnerOut'];
+export type ParameterIn = components['schemas']['ParameterIn'];
+export type ParameterOut = components['schemas']['ParameterOut'];
 export type PartyOut = components['schemas']['PartyOut'];
 export type PastSpanOut = components['schemas']['PastSpanOut'];
 export type PastStepOut = components['schemas']['PastStepOut'];
@@ -16658,7 +16813,7 @@ export interface operations {
                 /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
                 /** @description Kind of schedule. */
-                kind?: ("cron" | "oncalendar" | "every" | "at") | null;
+                kind?: ("cron" | "oncalendar" | "every" | "at" | "on_demand") | null;
                 /** @description How the last execution ended. */
                 last_result?: ("succeeded" | "failed") | null;
                 /** @description Page size. */
@@ -19062,6 +19217,253 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["ExecutionPage"];
                 };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    getHook: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description When it was created */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HookOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    createHook: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The new URL */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HookOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    deleteHook: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The job has no trigger URL now */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
             /** @description Missing or invalid key */
             401: {
@@ -30091,6 +30493,92 @@ export interface operations {
             };
             /** @description The database is unavailable; retry */
             503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    callHook: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The end of the job's trigger URL. */
+                token: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description What became of it */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HookCallOut"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
                 headers: {
                     [name: string]: unknown;
                 };

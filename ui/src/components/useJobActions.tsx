@@ -3,12 +3,13 @@ import { modals } from "@mantine/modals";
 import { useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { jobMutations, queryKeys } from "../api/queries";
-import type { JobPauseIn } from "../api/schema";
+import type { JobOut, JobPauseIn } from "../api/schema";
 import { useSession } from "../api/session";
 import type { Action } from "../lib/permissions";
 import { count } from "../lib/text";
 import { applyToEach, describeSelection } from "./applyToEach";
 import { askForNote } from "./askForNote";
+import { askForTrigger } from "./askForTrigger";
 import { confirmIfAtMostOnce } from "./confirmIfAtMostOnce";
 import { showActionToast } from "./showActionToast";
 
@@ -16,6 +17,7 @@ export interface JobRef {
   id: string;
   name: string;
   delivery?: string;
+  params?: JobOut["params"];
   paused_until?: string | null;
 }
 
@@ -126,6 +128,16 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     );
   }
 
+  /** Triggers a job with the parameters and date that the user enters. */
+  function triggerWithOptions(job: JobRef): void {
+    askForTrigger(job, async (options) => {
+      const execution = await jobMutations.trigger(job.id, options);
+      void refresh();
+      onDone?.("trigger", [job]);
+      showSuccessToast("trigger", [job], execution.id);
+    });
+  }
+
   /** Runs the action, after confirmation for a deletion, a bulk trigger or an at-most-once job. */
   function confirmAndRun(action: JobAction, jobs: readonly JobRef[]): void {
     if (jobs.length === 0) return;
@@ -135,6 +147,10 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
       return;
     }
     const subject = describeSelection(jobs, "job");
+    if (action === "trigger" && !many && jobs[0]?.params) {
+      triggerWithOptions(jobs[0]);
+      return;
+    }
     if (action === "trigger" && !many) {
       const delivery = jobs[0]?.delivery ?? "";
       confirmIfAtMostOnce(
@@ -167,5 +183,5 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     });
   }
 
-  return { confirmAndRun, run };
+  return { confirmAndRun, run, triggerWithOptions };
 }

@@ -76,6 +76,7 @@ export function ScheduleFields({
             { value: "at", label: "Once" },
             { value: "cron", label: "Cron" },
             { value: "oncalendar", label: "systemd" },
+            ...(subject === "job" ? [{ value: "on_demand", label: "None" }] : []),
           ]}
           label="Schedule type"
         />
@@ -132,6 +133,12 @@ export function ScheduleFields({
             onChange={(at) => onChange({ at })}
           />
         )}
+        {value.kind === "on_demand" && (
+          <p className="dim" style={{ gridColumn: "span 7", margin: 0 }}>
+            The job runs when it is triggered: here, through the API, or by its trigger URL. The
+            time zone applies to <code className="nowrap">{"{{ fire_date }}"}</code>.
+          </p>
+        )}
         <ZoneSelect
           span={5}
           description="Includes daylight saving time."
@@ -139,7 +146,7 @@ export function ScheduleFields({
           error={errorsAt(errors, "schedule.timezone")}
           onChange={(timezone) => onChange({ timezone })}
         />
-        {showMore ? (
+        {value.kind === "on_demand" ? null : showMore ? (
           <>
             <TextInput
               style={{ gridColumn: "span 4" }}

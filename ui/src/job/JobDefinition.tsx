@@ -13,6 +13,7 @@ import { describeRetention } from "../lib/retention";
 import { poolPage } from "../pools/query";
 import { kindOf, TARGETS } from "../targets";
 import { KEYWORDS } from "../targets/KeywordFields";
+import { TriggerUrl } from "./TriggerUrl";
 
 /** The Definition tab: the job as JSON, YAML, curl or Python, and a summary of its settings. */
 export function JobDefinition({ job }: { job: Job }) {
@@ -47,100 +48,116 @@ export function JobDefinition({ job }: { job: Job }) {
       >
         <Code text={text} label={`Definition as ${format}`} maxHeight={640} />
       </Panel>
-      <Panel title="Summary">
-        <dl className="facts">
-          <dt>ID</dt>
-          <dd className="mono">{job.id}</dd>
-          <dt>Schedule</dt>
-          <dd>{job.schedule.description}</dd>
-          <dt>Target</dt>
-          <dd>{kind.summary(job.target)}</dd>
-          {job.target.deferred && (
-            <>
-              <dt>Deferred</dt>
-              <dd>
-                202 means running; the result is due within {job.target.deferred.deadline}
-                {job.target.deferred.heartbeat_timeout &&
-                  `. Heartbeat timeout ${job.target.deferred.heartbeat_timeout}, then ${job.target.deferred.on_silence}`}
-              </dd>
-            </>
-          )}
-          {job.target.timeout && (
-            <>
-              <dt>Timeout</dt>
-              <dd>{job.target.timeout} per attempt</dd>
-            </>
-          )}
-          <dt>Attempts</dt>
-          <dd>
-            {job.retry.max_attempts === 1
-              ? "1 (no retries)"
-              : `Up to ${job.retry.max_attempts}; initial delay ${job.retry.initial}, backoff factor ${job.retry.factor}, maximum delay ${job.retry.max}${kind.retryNote?.(job.retry.on) ?? ""}`}
-          </dd>
-          {!kind.ignoresStatusCodes && (
-            <>
-              <dt>Success</dt>
-              <dd>{job.success.join(", ")}</dd>
-            </>
-          )}
-          {KEYWORDS.map(
-            ({ name, label }) =>
-              job.target[name] && (
-                <Fragment key={name}>
-                  <dt>{label}</dt>
-                  <dd className="wrap">
-                    {job.target[name].map((keyword) => `“${keyword}”`).join(", ")}
-                  </dd>
-                </Fragment>
-              ),
-          )}
-          <dt>Overlap</dt>
-          <dd>
-            {POLICY_HELP.overlap[job.overlap]} <span className="dim mono">{job.overlap}</span>
-          </dd>
-          {job.pool && (
-            <>
-              <dt>Pool</dt>
-              <dd>
-                <Link className="link" to={poolPage(job.pool)}>
-                  {job.pool}
-                </Link>
-              </dd>
-            </>
-          )}
-          {job.notify_output && (
-            <>
-              <dt>Output to</dt>
-              <dd>{job.notify_output.join(", ")}</dd>
-            </>
-          )}
-          <dt>Misfires</dt>
-          <dd>
-            {POLICY_HELP.misfire[job.misfire.policy]}{" "}
-            <span className="dim mono">{job.misfire.policy}</span>
-          </dd>
-          <dt>Delivery</dt>
-          <dd>
-            {POLICY_HELP.delivery[job.delivery]} <span className="dim mono">{job.delivery}</span>
-          </dd>
-          {describeRetention(job) && (
-            <>
-              <dt>Retention</dt>
-              <dd>{describeRetention(job)}</dd>
-            </>
-          )}
-          <dt>Version</dt>
-          <dd className="num">{job.version}</dd>
-          <dt>Created</dt>
-          <dd>
-            <ClockTime at={job.created_at} />
-          </dd>
-          <dt>Updated</dt>
-          <dd>
-            <ClockTime at={job.updated_at} />
-          </dd>
-        </dl>
-      </Panel>
+      <div className="grid" style={{ alignContent: "start" }}>
+        <Panel title="Summary">
+          <dl className="facts">
+            <dt>ID</dt>
+            <dd className="mono">{job.id}</dd>
+            <dt>Schedule</dt>
+            <dd>{job.schedule.description}</dd>
+            <dt>Target</dt>
+            <dd>{kind.summary(job.target)}</dd>
+            {job.params && (
+              <>
+                <dt>Parameters</dt>
+                <dd className="wrap">
+                  {Object.entries(job.params).map(([name, one]) => (
+                    <div key={name}>
+                      {one.default === undefined ? `${name} (required)` : `${name}=${one.default}`}{" "}
+                      <span className="dim mono">{one.pattern}</span>
+                    </div>
+                  ))}
+                </dd>
+              </>
+            )}
+            {job.target.deferred && (
+              <>
+                <dt>Deferred</dt>
+                <dd>
+                  202 means running; the result is due within {job.target.deferred.deadline}
+                  {job.target.deferred.heartbeat_timeout &&
+                    `. Heartbeat timeout ${job.target.deferred.heartbeat_timeout}, then ${job.target.deferred.on_silence}`}
+                </dd>
+              </>
+            )}
+            {job.target.timeout && (
+              <>
+                <dt>Timeout</dt>
+                <dd>{job.target.timeout} per attempt</dd>
+              </>
+            )}
+            <dt>Attempts</dt>
+            <dd>
+              {job.retry.max_attempts === 1
+                ? "1 (no retries)"
+                : `Up to ${job.retry.max_attempts}; initial delay ${job.retry.initial}, backoff factor ${job.retry.factor}, maximum delay ${job.retry.max}${kind.retryNote?.(job.retry.on) ?? ""}`}
+            </dd>
+            {!kind.ignoresStatusCodes && (
+              <>
+                <dt>Success</dt>
+                <dd>{job.success.join(", ")}</dd>
+              </>
+            )}
+            {KEYWORDS.map(
+              ({ name, label }) =>
+                job.target[name] && (
+                  <Fragment key={name}>
+                    <dt>{label}</dt>
+                    <dd className="wrap">
+                      {job.target[name].map((keyword) => `“${keyword}”`).join(", ")}
+                    </dd>
+                  </Fragment>
+                ),
+            )}
+            <dt>Overlap</dt>
+            <dd>
+              {POLICY_HELP.overlap[job.overlap]} <span className="dim mono">{job.overlap}</span>
+            </dd>
+            {job.pool && (
+              <>
+                <dt>Pool</dt>
+                <dd>
+                  <Link className="link" to={poolPage(job.pool)}>
+                    {job.pool}
+                  </Link>
+                </dd>
+              </>
+            )}
+            {job.notify_output && (
+              <>
+                <dt>Output to</dt>
+                <dd>{job.notify_output.join(", ")}</dd>
+              </>
+            )}
+            <dt>Misfires</dt>
+            <dd>
+              {POLICY_HELP.misfire[job.misfire.policy]}{" "}
+              <span className="dim mono">{job.misfire.policy}</span>
+            </dd>
+            <dt>Delivery</dt>
+            <dd>
+              {POLICY_HELP.delivery[job.delivery]} <span className="dim mono">{job.delivery}</span>
+            </dd>
+            {describeRetention(job) && (
+              <>
+                <dt>Retention</dt>
+                <dd>{describeRetention(job)}</dd>
+              </>
+            )}
+            <dt>Version</dt>
+            <dd className="num">{job.version}</dd>
+            <dt>Created</dt>
+            <dd>
+              <ClockTime at={job.created_at} />
+            </dd>
+            <dt>Updated</dt>
+            <dd>
+              <ClockTime at={job.updated_at} />
+            </dd>
+          </dl>
+        </Panel>
+        <TriggerUrl key={job.id} job={job} />
+      </div>
     </div>
   );
 }

@@ -38,7 +38,7 @@ export function JobHeader({ job }: { job: Job }) {
   const connection = useConnection();
   const zone = useZone();
   const [backfilling, backfillDialog] = useDisclosure();
-  const { confirmAndRun, run } = useJobActions((action) => {
+  const { confirmAndRun, run, triggerWithOptions } = useJobActions((action) => {
     if (action === "remove") void navigate("/jobs");
   });
 
@@ -154,6 +154,15 @@ export function JobHeader({ job }: { job: Job }) {
             </Button>
           </Menu.Target>
           <Menu.Dropdown>
+            {refusal("trigger") === null && (
+              <Menu.Item
+                leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
+                disabled={!triggerable}
+                onClick={() => triggerWithOptions(job)}
+              >
+                Trigger for a date…
+              </Menu.Item>
+            )}
             {refusal("retry") === null && (
               <Menu.Item
                 leftSection={<IconHistory size={15} aria-hidden="true" />}

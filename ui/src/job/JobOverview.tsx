@@ -18,6 +18,7 @@ import { count, percent } from "../lib/text";
 import { clockTime, exactTime, formatDay, formatMillis, offsetName } from "../lib/time";
 import { oneOf, useUrlState } from "../lib/useUrlState";
 import { kindOf, TARGETS } from "../targets";
+import { TriggerUrl } from "./TriggerUrl";
 
 const WINDOWS = ["1h", "24h", "7d"] as const;
 
@@ -52,6 +53,8 @@ export function JobOverview({ job }: { job: JobOut }) {
             note={
               job.next_fire_at ? (
                 <ClockTime at={job.next_fire_at} />
+              ) : job.schedule.on_demand && job.status === "active" ? (
+                "Runs on demand"
               ) : (
                 statusDisplay(job.status).label
               )
@@ -100,7 +103,13 @@ export function JobOverview({ job }: { job: JobOut }) {
       </section>
       <Charts job={job} />
       <div className="grid cols-2">
-        <NextRuns job={job} />
+        {job.schedule.on_demand ? (
+          <div className="grid" style={{ alignContent: "start" }}>
+            <TriggerUrl key={job.id} job={job} />
+          </div>
+        ) : (
+          <NextRuns job={job} />
+        )}
         <div className="grid" style={{ alignContent: "start" }}>
           <Panel title="Daily results" aside="12 weeks">
             <Heatmap job={job.name} created={job.created_at} />

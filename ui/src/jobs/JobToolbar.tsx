@@ -54,6 +54,7 @@ export const JobToolbar = memo(function JobToolbar({
           { value: "oncalendar", label: "systemd" },
           { value: "every", label: "Interval" },
           { value: "at", label: "Once" },
+          { value: "on_demand", label: "No schedule" },
         ]}
         value={kind}
         allowDeselect={false}

@@ -15,7 +15,7 @@ export const SORTS = [
   "created_at",
   "-created_at",
 ] as const;
-const KINDS = ["", "cron", "oncalendar", "every", "at"] as const;
+const KINDS = ["", "cron", "oncalendar", "every", "at", "on_demand"] as const;
 const RESULTS = ["", "failed", "succeeded"] as const;
 
 export type Sort = (typeof SORTS)[number];

@@ -10,6 +10,8 @@ const VERBS: Record<string, string> = {
   skip: "Skipped a run of",
   unskip: "Undid a skip of",
   trigger: "Triggered",
+  create_hook: "Created the trigger URL of",
+  delete_hook: "Revoked the trigger URL of",
   try: "Tested",
   cancel: "Cancelled",
   purge: "Purged",

@@ -10,11 +10,12 @@ import {
   optionalNumber,
   optionalText,
 } from "./fields";
+import { type ParameterRow, parameterRow, parametersOf } from "./parameters";
 import { LOCAL_ZONE } from "./time";
 
 export { errorsAt, type FieldError } from "./fields";
 
-export type ScheduleKind = "simple" | "cron" | "oncalendar" | "every" | "at";
+export type ScheduleKind = "simple" | "cron" | "oncalendar" | "every" | "at" | "on_demand";
 
 /** The job editor's state. Values stay raw text, so that incomplete input is not lost. */
 export interface JobForm extends ContactForm {
@@ -22,6 +23,7 @@ export interface JobForm extends ContactForm {
   description: string;
   tags: string[];
   notify_output: string[];
+  params: ParameterRow[];
   metadata: string;
   schedule: {
     kind: ScheduleKind;
@@ -61,6 +63,7 @@ export const NEW_JOB: JobForm = {
   links: [],
   tags: [],
   notify_output: [],
+  params: [],
   metadata: "",
   schedule: {
     kind: "simple",
@@ -93,6 +96,7 @@ export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobFor
     ...contactForm(job),
     tags: [...job.tags],
     notify_output: [...(job.notify_output ?? [])],
+    params: Object.entries(job.params ?? {}).map(([name, one]) => parameterRow(name, one)),
     metadata: Object.keys(job.metadata).length ? formatJson(job.definition.metadata) : "",
     schedule: scheduleForm(job.schedule, isSimple),
     target: targetForm(job.target, job.definition.target as Definition),
@@ -127,7 +131,9 @@ export function scheduleForm(
     kind:
       schedule.cron !== undefined && isSimple(schedule.cron)
         ? "simple"
-        : ((["cron", "oncalendar", "every"] as const).find((kind) => kind in schedule) ?? "at"),
+        : ((["cron", "oncalendar", "every", "on_demand"] as const).find(
+            (kind) => kind in schedule,
+          ) ?? "at"),
     oncalendar: schedule.oncalendar ?? NEW_JOB.schedule.oncalendar,
     cron: schedule.cron ?? NEW_JOB.schedule.cron,
     every: schedule.every ?? NEW_JOB.schedule.every,
@@ -151,7 +157,11 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
   const definition = omitUndefined({
     name: optionalText(form.name),
     description: form.description,
-    schedule: scheduleFrom(form),
+    schedule:
+      form.schedule.kind === "on_demand"
+        ? { on_demand: true, timezone: form.schedule.timezone }
+        : scheduleFrom(form),
+    params: parametersOf(form.params, errors),
     target: TARGETS[form.target.kind].toTarget(form.target, errors),
     retry: omitUndefined({
       max_attempts: optionalNumber(retry.max_attempts),

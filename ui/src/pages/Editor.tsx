@@ -11,6 +11,7 @@ import { AttemptView, ErrorExplanation, RequestView } from "../components/Attemp
 import { confirmIfAtMostOnce } from "../components/confirmIfAtMostOnce";
 import { Guarded } from "../components/Guarded";
 import { Panel } from "../components/Panel";
+import { ParameterFields } from "../editor/ParameterFields";
 import { PolicyFields, policySummary, RetryFields, retrySummary } from "../editor/PolicyFields";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
 import { JOB } from "../editor/resource";
@@ -37,9 +38,12 @@ export default function EditorPage() {
 function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?: string }) {
   const { form, set, stored } = editor;
   const schedule = scheduleFrom(form);
-  const preview = useSchedulePreview(schedule);
+  const onDemand = form.schedule.kind === "on_demand";
+  const preview = useSchedulePreview(onDemand ? null : schedule);
   const allowUnsavable = stored !== null && jsonEqual(schedule, scheduleFrom(editor.initial));
-  const errors = withPreviewErrors(editor.errors, preview, allowUnsavable);
+  const errors = onDemand
+    ? editor.errors
+    : withPreviewErrors(editor.errors, preview, allowUnsavable);
   const channels = useQuery({ ...channelsQuery(), refetchInterval: false, retry: false });
   const { testCallUnavailable } = TARGETS[form.target.kind];
   const testCall = useMutation({
@@ -73,7 +77,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
       }
       aside={
         <>
-          <SchedulePreview preview={preview} allowUnsavable={allowUnsavable} />
+          {!onDemand && <SchedulePreview preview={preview} allowUnsavable={allowUnsavable} />}
           {testCall.data && <TestResult testCall={testCall.data} />}
           <JobRehearsal definition={editor.definition} saved={stored?.name ?? null} />
           {!testCall.data && !testCallUnavailable && <TestResult testCall={undefined} />}
@@ -108,6 +112,17 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           errors={errors}
         />
       </Section>
+      <Advanced
+        title="Parameters"
+        summary={form.params.map((row) => row.name).join(", ") || "None"}
+        plain
+      >
+        <ParameterFields
+          rows={form.params}
+          onChange={(params) => set({ params })}
+          errors={errors}
+        />
+      </Advanced>
       <Advanced title="Retries" summary={retrySummary(form)} plain>
         <RetryFields form={form} set={set} errors={errors} />
       </Advanced>

@@ -192,6 +192,24 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                 <dd>
                   <ClockTime at={execution.due} />
                 </dd>
+                {execution.since && (
+                  <>
+                    <dt>Window from</dt>
+                    <dd>
+                      <ClockTime at={execution.since} />
+                    </dd>
+                  </>
+                )}
+                {execution.params && (
+                  <>
+                    <dt>Parameters</dt>
+                    <dd className="mono wrap">
+                      {Object.entries(execution.params).map(([name, value]) => (
+                        <div key={name}>{`${name}=${value}`}</div>
+                      ))}
+                    </dd>
+                  </>
+                )}
                 {execution.started_at && (
                   <>
                     <dt>Started</dt>

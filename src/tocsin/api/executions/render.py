@@ -55,6 +55,11 @@ def execution_json(execution: Execution, latest: AttemptDescription | None = Non
     rendered["attempts"] = cast("list[Any]", attempts_to_json(execution.attempts))
     if execution.original_fire_time is not None:
         rendered["original_fire_time"] = format_instant(execution.original_fire_time)
+    if (context := execution.context) is not None:
+        if context.params:
+            rendered["params"] = context.params
+        if context.since is not None:
+            rendered["since"] = format_instant(context.since)
     if latest is not None:
         rendered["latest_attempt"] = {
             "kind": latest.kind,

@@ -169,6 +169,8 @@ class ExecutionOut(ExecutionSummary):
     """
 
     attempts: list[AttemptOut]
+    params: NotRequired[dict[str, str]]
+    since: NotRequired[Annotated[Instant, Field(description="The value of `{{ since }}`.")]]
     original_fire_time: NotRequired[
         Annotated[Instant, Field(description="The past scheduled time that it runs, if any.")]
     ]

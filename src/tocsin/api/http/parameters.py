@@ -83,7 +83,8 @@ class JobFilter(BaseModel):
     tag: Tags = []
     text: SearchText = None
     kind: Annotated[
-        Literal["cron", "oncalendar", "every", "at"] | None, Field(description="Kind of schedule.")
+        Literal["cron", "oncalendar", "every", "at", "on_demand"] | None,
+        Field(description="Kind of schedule."),
     ] = None
     last_result: Annotated[
         Literal["succeeded", "failed"] | None, Field(description="How the last execution ended.")

@@ -75,6 +75,15 @@ SkippedFireAt: TypeAlias = Annotated[
 ]
 
 
+class ParameterOut(TypedDict, total=False):
+    """A value that a trigger may set. Without a `default`, it must."""
+
+    default: str
+    pattern: str
+    description: str
+    path: str
+
+
 class JobOut(TypedDict):
     """A job's definition, status and last execution."""
 
@@ -94,6 +103,7 @@ class JobOut(TypedDict):
     owner: NotRequired[str]
     links: NotRequired[list[LinkOut]]
     notify_output: NotRequired[list[str]]
+    params: NotRequired[dict[str, ParameterOut]]
     retention: NotRequired[str]
     success_retention: NotRequired[str]
     managed_by: NotRequired[

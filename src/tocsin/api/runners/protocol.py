@@ -20,11 +20,11 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes, read_json
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
-from tocsin.delivery.request import placeholder_values
 from tocsin.domain.command_runs import CommandResult
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import DAY, SECOND
 from tocsin.domain.placeholder import Template
+from tocsin.domain.run_values import placeholder_values
 from tocsin.domain.runners import COMMAND_NAME, MAX_POLL, Runner, RunnerHost
 from tocsin.services.common.validation import validate_input
 from tocsin.services.runners.polls import STORE_TIMEOUT
@@ -224,7 +224,9 @@ async def _cancel_on_disconnect(request: Request, work: Coroutine[Any, Any, T]) 
 
 def _command_json(taken: TakenRun) -> dict[str, object]:
     target, number = taken.target, taken.run.attempt.number
-    values = {**placeholder_values(taken.run.execution, number), **taken.secrets}
+    assert taken.run.job is not None  # noqa: S101  # its target was read
+    values = placeholder_values(taken.run.job, taken.run.execution, number)
+    values.update(taken.secrets)
     return {
         "id": run_id(taken.run.attempt),
         **{name: values[name] for name in ("execution_id", "job_id", "job_name", "fire_time")},

@@ -10,6 +10,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from tocsin.api.http.problems import internal_error_response
 from tocsin.api.server.headers import security_headers
+from tocsin.domain.masking import mask_credentials
 from tocsin.domain.report_token import REPORT_PATH
 
 log = structlog.stdlib.get_logger("tocsin.api")
@@ -81,4 +82,6 @@ def get_or_create_request_id(scope: Scope) -> bytes:
 
 def _loggable_path(scope: Scope) -> str:
     path: str = scope["path"]
-    return _REPORT_SECRET.sub(r"\1…", path) if path.startswith(REPORT_PATH) else path
+    if path.startswith(REPORT_PATH):
+        return _REPORT_SECRET.sub(r"\1…", path)
+    return mask_credentials(path) if "tcs_" in path else path  # The token of a trigger URL.

@@ -277,6 +277,8 @@ def format_schedule(schedule: Item) -> str:
         return f"{text}, calendar {schedule['calendar']}" if "calendar" in schedule else text
     if every := schedule.get("every"):
         return f"every {every}"
+    if schedule.get("on_demand"):
+        return "none"
     return f"at {schedule.get('at', '?')}"
 
 

@@ -38,14 +38,20 @@ from tocsin.cli.display.output import (
 )
 from tocsin.cli.jobs.backfill import backfill
 from tocsin.cli.jobs.create import create
-from tocsin.cli.jobs.definition import parse_time_option, read_json_option
+from tocsin.cli.jobs.definition import (
+    parse_pairs,
+    parse_time_option,
+    read_json_option,
+    without_none,
+)
 from tocsin.cli.jobs.details import print_confirmation, print_execution, print_job
 from tocsin.cli.jobs.ndjson_import import import_jobs
 from tocsin.cli.jobs.parameters import JobRef, JobRefs
 from tocsin.cli.jobs.preview import preview
+from tocsin.cli.jobs.trigger_url import trigger_url
 from tocsin.cli.jobs.update import update
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.cli.remote.errors import ApiError
+from tocsin.cli.remote.errors import ApiError, errors_with_option_names
 from tocsin.cli.remote.operations import (
     FIRST_NOTE,
     delete_resources,
@@ -81,9 +87,9 @@ def list_jobs(
     kind: Annotated[
         str | None,
         typer.Option(
-            metavar="cron|oncalendar|every|at",
-            help="Filter by kind of schedule.",
-            autocompletion=complete_choices("cron", "oncalendar", "every", "at"),
+            metavar="KIND",
+            help="Filter by schedule: cron, oncalendar, every, at or on_demand.",
+            autocompletion=complete_choices("cron", "oncalendar", "every", "at", "on_demand"),
         ),
     ] = None,
     last_result: Annotated[
@@ -215,6 +221,16 @@ def trigger(
             help="JSON body for this run; @FILE reads a file, @- standard input.",
         ),
     ] = None,
+    param: Annotated[
+        list[str] | None,
+        typer.Option("--param", "-p", metavar="NAME=VALUE", help="Set a parameter; repeatable."),
+    ] = None,
+    fire_time: Annotated[
+        str | None,
+        typer.Option(
+            "--for", metavar="DATE", help="Run for a past date or time, in the job's time zone."
+        ),
+    ] = None,
     wait: Wait = False,
     idempotency_key: IdempotencyKey = None,
     server: Server = DEFAULT_SERVER,
@@ -222,14 +238,19 @@ def trigger(
 ) -> None:
     """Run a job now, without changing its schedule. Alias: jobs run."""
     payload = {} if body is None else {"body": read_json_option("--body", body)}
+    payload |= without_none({"params": parse_pairs("--param", param, "="), "fire_time": fire_time})
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
     with connect(server) as client:
         path = resource_path("jobs", job, "trigger")
-        execution = client.call("POST", path, body=payload, headers=headers)
+        with errors_with_option_names({"fire_time": "--for", "params": "--param"}):
+            execution = client.call("POST", path, body=payload, headers=headers)
         print_new_execution(client, execution, wait=wait, as_json=as_json)
 
 
 app.command(rich_help_panel=CONTROL_PANEL)(backfill)
+
+
+app.command("trigger-url", rich_help_panel=CONTROL_PANEL)(trigger_url)
 
 
 def print_new_execution(

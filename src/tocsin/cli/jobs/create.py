@@ -8,6 +8,7 @@ import typer
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
     DETAILS_PANEL,
+    SCHEDULE_PANEL,
     Anchor,
     AsJson,
     At,
@@ -40,6 +41,7 @@ _target = partial(
 )
 _command = partial(typer.Option, rich_help_panel="Command")
 _policy = partial(typer.Option, rich_help_panel="Policies")
+_parameter = partial(typer.Option, rich_help_panel="Parameters")
 _detail = partial(typer.Option, rich_help_panel=DETAILS_PANEL)
 
 
@@ -52,6 +54,14 @@ def create(
     oncalendar: OnCalendar = None,
     every: Every = None,
     at: At = None,
+    on_demand: Annotated[
+        bool,
+        typer.Option(
+            "--on-demand",
+            help="No schedule: run only when triggered.",
+            rich_help_panel=SCHEDULE_PANEL,
+        ),
+    ] = False,
     timezone: Timezone = None,
     calendar: Calendar = None,
     when_closed: WhenClosed = None,
@@ -294,6 +304,20 @@ def create(
     success_retention: Annotated[
         str | None,
         _policy(help="Delete successful executions sooner; '' to unset.", metavar="DURATION"),
+    ] = None,
+    param: Annotated[
+        list[str] | None,
+        _parameter(
+            help="Declare {{ param.NAME }}, which a trigger may set; repeatable; '' for none.",
+            metavar="NAME[=DEFAULT]",
+        ),
+    ] = None,
+    param_pattern: Annotated[
+        list[str] | None, _parameter(help="What a value must match.", metavar="NAME=REGEX")
+    ] = None,
+    param_path: Annotated[
+        list[str] | None,
+        _parameter(help="Where a webhook's JSON has it, such as data.id.", metavar="NAME=PATH"),
     ] = None,
     description: Description = None,
     owner: Annotated[

@@ -20,6 +20,7 @@ OPTIONS = {
     "schedule.oncalendar": "--oncalendar",
     "schedule.every": "--every",
     "schedule.at": "--at",
+    "schedule.on_demand": "--on-demand",
     "schedule.timezone": "--timezone",
     "schedule.calendar": "--calendar",
     "schedule.when_closed": "--when-closed",
@@ -84,6 +85,7 @@ OPTIONS = {
     "success": "--success",
     "retention": "--retention",
     "success_retention": "--success-retention",
+    "params": "--param",
     "description": "--description",
     "owner": "--owner",
     "links": "--link",
@@ -275,6 +277,19 @@ def build_target_auth(bearer: str | None, basic: str | None) -> dict[str, str] |
     return {"type": "basic", "username": name, "password": f"{{{{ secret.{secret} }}}}"}
 
 
+def build_parameters(options: Mapping[str, Any]) -> dict[str, dict[str, str]]:
+    """Build a job's ``params`` from ``--param``, ``--param-pattern`` and ``--param-path``."""
+    params: dict[str, dict[str, str]] = {}
+    for text in filter(None, options["param"] or ()):
+        name, has_default, default = text.partition("=")
+        params[name] = {"default": default} if has_default else {}
+    for field in ("pattern", "path"):
+        pairs = parse_pairs(f"--param-{field}", options[f"param_{field}"], "=")
+        for name, value in (pairs or {}).items():
+            params.setdefault(name, {})[field] = value
+    return params
+
+
 def split_commas(values: Sequence[str] | None) -> list[str] | None:
     """Split the values of a repeatable option at commas, and return them as one list."""
     if not values:
@@ -312,8 +327,11 @@ _PARSERS: dict[str, Callable[[str, Any], Any]] = {
 
 def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) -> dict[str, Any]:
     """Build a job definition from command-line options, or a merge patch if ``as_patch``."""
+    on_demand = {"on_demand": True} if options["on_demand"] else {}
+    schedule = ScheduleOptions.from_options(options).to_json(as_patch=as_patch or bool(on_demand))
     values: dict[str, Any] = {
-        "schedule": ScheduleOptions.from_options(options).to_json(as_patch=as_patch) or None,
+        "schedule": schedule | on_demand or None,
+        "params": build_parameters(options) or None,
         "target.auth": build_target_auth(options["bearer"], options["basic"]),
     }
     unused = ["deferred."] if options["deferred"] is None else HEARTBEAT_FIELDS
@@ -333,6 +351,8 @@ def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) 
     for name in ("pool", "owner", "retention", "success_retention"):
         if definition.get(name) == "":
             definition[name] = None
+    if options["param"] and "params" not in definition:
+        definition["params"] = None
     if options["deferred"] == "off":
         definition["target"]["deferred"] = None
     return definition

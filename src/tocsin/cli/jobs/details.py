@@ -71,13 +71,16 @@ def print_job(job: Item) -> None:
     table.add_pause(job, now)
     schedule = job.get("schedule") or {}
     table.add("Schedule", schedule.get("description") or format_schedule(schedule))
-    table.add("", Text(_format_schedule_details(schedule), style="dim"))
+    if not schedule.get("on_demand"):
+        table.add("", Text(_format_schedule_details(schedule), style="dim"))
     for label, field in _HOLDS:
         if at := job.get(field):
             table.add(label, format_timestamp(at, now))
     for line in _format_next_fire(job, now):
         table.add(*line)
     _add_target_rows(table, job.get("target") or {})
+    for index, (name, declared) in enumerate((job.get("params") or {}).items()):
+        table.add("" if index else "Parameters", Text(_format_parameter(name, declared)))
     if warning := job.get("warning"):
         table.add("Warning", Text(warning, style="yellow"))
     _add_policy_rows(table, job)
@@ -134,6 +137,10 @@ def print_execution(execution: Item) -> None:
     table.add("Triggered by", trigger.get(trigger_name, trigger_name))
     if period := execution.get("original_fire_time"):
         table.add("For the period", format_timestamp(period, now))
+    if since := execution.get("since"):
+        table.add("Window from", format_timestamp(since, now))
+    for index, (name, value) in enumerate(execution.get("params", {}).items()):
+        table.add("" if index else "Parameters", Text(single_line(f"{name}={value}")))
     if of := execution.get("retry_of"):
         table.add("Retry of", str(of))
     if reason := execution.get("reason"):
@@ -231,6 +238,12 @@ def _format_schedule_details(schedule: Item) -> str:
     if schedule.get("jitter") not in (None, "0s"):
         parts.append(f"jitter {schedule['jitter']}")
     return ", ".join(parts)
+
+
+def _format_parameter(name: str, declared: Item) -> str:
+    parts = [f"{name}={declared['default']}" if "default" in declared else f"{name} (required)"]
+    parts += [f"{field} {declared[field]}" for field in ("pattern", "path") if field in declared]
+    return single_line(", ".join(filter(None, [*parts, declared.get("description")])))
 
 
 def _format_next_fire(job: Item, now: Millis) -> list[tuple[str, str | Text]]:

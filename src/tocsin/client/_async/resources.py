@@ -4,7 +4,7 @@ import asyncio
 import socket
 import time
 from collections.abc import AsyncIterator, Mapping
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from typing import Any, Unpack
 from urllib.parse import quote
 
@@ -17,6 +17,7 @@ from ..definitions import (
     given,
     job_of,
     monitor_of,
+    plain,
 )
 from ..errors import NotFound
 from ..models import Execution, Job, Monitor, Pool
@@ -88,16 +89,32 @@ class AsyncJobs:
         """Delete a job."""
         await self._transport.call("DELETE", _path("jobs", ref))
 
-    async def trigger(self, ref: str, body: Any = None) -> Execution:
-        """Run a job now, optionally with a different body."""
+    async def trigger(
+        self,
+        ref: str,
+        body: Any = None,
+        *,
+        params: Mapping[str, Any] | None = None,
+        fire_time: Instant | date | None = None,
+    ) -> Execution:
+        """Run a job now, optionally with a different body, parameters, or for a past time."""
+        options = plain({"params": params, "fire_time": fire_time})
         return Execution.of(
             await self._transport.call(
                 "POST",
                 _path("jobs", ref, "trigger"),
-                body={} if body is None else {"body": body},
+                body=given({"body": body, **options}),
                 once=True,
             )
         )
+
+    async def create_trigger_url(self, ref: str) -> str:
+        """Return a new secret URL that triggers a job. An earlier one stops working."""
+        return str((await self._transport.call("POST", _path("jobs", ref, "hook")))["url"])
+
+    async def revoke_trigger_url(self, ref: str) -> None:
+        """Revoke a job's trigger URL, if it has one."""
+        await self._transport.call("DELETE", _path("jobs", ref, "hook"))
 
 
 class AsyncExecutions:

@@ -3,7 +3,7 @@
 import socket
 import time
 from collections.abc import Iterator, Mapping
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from typing import Any, Unpack
 from urllib.parse import quote
 
@@ -16,6 +16,7 @@ from ..definitions import (
     given,
     job_of,
     monitor_of,
+    plain,
 )
 from ..errors import NotFound
 from ..models import Execution, Job, Monitor, Pool
@@ -85,16 +86,32 @@ class Jobs:
         """Delete a job."""
         self._transport.call("DELETE", _path("jobs", ref))
 
-    def trigger(self, ref: str, body: Any = None) -> Execution:
-        """Run a job now, optionally with a different body."""
+    def trigger(
+        self,
+        ref: str,
+        body: Any = None,
+        *,
+        params: Mapping[str, Any] | None = None,
+        fire_time: Instant | date | None = None,
+    ) -> Execution:
+        """Run a job now, optionally with a different body, parameters, or for a past time."""
+        options = plain({"params": params, "fire_time": fire_time})
         return Execution.of(
             self._transport.call(
                 "POST",
                 _path("jobs", ref, "trigger"),
-                body={} if body is None else {"body": body},
+                body=given({"body": body, **options}),
                 once=True,
             )
         )
+
+    def create_trigger_url(self, ref: str) -> str:
+        """Return a new secret URL that triggers a job. An earlier one stops working."""
+        return str((self._transport.call("POST", _path("jobs", ref, "hook")))["url"])
+
+    def revoke_trigger_url(self, ref: str) -> None:
+        """Revoke a job's trigger URL, if it has one."""
+        self._transport.call("DELETE", _path("jobs", ref, "hook"))
 
 
 class Executions:

@@ -39,7 +39,7 @@ class AmqpExecutor(Executor):
             if self._publisher is None:
                 # In a thread: the import and the trust store would delay other jobs.
                 self._publisher = await asyncio.to_thread(self._create_publisher)
-        return await self._publisher.publish(target, Message(target, claim.execution, secrets))
+        return await self._publisher.publish(target, Message(target, claim, secrets))
 
     def _create_publisher(self) -> "Publisher":
         from tocsin.delivery.queues.amqp_pool import ConnectionPool

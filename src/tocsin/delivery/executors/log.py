@@ -6,8 +6,8 @@ import structlog
 from typing_extensions import override
 
 from tocsin.delivery.executors.base import Executor, Outcome
-from tocsin.delivery.request import placeholder_values
 from tocsin.domain.placeholder import Template
+from tocsin.domain.run_values import placeholder_values
 from tocsin.domain.targets.log import LogTarget
 from tocsin.store.port import Claim
 
@@ -24,7 +24,7 @@ class LogExecutor(Executor):
     async def execute(self, claim: Claim, secrets: Mapping[str, str]) -> Outcome:
         execution, target = claim.execution, claim.job.spec.target
         assert isinstance(target, LogTarget)  # noqa: S101  # routed by kind
-        values = placeholder_values(execution, len(execution.attempts) + 1)
+        values = placeholder_values(claim.job, execution, len(execution.attempts) + 1)
         text = Template.parse(target.text).render(values)
         log.info("reminder", text=text, job=execution.job_name, execution_id=execution.id)
         return Outcome()

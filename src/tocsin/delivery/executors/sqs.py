@@ -45,7 +45,7 @@ class SqsExecutor(Executor):
             fresh_connection=job.spec.delivery is DeliveryMode.AT_MOST_ONCE,
             may_send=self._may_send,
         )
-        message = Message(target, claim.execution, secrets)
+        message = Message(target, claim, secrets)
         try:
             response = await queue.call("SendMessage", _send_parameters(target, message, job.id))
         except NotSent:

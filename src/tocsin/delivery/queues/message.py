@@ -4,23 +4,23 @@ from collections.abc import Mapping
 
 from tocsin.delivery.request import (
     CompiledTarget,
-    placeholder_values,
     standard_headers,
 )
-from tocsin.domain.execution import Execution
 from tocsin.domain.placeholder import Template
+from tocsin.domain.run_values import placeholder_values
 from tocsin.domain.targets.http import BodyKind
 from tocsin.domain.targets.message import MessageTarget
+from tocsin.store.port import Claim
 
 
 class Message:
     """The body and headers to send to a queue. A manual run's input replaces the job's body."""
 
-    def __init__(
-        self, target: MessageTarget, execution: Execution, secrets: Mapping[str, str]
-    ) -> None:
+    def __init__(self, target: MessageTarget, claim: Claim, secrets: Mapping[str, str]) -> None:
+        execution = claim.execution
         number = len(execution.attempts) + 1
-        values = self._values = {**placeholder_values(execution, number), **secrets}
+        values = self._values = placeholder_values(claim.job, execution, number)
+        values.update(secrets)
         compiled = CompiledTarget(target.request)
         kind, self.body = compiled.execution_body(execution, values)
         self.id = execution.id

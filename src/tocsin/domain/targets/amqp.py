@@ -8,6 +8,7 @@ from typing_extensions import override
 
 from tocsin.domain.execution import Attempt, ErrorKind
 from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.targets.http import HttpTarget
 from tocsin.domain.targets.message import MessageTarget
 
 MAX_ROUTING_KEY = 255
@@ -21,6 +22,7 @@ class AmqpTarget(MessageTarget, frozen=True, kw_only=True):
     """A target that publishes a persistent message to a RabbitMQ exchange."""
 
     kind: ClassVar[str] = "amqp"
+    template_fields: ClassVar[tuple[str, ...]] = ("routing_key", *HttpTarget.template_fields)
 
     exchange: str = ""
     routing_key: str = ""

@@ -5,6 +5,8 @@ from functools import lru_cache
 from hashlib import blake2b
 from typing import Any, ClassVar, Self
 
+import msgspec
+
 from tocsin.domain.access import Action
 from tocsin.domain.aws import equivalent_status
 from tocsin.domain.credentials import CredentialUse
@@ -12,6 +14,7 @@ from tocsin.domain.deferral import Deferral
 from tocsin.domain.execution import Attempt, ErrorKind
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.keywords import Keywords
+from tocsin.domain.placeholder import SINCE_NAMES, find_templates
 from tocsin.domain.redaction import mask_sensitive
 from tocsin.domain.retry import RetryPolicy
 from tocsin.domain.secrets import find_secret_refs
@@ -20,6 +23,8 @@ from tocsin.domain.value import Value
 
 LANES = 1024
 """The number of concurrency groups (lanes). A hanging target blocks only its own group."""
+
+_pack = msgspec.msgpack.encode
 
 
 class Target(Value, frozen=True):
@@ -38,6 +43,8 @@ class Target(Value, frozen=True):
     """Whether a node can make a test call before the job is saved."""
     uses_status_codes: ClassVar[bool] = True
     """Whether the job's ``success`` applies."""
+    template_fields: ClassVar[tuple[str, ...]] = ()
+    """The JSON fields whose strings may contain placeholders."""
 
     def to_json(self) -> dict[str, Any]:
         """Encode the target for the store and the API, with the ``kind`` field first."""
@@ -105,6 +112,27 @@ class Target(Value, frozen=True):
         """Yield the field path and the secret's name for each reference to a secret."""
         for name, value in self.to_json().items():
             yield from find_secret_refs(f"target.{name}", value)
+
+    def placeholders(self) -> Iterator[tuple[str, str]]:
+        """Yield the field path and the name of each placeholder."""
+        data = self.to_json()
+        for field in self.template_fields:
+            for template in find_templates(data.get(field)):
+                yield from ((f"target.{field}", name) for name in template.names)
+
+    def may_mention(self, word: str) -> bool:
+        """Quickly rule out a target in which a word does not occur."""
+        try:
+            return word.encode() in _pack(self)
+        except (TypeError, ValueError, OverflowError):
+            return True
+
+    @property
+    def uses_since(self) -> bool:
+        """Whether the target has ``{{ since }}``, so that its runs have windows."""
+        return self.may_mention("since") and any(
+            name in SINCE_NAMES for _, name in self.placeholders()
+        )
 
     def credential_use(self) -> CredentialUse | None:
         """Return the stored credential that the target uses, if any; not all nodes support this."""

@@ -39,6 +39,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     """
 
     kind: ClassVar[str] = "command"
+    template_fields: ClassVar[tuple[str, ...]] = ("args", "env")
     required_action: ClassVar[Action | None] = Action.COMMAND
     accepts_input: ClassVar[bool] = False
     supports_trial: ClassVar[bool] = False

@@ -25,6 +25,7 @@ class FunctionTarget(Target, frozen=True, kw_only=True):
     """A target that calls a Python function in a program that embeds a Tocsin node."""
 
     kind: ClassVar[str] = "function"
+    template_fields: ClassVar[tuple[str, ...]] = ("path", *HttpTarget.template_fields)
 
     function: str
     """The function's full name, ``PROGRAM/NAME``."""

@@ -61,6 +61,7 @@ class HttpTarget(Target, frozen=True, kw_only=True):
     """A target that sends an HTTP request. URL, header values and body may contain placeholders."""
 
     kind: ClassVar[str] = "url"
+    template_fields: ClassVar[tuple[str, ...]] = ("url", "headers", "auth", "body", "body_text")
 
     url: str
     method: str = "POST"

@@ -12,6 +12,7 @@ class LogTarget(Target, frozen=True, kw_only=True):
     """A target that writes a line to the log, for reminders and tests."""
 
     kind: ClassVar[str] = "log"
+    template_fields: ClassVar[tuple[str, ...]] = ("log",)
     required_capability: ClassVar[None] = None
     redacts_by_name_only: ClassVar[bool] = True
 

@@ -7,6 +7,7 @@ from typing import Any, ClassVar, Self
 from typing_extensions import override
 
 from tocsin.domain.credentials import CredentialUse
+from tocsin.domain.targets.http import HttpTarget
 from tocsin.domain.targets.message import MessageTarget
 
 QUEUE_URL = re.compile(r"https?://[^/?#@\s]+(/[\w-]+)+/[\w-]{1,80}(\.fifo)?", re.ASCII)
@@ -20,6 +21,7 @@ class SqsTarget(MessageTarget, frozen=True, kw_only=True):
     """A message to a standard or FIFO queue. Headers become message attributes."""
 
     kind: ClassVar[str] = "sqs"
+    template_fields: ClassVar[tuple[str, ...]] = ("message_group", *HttpTarget.template_fields)
 
     message_group: str = ""
 

@@ -4,7 +4,7 @@ import inspect
 import json
 import logging
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from hashlib import sha256
@@ -51,7 +51,7 @@ def scheduled(name: str | None = None, **job: Unpack[JobFields]) -> Callable[[F]
     An exception fails the attempt. ``job`` are the fields of the job's definition.
     """
     if callable(cast("object", name)) or "schedule" not in job_of(job):
-        raise TypeError('missing schedule, such as: @scheduled(cron="0 3 * * *")')
+        raise TypeError('missing schedule, such as: @scheduled(cron="0 3 * * *") or on_demand=True')
 
     def declare(function: F) -> F:
         chosen = name or getattr(function, "__name__", "").strip("_").replace("_", "-").lower()
@@ -144,7 +144,7 @@ class Program:
                 target.setdefault("url", path)
         function, unused = f"{self.name}/{name}", ["redirects"]
         if "url" not in target:
-            _require_callable(name, declaration.function)
+            _require_callable(name, declaration.function, job.get("params") or ())
             self.functions[function] = declaration.function
             unused += ROUTE_FIELDS
         elif not target["url"].startswith("/"):
@@ -176,13 +176,14 @@ def _iter_routes(app: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
             yield path, route
 
 
-def _require_callable(name: str, function: Callable[..., Any]) -> None:
+def _require_callable(name: str, function: Callable[..., Any], job_params: Collection[str]) -> None:
     if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
         raise TypeError(f"{name} is a generator, which does nothing when it is called")
     for one in inspect.signature(function).parameters.values():
         lacks = one.default is one.empty or isinstance(one.default, params.Depends | FieldInfo)
-        if lacks and one.name != "call" and one.kind not in {one.VAR_KEYWORD, one.VAR_POSITIONAL}:
+        is_given = one.name == "call" or one.name in job_params
+        if lacks and not is_given and one.kind not in {one.VAR_KEYWORD, one.VAR_POSITIONAL}:
             raise TypeError(
-                f"{name} needs the argument {one.name}; a function takes none but `call`, and a "
-                "route needs its application: Node(app=app)"
+                f"{name} needs the argument {one.name}; a function takes only `call` and the job's "
+                "params, and a route needs its application: Node(app=app)"
             )

@@ -24,6 +24,8 @@ from tocsin.domain.access import DEFAULT_NAMESPACE
 from tocsin.domain.execution import ErrorKind, ResponseExcerpt
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, Json, Overlap
+from tocsin.domain.parameters import with_defaults
+from tocsin.domain.run_context import NO_CONTEXT
 from tocsin.domain.secret_mask import Mask
 from tocsin.domain.targets.function import ORIGIN, FunctionTarget
 from tocsin.domain.targets.http import HttpTarget
@@ -117,7 +119,7 @@ class FunctionExecutor(Executor):
             error = f"only jobs of the namespace {DEFAULT_NAMESPACE} may run functions"
             return Outcome(error_kind=ErrorKind.BLOCKED, error=error, started=False)
         compiled = self._composer.compile(claim.job, target.request)
-        url, headers, body, mask = self._composer.render(compiled, execution)
+        url, headers, body, mask = self._composer.render(compiled, claim.job, execution)
         mask = mask or Mask(())
         function = self._program.functions.get(target.function)
         try:
@@ -197,17 +199,21 @@ def _encode_return_value(value: object) -> bytes:
 def _bind_call_argument(
     function: Callable[..., Any], claim: Claim, body: bytes
 ) -> Callable[[], Any]:
-    if "call" not in inspect.signature(function).parameters:
-        return function
-    execution = claim.execution
+    """Pass a function those of `call` and the job's parameters that it has arguments for."""
+    execution, accepted = claim.execution, inspect.signature(function).parameters
+    params = with_defaults(claim.job.spec.params, (execution.context or NO_CONTEXT).params)
+    arguments: dict[str, object] = {name: params[name] for name in params if name in accepted}
+    if "call" not in accepted:
+        return partial(function, **arguments) if arguments else function
     call = Received(
         id=execution.id,
         job=execution.job_name,
         fire_time=datetime.fromtimestamp(execution.logical_time / 1_000, UTC),
         attempt=len(execution.attempts) + 1,
         body=body,
+        params=params,
     )
-    return partial(function, call=call)
+    return partial(function, **arguments | {"call": call})
 
 
 async def _send_asgi_request(app: ASGIApp, request: httpx.Request) -> httpx.Response:

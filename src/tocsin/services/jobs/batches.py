@@ -20,7 +20,7 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis, parse_instant
 from tocsin.domain.job import JobSpec
 from tocsin.domain.lifecycle import AT_GRACE
-from tocsin.domain.placeholder import find_templates
+from tocsin.domain.placeholder import PARAM, find_templates
 from tocsin.domain.planning import Timer
 from tocsin.domain.schedule import At, Schedule
 from tocsin.domain.schedule.parsing import parse_schedule_cached
@@ -91,6 +91,7 @@ class BulkJobParser:
         if not (
             type(when) is type(call) is type(metadata) is dict
             and "url" in call
+            and "params" not in data  # Whether they need defaults depends on the schedule.
             and "credential" not in call  # It affects the lane.
             and (name is None or (type(name) is str and is_name(name)))
             and type(description) is str
@@ -104,7 +105,7 @@ class BulkJobParser:
         lane = self._lane_for_url(call["url"])
         target, target_json = self._parse_target(call.copy(), problems)
         metadata = read_metadata(metadata, problems)
-        if problems:
+        if problems or target.may_mention(PARAM):
             return None
         spec = replace(
             spec, schedule=schedule, target=target, description=description, metadata=metadata

@@ -31,6 +31,7 @@ from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.links import read_links
 from tocsin.services.common.validation import add_problem, drop_redundant_problems, validate_partial
 from tocsin.services.jobs.frequency import LOWEST_MIN_INTERVAL, require_min_interval
+from tocsin.services.jobs.parameters import check_declared, read_parameters
 from tocsin.services.jobs.schemas import (
     ECHOED,
     FALLBACK_VALUES,
@@ -115,6 +116,10 @@ def read_definition(
         "metadata": read_metadata(job.get("metadata"), problems),
         **_read_retention(job, problems),
     }
+    unattended = schedule is not None and not schedule.is_on_demand
+    parsed["params"] = read_parameters(job.get("params"), problems, unattended=unattended)
+    if parsed["target"] is not None:
+        check_declared(parsed["target"], parsed["params"], problems)
     if schema_problems or problems:
         raise InvalidInput([*schema_problems, *drop_redundant_problems(schema_problems, problems)])
     # The schema fully validates the remaining fields.

@@ -19,6 +19,7 @@ from tocsin.services.common.schemas import (
     Tag,
 )
 from tocsin.services.common.validation import STRICT
+from tocsin.services.jobs.parameters import ParamsIn, ParamValue
 from tocsin.services.jobs.targets.registry import SCHEMAS
 
 MAX_METADATA: Final = 16_384
@@ -158,8 +159,9 @@ class TargetIn(*(schema.request for schema in SCHEMAS)):  # type: ignore[misc]  
     """What a fire does: exactly one kind, such as an HTTP request (`url`) or a log line (`log`).
 
     URL, header values and the strings of the body may hold the placeholders `{{ fire_time }}`,
-    `{{ fire_time_ms }}`, `{{ fire_time_s }}`, `{{ execution_id }}`, `{{ job_id }}`,
-    `{{ job_name }}`, `{{ attempt }}` and `{{ secret.NAME }}`; `{{{{` writes `{{`.
+    `{{ fire_time_ms }}`, `{{ fire_time_s }}`, `{{ fire_date }}`, `{{ fire_date-1 }}`,
+    `{{ since }}`, `{{ execution_id }}`, `{{ job_id }}`, `{{ job_name }}`, `{{ attempt }}`,
+    `{{ param.NAME }}` and `{{ secret.NAME }}`; `{{{{` writes `{{`.
     """
 
 
@@ -249,6 +251,7 @@ class JobIn(TypedDict, total=False):
     ]
     owner: Annotated[ShortText | None, Field(description="Who is responsible; shown in alerts.")]
     links: LinksIn
+    params: ParamsIn
     notify_output: Annotated[
         list[Annotated[str, Field(pattern=NAME_PATTERN, max_length=100)]] | None,
         Field(max_length=10, description="Channels that get the output of each run that has any."),
@@ -291,6 +294,19 @@ class TriggerIn(TypedDict, total=False):
         Field(
             description="Replaces the target's body for this execution; sent as it is, without "
             "placeholders."
+        ),
+    ]
+    params: Annotated[
+        dict[str, ParamValue] | None,
+        Field(max_length=100, description="Values of the job's parameters, in place of defaults."),
+    ]
+    fire_time: Annotated[
+        str | None,
+        Field(
+            max_length=64,
+            description="The past time to run for: an instant, or a local time or date in the "
+            "job's time zone. A date means its scheduled time on that day, or else 00:00.",
+            examples=["2026-12-03"],
         ),
     ]
 

@@ -18,6 +18,7 @@ from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.common.store_metadata import SAMPLED_UNTIL
 from tocsin.services.jobs.creation import EnsureSigning
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
+from tocsin.services.jobs.parameters import read_values
 from tocsin.store.port import Claim, Store
 
 MAX_TIMEOUT: Millis = 30 * SECOND
@@ -114,6 +115,7 @@ class TrialService(AuditedService):
                 "job and trigger it",
                 code="not_supported",
             )
+        read_values(definition.spec.params, {})  # A test call has only the defaults.
         holder = self._scope.actor.id
         refusal = self._slots.limit_reached(holder)
         if refusal is not None:

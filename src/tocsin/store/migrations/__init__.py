@@ -39,6 +39,7 @@ REVISIONS = (
     "0023",
     "0024",
     "0025",
+    "0026",
 )
 """All revision ids, oldest first."""
 

@@ -32,6 +32,7 @@ from tocsin.store.port.components import ComponentStore
 from tocsin.store.port.deferred import DeferredStore
 from tocsin.store.port.documents import DocumentStore
 from tocsin.store.port.executions import AdmissionCheck, BucketCount, ExecutionQuery, ExecutionStore
+from tocsin.store.port.hooks import HookStore
 from tocsin.store.port.jobs import (
     CreateOutcome,
     JobBatch,
@@ -101,6 +102,7 @@ __all__ = [
 class Store(
     JobStore,
     ExecutionStore,
+    HookStore,
     BackfillStore,
     ClaimStore,
     DeferredStore,

@@ -7,6 +7,7 @@ from tocsin.store.sql import (
     monitoring_tables,
     pool_tables,
     tables,
+    trigger_tables,
 )
 from tocsin.store.sql.columns import metadata
 from tocsin.store.sql.reliability import tables as reliability_tables
@@ -20,4 +21,5 @@ __all__ = [
     "pool_tables",
     "reliability_tables",
     "tables",
+    "trigger_tables",
 ]

@@ -36,6 +36,7 @@ from tocsin.store.sql.pool_admission import PoolAdmission
 from tocsin.store.sql.pool_entries import QueuePlace, add_to_pool_queues, vacate_place
 from tocsin.store.sql.rows import EXECUTION_WIDTH, Row
 from tocsin.store.sql.statements import ClaimExclusions, DueTimer, Statements
+from tocsin.store.sql.windows import bind_claims
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -131,7 +132,7 @@ class ClaimTransaction:
         if admission is not None and admission.wake_at is not None:
             due = due._replace(exact=min(admission.wake_at, due.exact or admission.wake_at))
         return ClaimResult(
-            claims=claims,
+            claims=bind_claims(self._conn, claims),
             closed=ended,
             completed=self._completed,
             more=self._more,

@@ -22,6 +22,7 @@ from tocsin.store.sql.reliability.labels import archive_job_labels
 from tocsin.store.sql.requests import purge_requests
 from tocsin.store.sql.rows import load_json, parse_stored_tags
 from tocsin.store.sql.tables import DELETED, executions, health, job_tags, jobs, tallies, timers
+from tocsin.store.sql.trigger_tables import job_hooks, job_windows
 from tocsin.store.sql.upsert import upsert_rows
 
 POSITION_KEY = "retention_position"
@@ -221,6 +222,8 @@ def _purge_jobs(conn: Connection, tags_by_job: Mapping[str, set[str]]) -> None:
         jobs.c.id,
         health.c.job_id,
         timers.c.job_id,
+        job_hooks.c.job_id,
+        job_windows.c.job_id,
         history_marks.c.job_id,
         backfills.c.job_id,
     ):

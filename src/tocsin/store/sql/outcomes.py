@@ -35,6 +35,7 @@ from tocsin.store.sql.signals import (
 )
 from tocsin.store.sql.statements import JobHealth, Statements
 from tocsin.store.sql.tables import health
+from tocsin.store.sql.windows import advance_windows
 
 NO_NODE = ""
 """The node key for counting executions ended by a user, an edit or a rescue."""
@@ -103,6 +104,7 @@ def record_outcomes(
         if stored is not None:
             counts.merge(decode_execution_counts(stored))
         statements.write_minute_counts(conn, minute, counter, dump_json(counts.to_json()))
+    advance_windows(conn, executions)
     append_results(conn, statements, executions, cached)
     conn.info[AlertWork].ended += executions
     if results:

@@ -1,7 +1,8 @@
 """Storage of idempotency keys and the results of their API requests."""
 
-from sqlalchemy import Connection, bindparam, delete, func, insert, select
+from sqlalchemy import Connection, bindparam, delete, func, insert, or_, select
 
+from tocsin.domain.hooks import DELIVERY, DELIVERY_RETENTION
 from tocsin.domain.instant import DAY, Millis
 from tocsin.store.port import IdempotentRequest
 from tocsin.store.sql.rows import request_from_row, request_row, sanitize_text
@@ -46,16 +47,16 @@ def delete_request(conn: Connection, request: IdempotentRequest | None) -> None:
 
 
 def purge_requests(conn: Connection, before: Millis) -> None:
-    """Delete idempotency keys that are more than 24 hours old.
+    """Delete idempotency keys that are more than 24 hours old, and expired delivery ids.
 
     Age is measured from the newest key's timestamp, or from ``before`` if that is later. Using only
     the history cutoff ``before`` would keep keys as long as executions.
     """
     newest = conn.execute(select(func.max(requests.c.created_at))).scalar()
     if newest is not None:
-        conn.execute(
-            delete(requests).where(requests.c.created_at < max(newest, before) - RETENTION)
-        )
+        created_at, latest = requests.c.created_at, max(newest, before)
+        expired = or_(requests.c.operation != DELIVERY, created_at < latest - DELIVERY_RETENTION)
+        conn.execute(delete(requests).where(created_at < latest - RETENTION, expired))
 
 
 def _key_params(namespace: str, operation: str, key: str) -> dict[str, str]:

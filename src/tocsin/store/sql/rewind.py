@@ -40,6 +40,7 @@ from tocsin.store.sql.tables import (
     tallies,
     timers,
 )
+from tocsin.store.sql.trigger_tables import job_windows
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -120,6 +121,8 @@ def reset_future_timestamps(conn: Connection, statements: Statements, now: Milli
     conn.execute(update(pool_buckets).where(pool_buckets.c.at > now).values(at=now))
     conn.execute(update(pool_entries).where(pool_entries.c.since > now).values(since=now, due=now))
     conn.execute(update(pool_states).where(pool_states.c.held_until > now).values(held_until=None))
+    # The next window then begins at the last success before the clock was ahead.
+    conn.execute(delete(job_windows).where(job_windows.c.covered_until > now))
     rewind_attempts(conn, now)
     conn.execute(delete(tallies).where(tallies.c.minute > now))
     delete_future_rollups(conn, now)

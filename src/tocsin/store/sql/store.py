@@ -16,6 +16,7 @@ from tocsin.store.sql.components import SqlComponents
 from tocsin.store.sql.deferred import SqlDeferred
 from tocsin.store.sql.documents import SqlDocuments
 from tocsin.store.sql.executions import SqlExecutions
+from tocsin.store.sql.hooks import SqlHooks
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.jobs import SqlJobs
 from tocsin.store.sql.maintenance import SqlMaintenance
@@ -36,6 +37,7 @@ CACHED_JOBS = 20_000
 class SqlStore(
     SqlJobs,
     SqlExecutions,
+    SqlHooks,
     SqlBackfills,
     SqlClaims,
     SqlDeferred,

@@ -21,7 +21,8 @@ MAX_TIMEOUT: Millis = 30 * DAY
 
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,127}")
 _USER = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._@$-]{0,63}")
-_PLACEHOLDER = re.compile(rf"\{{\{{\s*({'|'.join(NAMES)}|secret\.[\w-]+)\s*\}}\}}")
+_NAME = "|".join([*NAMES, r"(?:secret|param)\.[\w-]+", r"fire_date ?[+-] ?\d+"])
+_PLACEHOLDER = re.compile(rf"\{{\{{\s*({_NAME})\s*\}}\}}")
 
 _Value = Annotated[str, Field(max_length=8_192)]
 

@@ -1,0 +1,127 @@
+"""Routes that manage a job's trigger URL, and the URL itself."""
+
+from typing import Annotated, Final, Literal, NotRequired
+
+import structlog
+from fastapi import APIRouter, FastAPI, Path, Request, Response
+from limits import RateLimitItemPerMinute
+from pydantic import Field
+from typing_extensions import TypedDict
+
+from tocsin.api.auth.authenticator import get_client_address, scoped_to_caller
+from tocsin.api.auth.permissions import public_route, requires
+from tocsin.api.auth.rates import RateCounters
+from tocsin.api.context import ApiContext
+from tocsin.api.http.body import read_bytes
+from tocsin.api.http.openapi import response_docs
+from tocsin.api.http.parameters import JobRef
+from tocsin.api.http.problems import RequestRejected
+from tocsin.api.http.responses import json_response
+from tocsin.api.http.routing import LenientRoute
+from tocsin.api.http.schemas import Instant
+from tocsin.domain.access import Action
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.hooks import HOOK_PATH
+from tocsin.domain.instant import format_instant
+from tocsin.services.hooks.deliveries import Delivery
+
+log = structlog.stdlib.get_logger("tocsin.api")
+
+RATE: Final = RateLimitItemPerMinute(300)
+"""The limit of each trigger URL."""
+
+_PATH = "/api/v1/jobs/{ref}/hook"
+
+Token = Annotated[str, Path(description="The end of the job's trigger URL.")]
+
+
+class HookOut(TypedDict):
+    """A job's trigger URL."""
+
+    created_at: Annotated[Instant | None, Field(description="null: the job has none.")]
+    url: NotRequired[Annotated[str, Field(description="Shown only once, when it is created.")]]
+
+
+class HookCallOut(TypedDict):
+    """What a request to a trigger URL did."""
+
+    result: Annotated[
+        Literal["accepted", "duplicate", "ignored"],
+        Field(description="`ignored`: the `ping` event with which GitHub checks a webhook."),
+    ]
+    execution_id: str | None
+
+
+def add_routes(app: FastAPI, context: ApiContext) -> None:
+    """Add the routes of trigger URLs."""
+    hooks = context.services.hooks
+    scoped = scoped_to_caller(hooks)
+    rates = context.rates or RateCounters()
+
+    @app.get(
+        _PATH,
+        summary="Find out whether a job has a trigger URL",
+        responses=response_docs(200, HookOut, "When it was created", 404),
+    )
+    @requires(Action.READ)
+    async def get_hook(ref: JobRef, request: Request) -> Response:
+        hook = await scoped(request).get(ref)
+        return json_response({"created_at": hook and format_instant(hook.created_at)})
+
+    @app.post(
+        _PATH,
+        status_code=201,
+        summary="Create or replace a job's trigger URL",
+        description="An earlier URL stops working at once. The key must also allow `trigger`.",
+        responses=response_docs(201, HookOut, "The new URL", 404, 507),
+    )
+    @requires(Action.DEFINE)
+    async def create_hook(ref: JobRef, request: Request) -> Response:
+        hook, token = await scoped(request).create(ref)
+        base = context.public_url or str(request.base_url).rstrip("/")
+        url = f"{base}{HOOK_PATH}{token}"
+        return json_response({"created_at": format_instant(hook.created_at), "url": url}, 201)
+
+    @app.delete(
+        _PATH,
+        status_code=204,
+        summary="Revoke a job's trigger URL",
+        responses=response_docs(204, None, "The job has no trigger URL now", 404),
+    )
+    @requires(Action.DEFINE)
+    async def delete_hook(ref: JobRef, request: Request) -> Response:
+        await scoped(request).delete(ref)
+        return Response(status_code=204)
+
+    public = APIRouter(route_class=LenientRoute)
+
+    @public.post(
+        f"{HOOK_PATH}{{token}}",
+        status_code=202,
+        summary="Run a job from another service's webhook",
+        description="Declared parameters are read from the query, or else from the JSON or form "
+        "body. Everything else is ignored. A repeated delivery creates no second run.",
+        responses=response_docs(202, HookCallOut, "What became of it", 404, 409, 413, 429, 507),
+    )
+    @public_route()
+    async def call_hook(token: Token, request: Request) -> Response:
+        job = await hooks.find_job(token)
+        try:
+            limit = await rates.hit(RATE, f"h:{job.id}")
+            if not limit.allowed:
+                detail = f"more than {limit.limit} requests a minute; try again in {limit.reset} s"
+                headers = {"Retry-After": str(limit.reset)}
+                raise RequestRejected(429, "rate_limited", detail, headers=headers)
+            body = await read_bytes(request, context.body_limits.body)
+            delivery = Delivery(request.headers, request.query_params, body)
+            if delivery.is_greeting:
+                return json_response({"result": "ignored", "execution_id": None}, 202)
+            run, existed = await hooks.deliver(job, delivery, get_client_address(request))
+        except (InvalidInput, RequestRejected) as error:
+            # Few people read the delivery log of the sending service.
+            log.warning("hook.refused", job=job.name, namespace=job.namespace, error=str(error))
+            raise
+        result = "duplicate" if existed else "accepted"
+        return json_response({"result": result, "execution_id": run}, 202)
+
+    app.include_router(public)

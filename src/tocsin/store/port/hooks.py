@@ -1,0 +1,23 @@
+"""The store contract for the trigger URLs of jobs."""
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from tocsin.domain.audit import AuditEntry
+from tocsin.domain.hooks import Hook
+
+
+class HookStore(Protocol):
+    """Storage for trigger URLs. A job has at most one."""
+
+    async def get_hook(self, job_id: str) -> Hook | None:
+        """Return a job's hook."""
+
+    async def find_hook(self, token_hash: str) -> Hook | None:
+        """Return the hook that has a token, even if its job was deleted."""
+
+    async def put_hook(self, hook: Hook, *, audit: Sequence[AuditEntry] = ()) -> None:
+        """Store a job's hook in place of any earlier one."""
+
+    async def delete_hook(self, job_id: str, *, audit: Sequence[AuditEntry] = ()) -> bool:
+        """Delete a job's hook; return whether it had one."""

@@ -1,0 +1,113 @@
+import { Button, Checkbox, TextInput } from "@mantine/core";
+import { IconPlus, IconX } from "@tabler/icons-react";
+import { errorsAt, type FieldError } from "../lib/fields";
+import { type ParameterRow, parameterRow } from "../lib/parameters";
+
+const MAX_PARAMETERS = 20;
+const MONO = { input: "mono" };
+
+/** The declarations of the values that a trigger may set. */
+export function ParameterFields({
+  rows,
+  onChange,
+  errors,
+}: {
+  rows: readonly ParameterRow[];
+  onChange: (rows: ParameterRow[]) => void;
+  errors: readonly FieldError[];
+}) {
+  return (
+    <>
+      <p className="dim" style={{ margin: "0 0 10px" }}>
+        A trigger may set these values. The target reads them as <code>{"{{ param.NAME }}"}</code>.
+      </p>
+      {rows.map((row, index) => {
+        const field = `params.${row.name.trim()}`;
+        const change = (part: Partial<ParameterRow>) =>
+          onChange(rows.map((other) => (other === row ? { ...row, ...part } : other)));
+        const input = (name: "name" | "default" | "pattern" | "path" | "description") => ({
+          style: { gridColumn: "span 4" },
+          value: row[name],
+          error: errorsAt(
+            errors.filter((error) => name !== "name" || error.field === field),
+            name === "name" ? field : `${field}.${name}`,
+          ),
+          onChange: (event: { currentTarget: HTMLInputElement }) =>
+            change({ [name]: event.currentTarget.value }),
+        });
+        return (
+          <fieldset
+            key={row.id}
+            aria-label={`Parameter ${index + 1}`}
+            className="fields"
+            style={{
+              border: 0,
+              borderBottom: "1px solid var(--mantine-color-default-border)",
+              margin: "0 0 12px",
+              minWidth: 0,
+              padding: "0 0 12px",
+            }}
+          >
+            <TextInput label="Parameter" placeholder="customer" {...input("name")} />
+            <TextInput
+              label="Default"
+              disabled={row.required}
+              {...input("default")}
+              value={row.required ? "" : row.default}
+            />
+            <TextInput
+              label="Pattern"
+              placeholder="Any text"
+              classNames={MONO}
+              spellCheck={false}
+              {...input("pattern")}
+            />
+            <TextInput label="Help text" {...input("description")} />
+            <TextInput
+              label="Path in a webhook's JSON"
+              placeholder={row.name.trim() || "data.id"}
+              classNames={MONO}
+              spellCheck={false}
+              {...input("path")}
+            />
+            <div
+              style={{
+                gridColumn: "span 4",
+                display: "flex",
+                alignItems: "center",
+                alignSelf: "end",
+                justifyContent: "space-between",
+              }}
+            >
+              <Checkbox
+                label="Required"
+                checked={row.required}
+                onChange={(event) => change({ required: event.currentTarget.checked })}
+              />
+              <Button
+                variant="subtle"
+                color="gray"
+                leftSection={<IconX size={14} aria-hidden="true" />}
+                aria-label={`Remove parameter ${index + 1}`}
+                onClick={() => onChange(rows.filter((other) => other !== row))}
+              >
+                Remove
+              </Button>
+            </div>
+          </fieldset>
+        );
+      })}
+      <p className="tone-bad" style={{ margin: 0 }}>
+        {errors.find(({ field }) => field === "params")?.message}
+      </p>
+      <Button
+        variant="default"
+        leftSection={<IconPlus size={14} aria-hidden="true" />}
+        disabled={rows.length >= MAX_PARAMETERS}
+        onClick={() => onChange([...rows, parameterRow()])}
+      >
+        Add parameter
+      </Button>
+    </>
+  );
+}
