@@ -97,6 +97,11 @@ class Operations:
                 await self.send("put", f"{collection}/{name}", self.example("put", item, name))
                 if path.endswith("monitors/{ref}/cancel"):
                     await self.send("post", f"{collection}/{name}/reports", {"status": "started"})
+                if path.endswith("backfills:cancel"):
+                    start = path.removesuffix(":cancel")
+                    await self.send(
+                        "post", start.format(ref=name), self.example("post", start, name)
+                    )
                 return name
         made = await self.send("post", collection, self.example("post", collection, name))
         return made["id"] if collection.endswith(("/keys", "-tokens")) else name

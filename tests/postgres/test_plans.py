@@ -65,7 +65,7 @@ WHOLE = (
     "timers_due", "timers_fire", "requests_created", "jobs_deleted", "health_failing",
     # Of monitors and alerts the earliest one is looked for.
     "watches_look", "incidents_look", "channel_states_due", "incident_subjects_down",
-    "deferred_attempts_due", "deferred_attempts_open", "jobs_timed_pause",
+    "deferred_attempts_due", "deferred_attempts_open", "jobs_timed_pause", "backfills_due",
     # A claim looks for any one entry.
     "pool_entries_queue",
     # These hold only what is down or has a pending message.

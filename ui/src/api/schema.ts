@@ -18567,8 +18567,8 @@ export interface operations {
             content: {
                 /**
                  * @example {
-                 *       "from": "2026-12-01",
-                 *       "to": "2026-12-07"
+                 *       "from": "2025-12-01",
+                 *       "to": "2025-12-07"
                  *     }
                  */
                 "application/json": components["schemas"]["BackfillIn"];
@@ -18838,8 +18838,8 @@ export interface operations {
             content: {
                 /**
                  * @example {
-                 *       "from": "2026-12-01",
-                 *       "to": "2026-12-07"
+                 *       "from": "2025-12-01",
+                 *       "to": "2025-12-07"
                  *     }
                  */
                 "application/json": components["schemas"]["BackfillIn"];

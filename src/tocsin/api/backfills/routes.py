@@ -22,7 +22,7 @@ from tocsin.domain.backfill.model import MAX_PERIODS
 from tocsin.services.backfills.schemas import BackfillIn
 
 _PATH = "/api/v1/jobs/{ref}/backfills"
-_EXAMPLE = {"from": "2026-12-01", "to": "2026-12-07"}
+_EXAMPLE = {"from": "2025-12-01", "to": "2025-12-07"}
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
