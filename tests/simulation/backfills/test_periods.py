@@ -128,6 +128,22 @@ def test_periods_that_ran_under_another_schedule_need_all():
     simulate(story)
 
 
+def test_only_a_success_with_the_same_parameters_counts():
+    async def story(site):
+        await site.add_job(params={"customer": {"default": "all", "pattern": r"\w+"}})
+        await site.backfill({**WEEK, "params": {"customer": "4 2"}}, status=422)
+        await site.backfill({**WEEK, "to": "2027-01-02", "params": {"customer": 42}})
+        await site.finish()
+        await site.backfill({**WEEK, "from": "2027-01-07"})
+        await site.finish()
+        runs = (await site.api("GET", "/executions?sort=fire_time"))["items"]
+        assert [one["params"]["customer"] for one in runs] == ["42", "42", "all"]
+        assert (await site.preview({**WEEK, "params": {"customer": "42"}}))["total"] == 5
+        assert (await site.preview())["total"] == 6
+
+    simulate(story)
+
+
 def test_a_period_that_is_retried_meanwhile_is_left_out():
     async def story(site):
         await site.add_job(schedule=MINUTELY)

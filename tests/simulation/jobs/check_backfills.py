@@ -30,8 +30,8 @@ def check_backfills(history, require):
 
 
 def _of_period(job, period):
-    """A trigger stands for no period, even if it came at a scheduled time."""
-    runs = (run for run in job.runs if run.listed["trigger"] != "manual")
+    """A plain trigger stands for no period, even if it came at a scheduled time."""
+    runs = (run for run in job.runs if run.scheduled or "original_fire_time" in run.listed)
     return [run for run in runs if abs(run.period - period) < INSTANT / 100]
 
 
@@ -44,7 +44,8 @@ def _check_runs(history, job, action, runs, require):
         met = first - INSTANT <= run.period <= last + INSTANT and is_fire_time(schedule, run.period)
         require("backfill outside its range", met, at, job, run)
         earlier = [one for one in _of_period(job, run.period) if one.created < at - INSTANT]
-        done = any(one.state == "succeeded" for one in earlier)
+        alike = (one for one in earlier if one.listed.get("params") == run.listed.get("params"))
+        done = any(one.state == "succeeded" for one in alike)
         failed = any(one.backfill and one.state != "succeeded" for one in earlier)
         met = action.body.get("all") or failed or not done
         require("backfill repeats a success", met, at, job, run)

@@ -110,6 +110,7 @@ VALUES = {
     "RetriesIn.since": after(-100, -3_600, -3_600),
     "RetriesIn.until": after(-60, 0),
     "BackfillIn.from": after(-130, -130, -400),
+    "BackfillIn.params": [{"customer": "42"}],
     "BackfillIn.to": after(-60, 0),
     "error_kind": ["http_status", "timeout"],
 }

@@ -3005,6 +3005,13 @@ export interface components {
              */
             from: string;
             /**
+             * Params
+             * @description Values of the job's parameters for each run.
+             */
+            params?: {
+                [key: string]: unknown;
+            } | null;
+            /**
              * To
              * @description Included too; by default now.
              */
@@ -3081,6 +3088,10 @@ export interface components {
              * @description The oldest one that remains.
              */
             next_period: string | null;
+            /** Params */
+            params: {
+                [key: string]: string;
+            };
             /** Remaining */
             remaining: number;
             /** @description `failed` if it has ended and any run has failed. */

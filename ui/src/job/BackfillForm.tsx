@@ -38,7 +38,11 @@ export function BackfillForm({ job, onDone }: { job: Job; onDone: () => void }) 
     onSettled: () => client.invalidateQueries({ queryKey: backfillsQuery(job.id).queryKey }),
   });
   const error = preview.error ?? start.error;
-  const fieldError = error instanceof ApiError ? error.fields[0]?.message : undefined;
+  const [problem] = error instanceof ApiError ? error.fields : [];
+  const parameter = problem?.field.match(/^params\.(.+)/)?.[1];
+  const fieldError = parameter
+    ? `the parameter ${parameter} ${problem?.message}`
+    : problem?.message;
   const total = preview.data?.total ?? 0;
   return (
     <form
@@ -68,6 +72,17 @@ export function BackfillForm({ job, onDone }: { job: Job; onDone: () => void }) 
           onChange={(event) => change({ to: event.currentTarget.value || null })}
         />
       </Group>
+      {Object.entries(job.params ?? {}).map(([name, one]) => (
+        <TextInput
+          key={name}
+          label={name}
+          description={one.description}
+          value={String(request.params?.[name] ?? one.default ?? "")}
+          onChange={({ currentTarget }) =>
+            change({ params: { ...request.params, [name]: currentTarget.value } })
+          }
+        />
+      ))}
       <Checkbox
         label="Also run periods that have succeeded"
         checked={request.all ?? false}

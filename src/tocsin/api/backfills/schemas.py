@@ -48,6 +48,7 @@ class BackfillOut(TypedDict):
     last: Instant
     timezone: Annotated[str, Field(description="That of the job at the start.")]
     all: bool
+    params: dict[str, str]
     total: Annotated[int, Field(description="The sum of `succeeded`, `failed` and `remaining`.")]
     succeeded: int
     failed: int
@@ -95,6 +96,7 @@ def backfill_json(backfill: Backfill) -> BackfillOut:
         "last": format_instant(backfill.last),
         "timezone": backfill.timezone,
         "all": backfill.all,
+        "params": backfill.params or {},
         "total": backfill.succeeded + backfill.failed + backfill.remaining,
         "succeeded": backfill.succeeded,
         "failed": backfill.failed,

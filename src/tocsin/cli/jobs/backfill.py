@@ -19,6 +19,7 @@ from tocsin.cli.display.output import (
     print_line,
     print_note,
 )
+from tocsin.cli.jobs.definition import parse_pairs
 from tocsin.cli.jobs.parameters import JobRef
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import errors_with_option_names
@@ -27,6 +28,8 @@ if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 MAX_FAILURES_SHOWN = 5
+
+_OPTIONS = {"from": "--from", "to": "--to", "params": "--param"}
 
 
 def backfill(
@@ -47,6 +50,10 @@ def backfill(
     everything: Annotated[
         bool, typer.Option("--all", help="Also run the periods that have succeeded.")
     ] = False,
+    param: Annotated[
+        list[str] | None,
+        typer.Option("--param", "-p", metavar="NAME=VALUE", help="Set a parameter; repeatable."),
+    ] = None,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only list the periods.")] = False,
     wait: Annotated[
         bool, typer.Option("--wait", "-w", help="Wait for the end, and fail unless it succeeds.")
@@ -59,15 +66,15 @@ def backfill(
     as_json: AsJson = False,
 ) -> None:
     """Run past periods that have no success. Without --from, show the progress."""
-    if start is None and (end is not None or everything or dry_run):
+    if start is None and (end is not None or everything or param or dry_run):
         raise usage_error("--from: is required to start or preview a backfill")
     if cancel and (start is not None or wait):
         raise usage_error("--cancel: cannot be combined with --from or --wait")
     if note is not None and not cancel:
         raise usage_error("--note: goes with --cancel")
-    path, body = resource_path("jobs", job, "backfills"), {"from": start, "to": end}
-    request = {**body, "all": everything}
-    with connect(server) as client, errors_with_option_names({one: f"--{one}" for one in body}):
+    path, params = resource_path("jobs", job, "backfills"), parse_pairs("--param", param, "=")
+    request = {"from": start, "to": end, "all": everything, "params": params}
+    with connect(server) as client, errors_with_option_names(_OPTIONS):
         if dry_run:
             (print_json if as_json else _print_preview)(
                 client.call("POST", f"{path}:preview", body=request)
@@ -121,6 +128,8 @@ def _print_backfill(job: str, found: Item) -> None:
     out.print()
     table.add("From", format_in_zone(found["first"], zone))
     table.add("To", format_in_zone(found["last"], zone))
+    if found["params"]:
+        table.add("Parameters", ", ".join(map("=".join, found["params"].items())))
     table.add("Progress", _describe_progress(found))
     if found["left_out"]:
         table.add("Left out", f"{_count_periods(found['left_out'])} that other runs cover")

@@ -2,51 +2,48 @@
 
 import asyncio
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date
-from typing import Any
+from typing import Any, TypeAlias, TypedDict, Unpack
 
 from ..definitions import given
 from ..models import Backfill, BackfillPreview
 from .resources import _path
 from .transport import AsyncTransport
 
+Bound: TypeAlias = date | str
+
+
+class BackfillOptions(TypedDict, total=False):
+    """The options of a backfill."""
+
+    all: bool
+    """Also run the periods that have succeeded."""
+    params: Mapping[str, str | int | float | bool]
+
 
 class AsyncBackfills:
     """Operations on backfills, which run a job's past periods.
 
     A range includes both ends, and ends now by default. Dates and naive times are in the job's
-    time zone. Periods that have succeeded run only with ``include_succeeded``.
+    time zone.
     """
 
     def __init__(self, transport: AsyncTransport) -> None:
         self._transport = transport
 
     async def preview(
-        self,
-        job: str,
-        start: date | str,
-        end: date | str | None = None,
-        *,
-        include_succeeded: bool = False,
+        self, job: str, start: Bound, end: Bound | None = None, **options: Unpack[BackfillOptions]
     ) -> BackfillPreview:
         """Return the periods that a backfill would run; raise ``Invalid`` for a bad range."""
-        path, body = (
-            _path("jobs", job, "backfills") + ":preview",
-            _request(start, end, all=include_succeeded),
-        )
+        path, body = _path("jobs", job, "backfills") + ":preview", _request(start, end, options)
         return BackfillPreview.of(await self._transport.call("POST", path, body=body))
 
     async def start(
-        self,
-        job: str,
-        start: date | str,
-        end: date | str | None = None,
-        *,
-        include_succeeded: bool = False,
+        self, job: str, start: Bound, end: Bound | None = None, **options: Unpack[BackfillOptions]
     ) -> Backfill:
         """Start a backfill; raise ``Conflict`` if the job has a running one."""
-        path, body = _path("jobs", job, "backfills"), _request(start, end, all=include_succeeded)
+        path, body = _path("jobs", job, "backfills"), _request(start, end, options)
         return Backfill.of(await self._transport.call("POST", path, body=body, once=True))
 
     async def list(self, job: str) -> Sequence[Backfill]:
@@ -71,7 +68,7 @@ class AsyncBackfills:
         return Backfill.of(await self._transport.call("POST", path, body=body))
 
 
-def _request(start: date | str, end: date | str | None, **options: Any) -> dict[str, Any]:
+def _request(start: Bound, end: Bound | None, options: BackfillOptions) -> dict[str, Any]:
     bounds = {"from": start, "to": end}
     texts = {key: one.isoformat() if isinstance(one, date) else one for key, one in bounds.items()}
     return {**texts, **options}

@@ -1,51 +1,48 @@
 """API operations on backfills."""
 
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date
-from typing import Any
+from typing import Any, TypeAlias, TypedDict, Unpack
 
 from ..definitions import given
 from ..models import Backfill, BackfillPreview
 from .resources import _path
 from .transport import Transport
 
+Bound: TypeAlias = date | str
+
+
+class BackfillOptions(TypedDict, total=False):
+    """The options of a backfill."""
+
+    all: bool
+    """Also run the periods that have succeeded."""
+    params: Mapping[str, str | int | float | bool]
+
 
 class Backfills:
     """Operations on backfills, which run a job's past periods.
 
     A range includes both ends, and ends now by default. Dates and naive times are in the job's
-    time zone. Periods that have succeeded run only with ``include_succeeded``.
+    time zone.
     """
 
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
     def preview(
-        self,
-        job: str,
-        start: date | str,
-        end: date | str | None = None,
-        *,
-        include_succeeded: bool = False,
+        self, job: str, start: Bound, end: Bound | None = None, **options: Unpack[BackfillOptions]
     ) -> BackfillPreview:
         """Return the periods that a backfill would run; raise ``Invalid`` for a bad range."""
-        path, body = (
-            _path("jobs", job, "backfills") + ":preview",
-            _request(start, end, all=include_succeeded),
-        )
+        path, body = _path("jobs", job, "backfills") + ":preview", _request(start, end, options)
         return BackfillPreview.of(self._transport.call("POST", path, body=body))
 
     def start(
-        self,
-        job: str,
-        start: date | str,
-        end: date | str | None = None,
-        *,
-        include_succeeded: bool = False,
+        self, job: str, start: Bound, end: Bound | None = None, **options: Unpack[BackfillOptions]
     ) -> Backfill:
         """Start a backfill; raise ``Conflict`` if the job has a running one."""
-        path, body = _path("jobs", job, "backfills"), _request(start, end, all=include_succeeded)
+        path, body = _path("jobs", job, "backfills"), _request(start, end, options)
         return Backfill.of(self._transport.call("POST", path, body=body, once=True))
 
     def list(self, job: str) -> Sequence[Backfill]:
@@ -70,7 +67,7 @@ class Backfills:
         return Backfill.of(self._transport.call("POST", path, body=body))
 
 
-def _request(start: date | str, end: date | str | None, **options: Any) -> dict[str, Any]:
+def _request(start: Bound, end: Bound | None, options: BackfillOptions) -> dict[str, Any]:
     bounds = {"from": start, "to": end}
     texts = {key: one.isoformat() if isinstance(one, date) else one for key, one in bounds.items()}
     return {**texts, **options}

@@ -1,6 +1,6 @@
 """A backfill, and how the results of runs change it."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from enum import StrEnum
 from typing import TypeAlias
 
@@ -139,12 +139,18 @@ def unpack_periods(periods: Iterable[Series]) -> Iterator[Millis]:
         yield from range(first, first + step * count, step)
 
 
+def has_same_params(one: Mapping[str, str] | None, other: Mapping[str, str] | None) -> bool:
+    """Whether two runs agree on the parameters that both have."""
+    return all((other or {}).get(name, value) == value for name, value in (one or {}).items())
+
+
 def apply_result(backfill: Backfill, run: Execution) -> Backfill:
     """Account for a finished execution of the job, whoever started it."""
     now = run.finished_at or run.due
     if run.id != backfill.execution_id:
-        succeeded = run.state is State.SUCCEEDED
-        return cover_periods(backfill, {run.logical_time}, now) if succeeded else backfill
+        params = None if run.context is None else run.context.params
+        covers = run.state is State.SUCCEEDED and has_same_params(params, backfill.params)
+        return cover_periods(backfill, {run.logical_time}, now) if covers else backfill
     backfill = replace(backfill, execution_id=None, progress_at=now, check_at=now)
     may_have_worked = bool(run.attempts) and run.attempts[-1].error_kind is ErrorKind.LOST
     if run.reason in {Reason.PAUSED, Reason.DELETED} and not may_have_worked:

@@ -1,24 +1,33 @@
 """Which periods of a range a backfill runs."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
+from typing import NamedTuple
 
-from tocsin.domain.backfill.model import MAX_PERIODS
+from tocsin.domain.backfill.model import MAX_PERIODS, has_same_params
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
+from tocsin.domain.job import JobSpec
+from tocsin.domain.parameters import with_defaults
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import format_local_time
 
 
+class Coverage(NamedTuple):
+    """A run of a period that has succeeded or is unfinished."""
+
+    period: Millis
+    finished: bool
+    scheduled: bool
+    params: Mapping[str, str] | None
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PeriodHistory:
-    """What the stored executions say about a range of a job's periods, by fire time."""
+    """What the stored executions say about a range of a job's periods."""
 
-    succeeded: AbstractSet[Millis]
-    unfinished: AbstractSet[Millis]
-    scheduled: AbstractSet[Millis]
-    """The periods among these whose run the schedule started."""
+    runs: Sequence[Coverage]
     failed: AbstractSet[Millis]
     """The periods that failed in a backfill, and have not succeeded since."""
 
@@ -52,20 +61,30 @@ def list_scheduled_times(schedule: Schedule, since: Millis, until: Millis) -> Se
 
 
 def select_periods(
+    spec: JobSpec,
     scheduled: Sequence[Millis],
     history: PeriodHistory,
     *,
     repeat: bool,
     known_from: Millis,
-    timezone: str,
+    params: Mapping[str, str],
 ) -> Selection:
     """Select the periods without a success, or with ``repeat`` all, unless a run is unfinished.
 
-    Successes before ``known_from`` may have been deleted. Without ``repeat``, raises
-    ``InvalidInput`` if a selected period may have succeeded.
+    Only a success with these ``params`` counts. Those before ``known_from`` may have been deleted.
+    Without ``repeat``, raises ``InvalidInput`` if a selected period may have succeeded.
     """
-    done = frozenset() if repeat else history.succeeded - history.failed
-    idle = [one for one in scheduled if one not in history.unfinished]
+    timezone, usual = spec.schedule.timezone, params == with_defaults(spec.params, None)
+    succeeded = {
+        run.period
+        for run in history.runs
+        if run.finished
+        # A scheduled run had the defaults of its day.
+        and (usual if run.scheduled or not run.params else has_same_params(run.params, params))
+    }
+    done = set() if repeat else succeeded - history.failed
+    unfinished = {run.period for run in history.runs if not run.finished}
+    idle = [one for one in scheduled if one not in unfinished]
     wanted = [one for one in idle if one not in done]
     unproven = [] if repeat else [one for one in wanted if one not in history.failed]
     if unproven and unproven[0] < known_from:
@@ -73,7 +92,8 @@ def select_periods(
             f"the history before {format_local_time(known_from, timezone)} has expired",
             "history_expired",
         )
-    if unproven and (moved := history.scheduled - set(scheduled)):
+    moved = {run.period for run in history.runs if run.scheduled} - set(scheduled)
+    if unproven and moved:
         raise _unknown_history_error(
             f"the job ran at {format_local_time(max(moved), timezone)} under another schedule",
             "schedule_changed",

@@ -12,12 +12,14 @@ from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.formats import BACKFILL
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.redaction import mask_sensitive
 from tocsin.services.backfills.schemas import BackfillIn, read_range
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.service import ExecutionService
+from tocsin.services.jobs.parameters import read_values
 from tocsin.store.port import JobView, Store
 
 MAX_LISTED = 20
@@ -76,6 +78,7 @@ class BackfillService(AuditedService):
             last=selection.scheduled[-1],
             timezone=job.spec.schedule.timezone,
             all=bool(fields.get("all")),
+            params=_read_params(job, fields) or None,
             created_at=now,
             created_by=self._scope.actor.name,
             periods=pack_periods(selection.wanted),
@@ -93,6 +96,7 @@ class BackfillService(AuditedService):
                 "to": format_instant(backfill.last),
                 "all": backfill.all,
                 "periods": backfill.remaining,
+                **({"params": mask_sensitive(backfill.params)} if backfill.params else {}),
             },
         )
         stored = await self._store.add_backfill(
@@ -151,12 +155,17 @@ class BackfillService(AuditedService):
         history = await self._store.get_period_history(job.id, since, until)
         complete_since = await self._store.successes_complete_since(job.id)  # Second: it grows.
         return select_periods(
+            job.spec,
             scheduled,
             history,
             repeat=bool(fields.get("all")),
             known_from=complete_since if job.created_at < complete_since else 0,
-            timezone=schedule.timezone,
+            params=_read_params(job, fields),
         )
+
+
+def _read_params(job: Job, fields: BackfillIn) -> dict[str, str]:
+    return read_values(job.spec.params, fields.get("params") or {})
 
 
 def _audit_subject(job: Job) -> AuditSubject:

@@ -15,10 +15,11 @@ from tocsin.domain.backfill.pacing import (
     is_check_due,
     pool_horizon,
 )
-from tocsin.domain.backfill.selection import PeriodHistory
+from tocsin.domain.backfill.selection import Coverage, PeriodHistory
 from tocsin.domain.execution import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job, Overlap
+from tocsin.domain.run_context import context_from_text
 from tocsin.store.port.backfills import BackfillStore
 from tocsin.store.port.requests import IdempotentRequest
 from tocsin.store.sql.audit import write_audit
@@ -48,7 +49,7 @@ _SUCCEEDED = _run.state == State.SUCCEEDED.value
 _IS_BACKFILL = _run.trigger == TriggerKind.BACKFILL.value
 _PERIOD = func.coalesce(_run.original_fire_time, _run.fire_time)
 
-_COVERING = select(_PERIOD.label("period"), _run.trigger, _run.finished_at).where(
+_COVERING = select(_PERIOD.label("period"), _run.trigger, _run.finished_at, _run.context).where(
     _OF_JOB,
     _run.id >= bindparam("since"),
     _PERIOD.between(bindparam("first"), bindparam("last")),
@@ -114,9 +115,15 @@ class SqlBackfills(StoreBase, BackfillStore):
         rows = conn.execute(_COVERING, bounds).all()
         reported = BACKFILL.load_readable(conn.scalars(_OPEN_OF_JOB, {"of": job_id}))
         return PeriodHistory(
-            succeeded={row.period for row in rows if row.finished_at is not None},
-            unfinished={row.period for row in rows if row.finished_at is None},
-            scheduled={row.period for row in rows if row.trigger == TriggerKind.SCHEDULE},
+            runs=[
+                Coverage(
+                    period=row.period,
+                    finished=row.finished_at is not None,
+                    scheduled=row.trigger == TriggerKind.SCHEDULE,
+                    params=row.context and context_from_text(row.context).params,
+                )
+                for row in rows
+            ],
             failed={failure.fire_time for one in reported for failure in one.failures},
         )
 
