@@ -11,7 +11,7 @@ from tocsin.store.port.maintenance import PendingWork, UpcomingFire
 ForecastListener: TypeAlias = Callable[[Sequence[UpcomingFire]], frozenset[int]]
 """Takes fires that replace those of the last forecast, and returns the lanes it has a use for."""
 
-FIRES_PER_SECOND = 2_000
+FIRES_PER_SECOND = 1_000
 """A large forecast is renewed later, so that it reads no more than this on average."""
 
 
