@@ -2,7 +2,7 @@
 # It needs BuildKit, which Docker has since version 23. docs/operations/deployment.md has the arguments.
 # All stages have one base: what builds stays behind, and the last holds Python, etcd and /opt/tocsin.
 
-ARG PYTHON_IMAGE=python:3.14-slim-bookworm
+ARG PYTHON_IMAGE=python:3.13-slim-bookworm
 ARG PACKAGE_INDEX=https://pypi.org/simple
 ARG NPM_REGISTRY=https://registry.npmjs.org
 ARG DEBIAN_MIRROR=http://deb.debian.org
