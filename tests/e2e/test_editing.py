@@ -64,6 +64,8 @@ JOBS: Mapping[str, Mapping[str, Any]] = {
             "starts_at": "2198-01-01T00:00:00.123Z",
             "ends_at": "2199-01-01T00:00:00.456Z",
             "jitter": "90s",
+            "calendar": "office",
+            "business_day": -2,
         },
         "target": CALL
         | {
@@ -88,7 +90,13 @@ JOBS: Mapping[str, Mapping[str, Any]] = {
         "target": CALL | {"body_base64": "AAEC", "credential": "api"},
     },
     "a-function": {
-        "schedule": {"oncalendar": "Mon 09:00", "starts_at": "2098-01-01T00:00:00Z"},
+        "schedule": {
+            "oncalendar": "Mon 09:00",
+            "starts_at": "2098-01-01T00:00:00Z",
+            "calendar": "office",
+            "when_closed": "previous",
+            "repeat": {"weeks": 2, "from": "2027-01-01"},
+        },
         "target": {"function": "shop/report", "path": "/report", "method": "PUT", "body": [BIG]},
     },
     "to-sqs": {
@@ -101,7 +109,7 @@ JOBS: Mapping[str, Mapping[str, Any]] = {
         },
     },
     "to-rabbitmq": {
-        "schedule": {"at": "2199-01-01T00:00:00Z"},
+        "schedule": {"cron": "0 9 * * *", "repeat": {"days": 3, "from": "2199-01-01"}},
         "target": {
             "amqp": "amqp://127.0.0.1:1",
             "exchange": "e",
@@ -182,6 +190,7 @@ def jobs(node: Tocsin) -> Mapping[str, Fields]:
         "service": "sqs",
     }
     node.post("/credentials", {"name": "aws", "type": "aws", "origins": [origin], **keys})
+    node.post("/calendars", {"name": "office"})
     node.post("/pools", {"name": "db", "concurrency": 1})
     hook = {"kind": "webhook", "default": False, "settings": {"url": origin}}
     node.post("/channels", {"name": "output", **hook})

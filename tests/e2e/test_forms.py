@@ -245,7 +245,6 @@ def referenced(node, jobs):
     """The resources that the cases refer to."""
     node.post("/channels", {"name": "chat", "kind": "slack", "settings": SLACK})
     node.post("/monitors", {"name": "parent"})
-    node.post("/calendars", {"name": "office"})
     leaf = trustme.CA().issue_cert("a.test", key_type=trustme.KeyType.RSA)
     key, certificate = (
         leaf.private_key_pem.bytes().decode(),

@@ -8,6 +8,7 @@ from itertools import pairwise
 from math import ceil, floor, inf
 
 from tests.simulation.alerts.clock import MINUTE
+from tests.simulation.jobs.days import keeps_due_runs, runs_on_day_of
 from tests.simulation.jobs.history import INSTANT, instant, revision, seconds
 
 
@@ -39,7 +40,8 @@ def fire_times(schedule, start, end):
         minutes = re.search(r"/(\d+)", schedule.get("cron") or schedule["oncalendar"])
         step, anchor = int(minutes[1] if minutes else 1) * MINUTE, 0
     numbers = range(ceil((start - anchor) / step), floor((end - anchor) / step) + 1)
-    return [anchor + number * step for number in numbers]
+    times = [anchor + number * step for number in numbers]
+    return [time for time in times if runs_on_day_of(schedule, time)]
 
 
 def is_fire_time(schedule, time):
@@ -106,7 +108,10 @@ def _check_definition(history, job, run, call, require):
     if run.scheduled and "at" in schedule and "at" in job.definition.at(run.created)["schedule"]:
         require("moved run is called", is_fire_time(schedule, run.period), at, job, run)
     elif run.scheduled and number == 1:
-        require("unscheduled run is called", is_fire_time(schedule, run.period), at, job, run)
+        recent = job.definition.during(run.created - history.claim_horizon, at)
+        kept = [one["schedule"] for one in recent if keeps_due_runs(one["schedule"], schedule)]
+        is_scheduled = any(is_fire_time(one, run.period) for one in [schedule, *kept])
+        require("unscheduled run is called", is_scheduled, at, job, run)
     if number > 1 and not history.was_disturbed(run.due, at):
         # The definition that the previous call began with decides, unless an edit came later.
         previous = run.calls[number - 2]

@@ -10,6 +10,7 @@ EXEMPTIONS = {
         "POST /jobs:compare",
         "POST /jobs:rehearse",
         "POST /schedules:preview",
+        "POST /calendars/{name}/rehearse",
         "POST /jobs/{ref}/backfills:preview",
     ],
     "It makes the writes of the other operations: see api/test_plans.py.": ["POST /apply"],
@@ -39,6 +40,10 @@ EXEMPTIONS = {
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
     "It has the effect of a trigger: see api/test_hooks.py.": ["POST /hooks/*"],
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],
+    "It only supplies dates, as `closed` does: see api/test_calendars.py.": [
+        "POST /calendars/{name}/refresh",
+        *(f"CalendarIn.{field}" for field in ("country", "region", "market", "import_text")),
+    ],
     "It can only refuse a request that saves a job.": ["* /limits*"],
     "It is a precondition: the request has its usual effect, or none.": ["JobIn.if_version"],
 }

@@ -38,6 +38,18 @@ VALUES = {
     "starts_at": after(-60, 45),
     "ends_at": after(150, 400, 3_600),
     "jitter": [5],
+    # Calendars. A scenario takes place on the eighth weekday of the month, Tuesday the 12th.
+    "calendar": ["office"],
+    "business_day": [8, 8, -14, 9],
+    "repeat": [
+        {"days": 1, "from": "2027-01-01"},
+        {"weeks": 2, "from": "2027-01-11"},
+        {"days": 2, "from": "2027-01-13"},
+    ],
+    "weekend": [["sat", "sun"]],
+    "closed": [["2027-01-12"], ["2027-01-13"], ["2027-01-12", "2027-01-13"]],
+    "open": [["2027-01-12"]],
+    "CalendarIn.until": ["2030-12-31"],
     "on_demand": [True],
     # Jobs
     "owner": ["payments"],
@@ -120,6 +132,11 @@ LIKELY = {"timeout", "retry", "overlap", "concurrency", "max_wait", "heartbeat_t
 """Fields whose default would leave little to happen within minutes."""
 
 NEEDS = {
+    **{
+        f"{schedule}.{field}": ["calendar"]
+        for schedule in ("CronIn", "OnCalendarIn")
+        for field in ("when_closed", "business_day")
+    },
     "PoolIn.burst": ["rate"],
     "TargetIn.user": ["shell"],
     "TargetIn.directory": ["shell"],

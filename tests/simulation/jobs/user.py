@@ -23,6 +23,7 @@ WEIGHTS = {
     "POST /jobs/{ref}/skip": 2,
     "POST /pools/{name}/pause": 2,
     "POST /pools/{name}/resume": 2,
+    "PUT /calendars/{name}": 4,
     "PUT /pools/{name}": 3,
     "PUT /rules/{name}": 2,
 }
@@ -41,6 +42,7 @@ THEMES = (
     {"TargetIn.deferred", "DeferredIn.deadline"},
     {"TargetIn.command", "JobPatch.target"},
     {"AtIn", "JobPatch.schedule"},
+    {"CronIn.calendar", "CalendarIn.closed"},
     {"OnDemandIn", "JobIn.params", "TriggerIn.params", "TriggerIn.fire_time"},
 )
 """A seed favours two of these, because faults lie where features meet."""
@@ -73,6 +75,7 @@ class User:
         await world.put("/secrets/SIGNING", {"value": "whsec_" + "QUJD" * 8})
         await world.put("/credentials/aws", _CREDENTIAL)
         await self.act("POST /runners", labels=["db"])
+        await world.send("PUT /calendars/{name}", "office", {})
         for name in POOLS:
             await world.send("PUT /pools/{name}", name, {"concurrency": 1, "max_wait": 60})
 
@@ -90,6 +93,7 @@ class User:
             await self.act("POST /jobs")
         chosen = [one for one in self.operations if rng.random() < 0.2 + 0.4 * (one in WEIGHTS)]
         chosen.append("PATCH /jobs/{ref}")
+        chosen += ["PUT /calendars/{name}"] * ("CalendarIn.closed" in favourites)
         steps = rng.choices(
             chosen, [WEIGHTS.get(one, 1) for one in chosen], k=rng.choice((6, 20, 20))
         )
@@ -164,7 +168,13 @@ class User:
         return self._pick_name(collection)
 
     def _pick_name(self, collection):
-        return self._pick({"pools": ("db", *POOLS), "runners": ["host"]}.get(collection, "ab"))
+        return self._pick(
+            {
+                "calendars": ("office", "office", "spare"),
+                "pools": ("db", *POOLS),
+                "runners": ["host"],
+            }.get(collection, "ab")
+        )
 
     async def _pick_job(self, verb):
         """The user tends to stay with a job, as during an incident."""

@@ -31,6 +31,7 @@ class World:
         self.deployment.replaced_targets = sorted(TARGET_FIELDS.keys() - {"url", "command"})
         self.used = Counter()
         """The declared items that accepted requests have contained."""
+        self._calendars = {}
         self._tasks = []
 
     def log(self, *words):
@@ -128,6 +129,8 @@ class World:
         verb = path.rpartition("/")[2]
         if path.startswith("/rules"):
             history.rules.set(now(), (await self.get("/rules"))["items"])
+        elif path.startswith("/calendars") and method != "DELETE":
+            self._record_calendar(action.response["name"], action.body)
         elif path.startswith("/pools"):
             pools = {one["name"]: one for one in (await self.get("/pools"))["items"]}
             for name in {*pools, *history.pools}:
@@ -147,9 +150,23 @@ class World:
             for listed in (await self.get("/jobs"))["items"]:
                 self._record_definition(listed)
 
+    def _record_calendar(self, name, body):
+        days = {"weekend": None, "closed": [], "open": []}
+        self._calendars[name] = {field: body.get(field, days[field]) for field in days}
+        for job in self.history.jobs.values():
+            listed = job.definition.at(now())
+            if listed["schedule"].get("calendar") == name:
+                job.definition.set(now(), self._with_calendar(listed))
+
+    def _with_calendar(self, listed):
+        schedule = listed["schedule"]
+        if "calendar" not in schedule:
+            return listed
+        return listed | {"schedule": schedule | {"days": self._calendars[schedule["calendar"]]}}
+
     def _record_definition(self, listed):
         job = self.history.jobs.setdefault(listed["id"], Job(listed))
-        job.definition.set(now(), listed)
+        job.definition.set(now(), self._with_calendar(listed))
         if job.state.at(now()) in {None, "cancelled"} and listed["status"] != "cancelled":
             job.state.set(now(), "active")
 

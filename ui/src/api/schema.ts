@@ -4149,12 +4149,7 @@ export interface components {
             /** @description Maximum delay of a run; up to 24 hours. */
             jitter?: (string | number) | null;
             /** @description Run only every so many `days` or `weeks`, counted `from` a date. */
-            repeat?: {
-                days?: number | null;
-                /** Format: date */
-                from: string;
-                weeks?: number | null;
-            } | null;
+            repeat?: components["schemas"]["RepeatIn"] | null;
             /** @description Earliest scheduled time, inclusive. */
             starts_at?: string | null;
             /** @description An IANA name such as `Europe/Berlin`; by default `UTC`. */
@@ -7093,12 +7088,7 @@ export interface components {
              */
             oncalendar: string;
             /** @description Run only every so many `days` or `weeks`, counted `from` a date. */
-            repeat?: {
-                days?: number | null;
-                /** Format: date */
-                from: string;
-                weeks?: number | null;
-            } | null;
+            repeat?: components["schemas"]["RepeatIn"] | null;
             /** @description Earliest scheduled time, inclusive. */
             starts_at?: string | null;
             /** @description An IANA name such as `Europe/Berlin`; by default `UTC`. */
@@ -8052,6 +8042,13 @@ export interface components {
             previous: components["schemas"]["ReliabilityFigures"] | null;
             /** Tags */
             tags: string[];
+        };
+        /** @description One of `days` and `weeks`, and the first date. */
+        RepeatIn: {
+            days?: number | null;
+            /** Format: date */
+            from: string;
+            weeks?: number | null;
         };
         /** RepeatOut */
         RepeatOut: {
@@ -10655,6 +10652,7 @@ export type ReliabilityDay = components['schemas']['ReliabilityDay'];
 export type ReliabilityFigures = components['schemas']['ReliabilityFigures'];
 export type ReliabilityOut = components['schemas']['ReliabilityOut'];
 export type ReliabilityRow = components['schemas']['ReliabilityRow'];
+export type RepeatIn = components['schemas']['RepeatIn'];
 export type RepeatOut = components['schemas']['RepeatOut'];
 export type ReplicationOut = components['schemas']['ReplicationOut'];
 export type ReportIn = components['schemas']['ReportIn'];

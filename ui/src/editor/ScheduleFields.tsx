@@ -1,6 +1,7 @@
 import { Button, NativeSelect, NumberInput, Textarea, TextInput } from "@mantine/core";
 import { IconChevronDown } from "@tabler/icons-react";
 import { useState } from "react";
+import { DayFields } from "../calendars/DayFields";
 import { Segments } from "../components/Segments";
 import { Chips } from "../forms/inputs";
 import { fromCron, type SimpleSchedule, toCron, WEEKDAYS } from "../lib/cron";
@@ -146,6 +147,14 @@ export function ScheduleFields({
           error={errorsAt(errors, "schedule.timezone")}
           onChange={(timezone) => onChange({ timezone })}
         />
+        {["simple", "cron", "oncalendar"].includes(value.kind) && (
+          <DayFields
+            path="schedule"
+            value={value.days}
+            errors={errors}
+            onChange={(days) => onChange({ days })}
+          />
+        )}
         {value.kind === "on_demand" ? null : showMore ? (
           <>
             <TextInput

@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Fragment, useState } from "react";
 import { Link } from "react-router";
 import { useConnection } from "../api/session";
+import { calendarPage } from "../calendars/calendar";
 import { Code } from "../components/Code";
 import { Panel } from "../components/Panel";
 import { Segments } from "../components/Segments";
@@ -55,6 +56,16 @@ export function JobDefinition({ job }: { job: Job }) {
             <dd className="mono">{job.id}</dd>
             <dt>Schedule</dt>
             <dd>{job.schedule.description}</dd>
+            {job.schedule.calendar && (
+              <>
+                <dt>Calendar</dt>
+                <dd>
+                  <Link className="link" to={calendarPage(job.schedule.calendar)}>
+                    {job.schedule.calendar}
+                  </Link>
+                </dd>
+              </>
+            )}
             <dt>Target</dt>
             <dd>{kind.summary(job.target)}</dd>
             {job.params && (

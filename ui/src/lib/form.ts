@@ -1,5 +1,6 @@
 import { type ContactForm, contactForm, linksOf } from "../alerts/contact";
 import type { ScheduleIn, ScheduleOut } from "../api/schema";
+import { ANY_DAY, type DaysForm, daysForm, daysFrom } from "../calendars/days";
 import { TARGETS, type TargetForm, targetForm } from "../targets";
 import type { Definition, Job } from "./definition";
 import {
@@ -29,6 +30,7 @@ export interface JobForm extends ContactForm {
     kind: ScheduleKind;
     cron: string;
     oncalendar: string;
+    days: DaysForm;
     every: string;
     anchor: string;
     at: string;
@@ -69,6 +71,7 @@ export const NEW_JOB: JobForm = {
     kind: "simple",
     cron: "0 9 * * *",
     oncalendar: "Mon..Fri 09:00",
+    days: ANY_DAY,
     every: "15m",
     anchor: "",
     at: "",
@@ -135,6 +138,7 @@ export function scheduleForm(
             (kind) => kind in schedule,
           ) ?? "at"),
     oncalendar: schedule.oncalendar ?? NEW_JOB.schedule.oncalendar,
+    days: daysForm(schedule),
     cron: schedule.cron ?? NEW_JOB.schedule.cron,
     every: schedule.every ?? NEW_JOB.schedule.every,
     anchor: schedule.anchor ?? "",
@@ -207,8 +211,12 @@ export function scheduleFrom({ schedule }: Pick<JobForm, "schedule">): ScheduleI
     } as ScheduleIn;
   }
   if (schedule.kind === "oncalendar") {
-    return { oncalendar: schedule.oncalendar.trim(), ...common } as ScheduleIn;
+    return {
+      oncalendar: schedule.oncalendar.trim(),
+      ...daysFrom(schedule.days),
+      ...common,
+    } as ScheduleIn;
   }
   if (schedule.kind === "at") return { at: schedule.at, ...common } as ScheduleIn;
-  return { cron: schedule.cron.trim(), ...common } as ScheduleIn;
+  return { cron: schedule.cron.trim(), ...daysFrom(schedule.days), ...common } as ScheduleIn;
 }

@@ -274,6 +274,8 @@ def format_schedule(schedule: Item) -> str:
             text += (
                 f", every {repeat['weeks']}w" if "weeks" in repeat else f", every {repeat['days']}d"
             )
+        if nth := schedule.get("business_day"):
+            text += f", business day {nth}"
         return f"{text}, calendar {schedule['calendar']}" if "calendar" in schedule else text
     if every := schedule.get("every"):
         return f"every {every}"

@@ -74,18 +74,7 @@ _DAY_FIELDS: Final = {
     | {"description": "Skip the runs of a closed day (default), or move them to an open one."},
     "business_day": _nullable({"type": "integer", "minimum": -31, "maximum": 31})
     | {"description": "Run only on this open day of each month; -1 is the last."},
-    "repeat": _nullable(
-        {
-            "type": "object",
-            "required": ["from"],
-            "additionalProperties": False,
-            "properties": {
-                "days": _nullable({"type": "integer", "minimum": 1, "maximum": 366}),
-                "weeks": _nullable({"type": "integer", "minimum": 1, "maximum": 52}),
-                "from": {"type": "string", "format": "date", "maxLength": 10},
-            },
-        }
-    )
+    "repeat": _nullable({"$ref": "#/components/schemas/RepeatIn"})
     | {"description": "Run only every so many `days` or `weeks`, counted `from` a date."},
 }
 
@@ -122,6 +111,17 @@ SCHEDULE_SCHEMAS: Final[dict[str, dict[str, Any]]] = {
         },
         "Runs like a systemd timer with `OnCalendar=`.",
     ),
+    "RepeatIn": {
+        "type": "object",
+        "description": "One of `days` and `weeks`, and the first date.",
+        "required": ["from"],
+        "additionalProperties": False,
+        "properties": {
+            "days": _nullable({"type": "integer", "minimum": 1, "maximum": 366}),
+            "weeks": _nullable({"type": "integer", "minimum": 1, "maximum": 52}),
+            "from": {"type": "string", "format": "date", "maxLength": 10},
+        },
+    },
     "EveryIn": _schedule_variant(
         "every",
         {
