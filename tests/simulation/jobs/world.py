@@ -139,7 +139,9 @@ class World:
             for subject in action.response["subjects"]:
                 if subject["kind"] == "job":
                     history.jobs[subject["id"]].closed_at.append(now())
-        elif path.startswith("/jobs/") and (method == "DELETE" or verb in _STATES):
+        elif action.operation == "DELETE /jobs/{ref}" or (
+            path.startswith("/jobs/") and verb in _STATES
+        ):
             job = history.jobs[action.ref]
             job.change_state(now(), _STATES.get(verb, "deleted"))
             if until := action.body.get("until"):

@@ -7,12 +7,13 @@ import { serverTime } from "../lib/clock";
 import { formatDate, WEEK } from "./calendar";
 import "./calendars.css";
 
+const DAY_MS = 86_400_000;
 const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
 
 /** A year of a calendar: a picture of its months, and the list of its holidays. */
 export function ClosedDays({ calendar }: { calendar: CalendarContentOut }) {
   // In December, the coming year is the one of interest.
-  const [year, setYear] = useState(new Date(serverTime.now() + 31 * 86_400_000).getUTCFullYear());
+  const [year, setYear] = useState(new Date(serverTime.now() + 31 * DAY_MS).getUTCFullYear());
   const days = calendar.days.filter((day) => day.date.startsWith(`${year}-`));
   const step = (by: number, label: string, Icon: typeof IconChevronLeft) => (
     <ActionIcon variant="subtle" color="gray" aria-label={label} onClick={() => setYear(year + by)}>
@@ -44,9 +45,13 @@ export function ClosedDays({ calendar }: { calendar: CalendarContentOut }) {
         </div>
       )}
       <ul className="rows holidays">
-        {days.map((day) => (
+        {joinConsecutive(days).map(({ day, last }) => (
           <li key={day.date}>
-            <span className="num nowrap">{formatDate(day.date).slice(0, -5)}</span>
+            <span className="num nowrap">
+              {[...new Set([day.date, last])]
+                .map((date) => formatDate(date).slice(0, -5))
+                .join(" to ")}
+            </span>
             <span className="dim wrap">{day.name}</span>
             {day.open && <span className="end tag">Open</span>}
           </li>
@@ -54,6 +59,19 @@ export function ClosedDays({ calendar }: { calendar: CalendarContentOut }) {
       </ul>
     </Panel>
   );
+}
+
+/** Joins consecutive days that have the same name and state. */
+function joinConsecutive(days: CalendarContentOut["days"]) {
+  const ranges: { day: (typeof days)[number]; last: string }[] = [];
+  for (const day of days) {
+    const range = ranges.at(-1);
+    const follows = range && Date.parse(day.date) - Date.parse(range.last) === DAY_MS;
+    if (follows && range.day.name === day.name && range.day.open === day.open)
+      range.last = day.date;
+    else ranges.push({ day, last: day.date });
+  }
+  return ranges;
 }
 
 function Month({
