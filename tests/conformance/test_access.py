@@ -42,7 +42,7 @@ from tocsin.store.port import AuditQuery, ExecutionQuery, JobBatch, JobQuery, Ke
 
 
 async def audited(store: Store, **query: Any) -> list[AuditEntry]:
-    return list(await store.list_audit(AuditQuery(**query)))
+    return list((await store.list_audit(AuditQuery(**query))).items)
 
 
 async def actions(store: Store, **query: Any) -> list[str]:

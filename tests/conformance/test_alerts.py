@@ -65,7 +65,7 @@ async def test_a_life_of_an_incident(desk: AlertDesk) -> None:
     assert await desk.store.find_incident("other", "1") is None
     await desk.succeed("a", "b")
     assert desk.news() == ["ops opened a b", "ops closed"]
-    assert await desk.store.list_incidents(IncidentQuery(open=True)) == []
+    assert (await desk.store.list_incidents(IncidentQuery(open=True))).items == []
     told = await desk.store.list_deliveries("default", "ops")
     assert [str(one.notification_type) for one in told] == ["closed", "opened"]
     assert await desk.store.purge_incidents(before=desk.clock.now() + HOUR) == 1

@@ -28,7 +28,7 @@ async def test_what_was_told_of_an_incident_and_by_whom_it_is_found(store: Store
     await desk.wait(HOUR)
 
     async def numbers(**query: object) -> Sequence[int]:
-        found = await store.list_incidents(IncidentQuery(**query))  # type: ignore[arg-type]
+        found = (await store.list_incidents(IncidentQuery(**query))).items  # type: ignore[arg-type]
         return [one.state.number for one in found]
 
     both = await numbers()

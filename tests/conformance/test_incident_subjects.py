@@ -15,7 +15,7 @@ async def test_a_tag_filter_pages_past_incidents_that_only_mention_the_tag(desk)
     for number in range(11):
         await desk.monitor(f"other-{number}", title=tag)
         await desk.fail(f"other-{number}")
-    (view,) = await desk.store.list_incidents(IncidentQuery(any_tags=(tag,), limit=1))
+    (view,) = (await desk.store.list_incidents(IncidentQuery(any_tags=(tag,), limit=1))).items
     assert [subject.name for subject in view.subjects] == ["mine"]
 
 

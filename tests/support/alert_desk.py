@@ -276,7 +276,7 @@ class AlertDesk:
 
     async def incidents(self) -> list[IncidentView]:
         """Newest first."""
-        return list(await self.store.list_incidents(IncidentQuery()))
+        return list((await self.store.list_incidents(IncidentQuery())).items)
 
     async def down(self) -> dict[int, list[str]]:
         """The names of what is down, by the number of its incident."""

@@ -1093,10 +1093,12 @@ class MemoryStore(pools.MemoryPools, Unwatched):
                 state.note([entry.with_count(len(old))])
             return len(old)
 
-    async def list_audit(self, query: AuditQuery) -> Sequence[AuditEntry]:
+    async def list_audit(self, query: AuditQuery) -> Page[AuditEntry]:
         async with self._transaction("list_audit") as state:
             newest = sorted(state.audit.values(), key=lambda one: one.id, reverse=True)
-            return [one for one in newest if _is_asked_for(one, query)][: query.limit]
+            found = [one for one in newest if _is_asked_for(one, query)]
+            last = (found[query.limit - 1].id,) if len(found) > query.limit else None
+            return Page(items=found[: query.limit], next=last)
 
     async def namespaces(self) -> Sequence[str]:
         async with self._transaction("namespaces") as state:

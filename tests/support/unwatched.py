@@ -49,6 +49,9 @@ class Unwatched:
     async def successes_complete_since(self, job_id):
         return 0
 
+    async def find_deleted_successes(self, job_ids, since):
+        return {}
+
     async def reorganize(self):
         return False
 

@@ -69,7 +69,7 @@ def test_old_entries_of_the_audit_log_go_by_whole_days_and_that_is_told() -> Non
         assert await retention.step(today) == BATCH + 3
         for hours in range(24):
             assert await retention.step(today + hours * HOUR) == 0
-        left = await store.list_audit(AuditQuery())
+        left = (await store.list_audit(AuditQuery())).items
         assert [one.at for one in left if one.action == "job.create"] == [NOW, today - 10 * DAY]
         told = [one for one in left if one.action == "audit.expire"]
         counts = [one.before["count"] for one in told]  # type: ignore[call-overload, index]

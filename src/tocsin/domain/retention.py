@@ -26,7 +26,7 @@ class Retention:
 
     executions: Millis
     successes: Millis | None = None
-    """An earlier limit for successes. Retries are exempt: they mark a failure as repaired."""
+    """An earlier limit for successes. Retries and backfills stay: they may repair a failure."""
 
     def for_job(self, executions: Millis | None, successes: Millis | None) -> "Retention":
         """Apply a job's own settings. Its ``retention`` replaces both of the server's."""

@@ -478,8 +478,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     success_retention: Duration | None = Field(
         None,
         ge=86_400_000,
-        description="A shorter retention for successful executions. Retries and each job's 50 "
-        "newest executions are exempt.",
+        description="A shorter retention for successful executions. Retries, backfills and each "
+        "job's 50 newest executions are exempt.",
     )
     finished_job_retention: Duration | None = Field(
         None,

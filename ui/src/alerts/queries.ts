@@ -1,5 +1,6 @@
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import { api, unwrap, unwrapResponse } from "../api/client";
+import { readFullPage } from "../api/pages";
 import { isMissing } from "../api/problem";
 import type { IncidentRetriesIn, operations, SilenceIn } from "../api/schema";
 
@@ -29,11 +30,13 @@ export function closedIncidentsQuery(query: IncidentQuery) {
   return infiniteQueryOptions({
     queryKey: ["incidents", "closed", query],
     queryFn: ({ pageParam, signal }) =>
-      unwrap(
-        api.GET("/api/v1/incidents", {
-          params: { query: { ...query, open: false, limit: 25, cursor: pageParam } },
-          signal,
-        }),
+      readFullPage(25, pageParam, (page) =>
+        unwrap(
+          api.GET("/api/v1/incidents", {
+            params: { query: { ...query, open: false, ...page } },
+            signal,
+          }),
+        ),
       ),
     initialPageParam: null as string | null,
     getNextPageParam: (page) => page.next_cursor,

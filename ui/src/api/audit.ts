@@ -1,6 +1,7 @@
 import { infiniteQueryOptions, keepPreviousData } from "@tanstack/react-query";
 import { parse } from "lossless-json";
 import { fetchBlob, fetchJson } from "./client";
+import { readFullPage } from "./pages";
 import type { ListOf } from "./queries";
 import type { AuditEntryOut } from "./schema";
 
@@ -19,21 +20,22 @@ export const AUDIT_FORMATS = {
 export function auditQuery({ namespace, params }: AuditFilter) {
   return infiniteQueryOptions({
     queryKey: ["audit", namespace, params],
-    queryFn: ({ pageParam }) => {
-      const query = new URLSearchParams({
-        ...params,
-        limit: "200",
-        ...(pageParam && { cursor: pageParam }),
-      });
-      // Lossless parsing preserves large numbers in job definitions.
-      return fetchJson<ListOf<AuditEntryOut>>(
-        "GET",
-        `/api/v1/audit?${query}`,
-        undefined,
-        parse,
-        namespace,
-      );
-    },
+    queryFn: ({ pageParam }) =>
+      readFullPage(200, pageParam, ({ limit, cursor }) => {
+        const query = new URLSearchParams({
+          ...params,
+          limit: String(limit),
+          ...(cursor && { cursor }),
+        });
+        // Lossless parsing preserves large numbers in job definitions.
+        return fetchJson<ListOf<AuditEntryOut>>(
+          "GET",
+          `/api/v1/audit?${query}`,
+          undefined,
+          parse,
+          namespace,
+        );
+      }),
     initialPageParam: null as string | null,
     getNextPageParam: (page) => page.next_cursor,
     placeholderData: keepPreviousData,

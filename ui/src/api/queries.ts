@@ -3,6 +3,7 @@ import { BASE } from "../lib/base";
 import { randomUuid } from "../lib/uuid";
 import type { ChunkSource } from "./chunks";
 import { api, fetchJson, unwrap, unwrapResponse } from "./client";
+import { readFullPage } from "./pages";
 import { ApiError } from "./problem";
 import type {
   ErrorKind,
@@ -175,20 +176,20 @@ export function executionChunks(filter: HistoryFilter): ChunkSource<ExecutionOut
   return {
     key: [queryKeys.executions, "chunks", filter],
     size: PAGE_SIZE,
-    read: (cursor, signal) =>
-      unwrap(
-        api.GET("/api/v1/executions", {
-          params: { query: { ...filter, limit: PAGE_SIZE, cursor: cursor ?? undefined } },
-          signal,
-        }),
-      ),
+    read: (cursor, signal) => readExecutions({ ...filter, limit: PAGE_SIZE }, cursor, signal),
   };
+}
+
+function readExecutions(query: ExecutionQuery, cursor: string | null, signal: AbortSignal) {
+  return readFullPage(query.limit ?? PAGE_SIZE, cursor, (page) =>
+    unwrap(api.GET("/api/v1/executions", { params: { query: { ...query, ...page } }, signal })),
+  );
 }
 
 export function executionPageQuery(query: ExecutionQuery) {
   return queryOptions({
     queryKey: [queryKeys.executions, "some", query],
-    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/executions", { params: { query }, signal })),
+    queryFn: ({ signal }) => readExecutions(query, null, signal),
     placeholderData: keepPreviousData,
   });
 }

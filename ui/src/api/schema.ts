@@ -2622,7 +2622,7 @@ export interface components {
             items: components["schemas"]["ActiveSilenceOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -2941,7 +2941,7 @@ export interface components {
             items: components["schemas"]["AuditEntryOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -3168,7 +3168,7 @@ export interface components {
             items: components["schemas"]["BandOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -3288,7 +3288,7 @@ export interface components {
             items: components["schemas"]["BoardOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -3550,7 +3550,7 @@ export interface components {
             items: components["schemas"]["BusinessCalendarOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -3568,6 +3568,13 @@ export interface components {
             history_since: string;
             /** Items */
             items: components["schemas"]["CalendarDayOut"][];
+            /**
+             * Successes Since
+             * Format: date-time
+             * @description Earlier successes may be deleted, and then are not counted.
+             * @example 2026-12-24T18:00:00Z
+             */
+            successes_since: string;
             /** Timezone */
             timezone: string;
         };
@@ -3642,7 +3649,7 @@ export interface components {
             items: components["schemas"]["ChannelKindOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -3672,7 +3679,7 @@ export interface components {
             items: components["schemas"]["ChannelOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -3983,7 +3990,7 @@ export interface components {
             items: components["schemas"]["CredentialOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -4243,7 +4250,7 @@ export interface components {
             items: components["schemas"]["DeliveryOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -4304,7 +4311,7 @@ export interface components {
             items: components["schemas"]["DigestOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -4518,7 +4525,7 @@ export interface components {
             items: components["schemas"]["EnrolmentTokenOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -4743,7 +4750,7 @@ export interface components {
             items: components["schemas"]["ExecutionOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -5260,7 +5267,7 @@ export interface components {
             items: components["schemas"]["IncidentOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -5531,7 +5538,7 @@ export interface components {
             items: components["schemas"]["JobOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -5763,7 +5770,7 @@ export interface components {
             attempts: number;
             /**
              * Complete
-             * @description false: the window holds too many; these go back to `since`.
+             * @description false: these only go back to `since`; the rest are too many, or deleted.
              */
             complete: boolean;
             duration_ms: components["schemas"]["PercentilesOut"];
@@ -6026,7 +6033,7 @@ export interface components {
             items: components["schemas"]["KeyOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -6055,6 +6062,13 @@ export interface components {
             job_name: string;
             /** Past */
             past: components["schemas"]["PastSpanOut"][];
+            /**
+             * Successes Since
+             * Format: date-time
+             * @description Earlier successes in the range may be deleted.
+             * @example 2026-12-24T18:00:00Z
+             */
+            successes_since?: string;
         };
         /**
          * LanesOut
@@ -6186,7 +6200,7 @@ export interface components {
             items: components["schemas"]["LimitOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -6708,7 +6722,7 @@ export interface components {
             items: components["schemas"]["MonitorOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -6900,7 +6914,7 @@ export interface components {
             items: components["schemas"]["NamespaceOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -6913,7 +6927,7 @@ export interface components {
             items: components["schemas"]["NamespaceSummaryOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -7227,7 +7241,7 @@ export interface components {
             items: components["schemas"]["OwnerOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -7544,7 +7558,7 @@ export interface components {
             items: components["schemas"]["PoolOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -8345,7 +8359,7 @@ export interface components {
             items: components["schemas"]["ReportOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -8368,7 +8382,7 @@ export interface components {
             items: components["schemas"]["ResourceKindOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -8682,7 +8696,7 @@ export interface components {
             items: components["schemas"]["RuleOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -8852,7 +8866,7 @@ export interface components {
             items: components["schemas"]["RunnerOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -9191,7 +9205,7 @@ export interface components {
             items: components["schemas"]["SearchHitOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -9295,7 +9309,7 @@ export interface components {
             items: components["schemas"]["SecretOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -9584,7 +9598,7 @@ export interface components {
             items: components["schemas"]["SilenceOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -9856,7 +9870,7 @@ export interface components {
             items: components["schemas"]["TagOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -10309,7 +10323,7 @@ export interface components {
             items: components["schemas"]["TransitionOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };
@@ -10393,7 +10407,7 @@ export interface components {
             items: components["schemas"]["UserSessionOut"][];
             /**
              * Next Cursor
-             * @description Cursor of the next page; null on the last.
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
              */
             next_cursor: string | null;
         };

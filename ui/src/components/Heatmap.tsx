@@ -20,6 +20,7 @@ export function Heatmap({ job, created }: { job: string; created: string }) {
   if (!calendar.data) return <Skeleton height={110} />;
   const days = calendar.data.items;
   const historySince = Math.max(Date.parse(calendar.data.history_since), Date.parse(created));
+  const successesSince = Date.parse(calendar.data.successes_since);
   const firstWeekday = new Date(`${days[0]?.date}T00:00:00Z`).getUTCDay();
   // Weeks begin on Monday.
   const leadingBlanks = (firstWeekday + 6) % 7;
@@ -33,7 +34,14 @@ export function Heatmap({ job, created }: { job: string; created: string }) {
             <span key={index} />
           ))}
           {days.map((day) => (
-            <DayCell key={day.date} day={day} job={job} zone={zone} historySince={historySince} />
+            <DayCell
+              key={day.date}
+              day={day}
+              job={job}
+              zone={zone}
+              historySince={historySince}
+              successesSince={successesSince}
+            />
           ))}
         </div>
       </ScrollX>
@@ -63,12 +71,15 @@ function DayCell({
   job,
   zone,
   historySince,
+  successesSince,
 }: {
   day: CalendarDayOut;
   job: string;
   zone: string;
   /** The time from which the job's history is complete. */
   historySince: number;
+  /** The time before which its successes may have been deleted. */
+  successesSince: number;
 }) {
   const since = fromWallTime(`${day.date}T00:00:00`, zone);
   const next = new Date(Date.parse(`${day.date}T00:00:00Z`) + 86_400_000)
@@ -82,8 +93,12 @@ function DayCell({
   });
   const ended = day.succeeded + day.failed;
   const summary = summarizeDay(day);
-  const unknown = !summary && until <= historySince;
-  const label = summary || (unknown ? "no history" : "no runs");
+  const noHistory = until <= historySince;
+  const partial = !noHistory && Math.max(since, historySince) < successesSince;
+  const unknown = !summary && (noHistory || partial);
+  const label = partial
+    ? `${summary || "no failures"}; successes were deleted`
+    : summary || (noHistory ? "no history" : "no runs");
   return (
     <a
       className={unknown ? "heat-cell unknown" : "heat-cell"}

@@ -146,7 +146,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         />
         <TextInput
           label="Keep successes for"
-          description="A shorter time. Retries and the 50 newest runs stay."
+          description="A shorter time. Retries, backfills and the 50 newest runs stay."
           placeholder={form.retention || "Server default"}
           {...editor.input("success_retention")}
         />

@@ -73,7 +73,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         stats = (await services.stats.with_scope(scope).overview(HOUR, next_fires=0)).stats
         monitors = await services.monitors.with_scope(scope).count()
         incidents = services.incidents.with_scope(scope)
-        newest = await incidents.list(open=True, limit=LISTED_INCIDENTS)
+        newest = (await incidents.list(open=True, limit=LISTED_INCIDENTS)).items
         silences = await services.active_silences.with_scope(scope).list_for_incidents(newest)
         return {
             "name": scope.namespace,

@@ -93,11 +93,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             open=query.open,
             severity=query.severity,
             subject=None if query.subject is None else query.subject.lower(),
-            limit=query.limit + 1,
+            limit=query.limit,
             before=read_id_cursor(query.cursor, "incidents"),
         )
-        page = found[: query.limit]
-        last = page[-1].state.id if len(found) > len(page) else None
+        page, last = found.items, found.next_id
         active = await silences(request).list_for_incidents(page)
         items = (incident_json(one, active[one.state.id]) for one in page)
         return json_response(items_json(items, id_cursor(last, "incidents")))

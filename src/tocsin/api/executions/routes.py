@@ -75,6 +75,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 until=read_instant(parameters.until, "until"),
                 ascending=ascending,
                 limit=parameters.limit,
+                bounded=True,
                 cursor=(last,) if (last := read_id_cursor(parameters.cursor, order)) else None,
             )
         )

@@ -39,7 +39,9 @@ DurationText: TypeAlias = Annotated[str, Field(examples=["1h30m"])]
 
 def page_schema(name: str, item: Any, description: str) -> Any:
     """Create the OpenAPI schema of a list response whose items have the schema ``item``."""
-    cursor = Field(description="Cursor of the next page; null on the last.")
+    cursor = Field(
+        description="Cursor of the next page; null on the last. Other pages may be short or empty."
+    )
     fields = {"items": list[item], "next_cursor": Annotated[str | None, cursor]}
     schema = cast("Any", TypedDict)(name, fields)
     schema.__doc__ = description

@@ -67,6 +67,9 @@ class CalendarOut(TypedDict):
     history_since: Annotated[
         Instant, Field(description="Earlier history is deleted and not counted.")
     ]
+    successes_since: Annotated[
+        Instant, Field(description="Earlier successes may be deleted, and then are not counted.")
+    ]
     items: list[CalendarDayOut]
 
 
@@ -111,11 +114,14 @@ def _execution_summary(execution: Execution, *, waiting: bool) -> GlanceOut:
     return summary
 
 
-def calendar_json(timezone: str, days: Sequence[CalendarDay], history_since: Millis) -> CalendarOut:
+def calendar_json(
+    timezone: str, days: Sequence[CalendarDay], history_since: Millis, successes_since: Millis
+) -> CalendarOut:
     """Render a job's daily results."""
     return {
         "timezone": timezone,
         "history_since": format_instant(history_since),
+        "successes_since": format_instant(successes_since),
         "items": [
             {
                 "date": one.day.isoformat(),

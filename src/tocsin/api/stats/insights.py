@@ -59,4 +59,5 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         days = await insights.with_scope(scope).daily_counts(
             job_id, parameters.days, parameters.timezone
         )
-        return json_response(calendar_json(parameters.timezone, days, insights.history_since))
+        limits = await insights.history_limits(job_id)
+        return json_response(calendar_json(parameters.timezone, days, *limits))

@@ -1,6 +1,6 @@
 """Response schemas and rendering for the timeline."""
 
-from typing import Annotated
+from typing import Annotated, NotRequired
 
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -11,7 +11,7 @@ from tocsin.domain.execution import State
 from tocsin.domain.instant import format_instant
 from tocsin.domain.spans import Span
 from tocsin.services.stats.timeline import Timeline
-from tocsin.services.stats.timeline_rows import TimelineRows
+from tocsin.services.stats.timeline_rows import TimelineRow, TimelineRows
 
 
 class PastStepOut(TypedDict):
@@ -96,6 +96,9 @@ class LaneOut(TypedDict):
     job_name: str
     past: list[PastSpanOut]
     ahead: list[AheadSpanOut]
+    successes_since: NotRequired[
+        Annotated[Instant, Field(description="Earlier successes in the range may be deleted.")]
+    ]
 
 
 class LanesOut(TypedDict):
@@ -154,18 +157,22 @@ def job_timelines_json(rows: TimelineRows) -> LanesOut:
         "until": format_instant(axis.until),
         "now": format_instant(axis.now),
         "step": format_duration(axis.step),
-        "items": [
-            {
-                "job_id": row.job.id,
-                "job_name": row.job.name,
-                "past": [_past_span_json(span) for span in row.past],
-                "ahead": [_span_json(span) for span in row.ahead],
-            }
-            for row in rows.items
-        ],
+        "items": [_lane_json(row) for row in rows.items],
         "total": rows.total,
         "left_out": rows.left_out,
     }
+
+
+def _lane_json(row: TimelineRow) -> LaneOut:
+    lane: LaneOut = {
+        "job_id": row.job.id,
+        "job_name": row.job.name,
+        "past": [_past_span_json(span) for span in row.past],
+        "ahead": [_span_json(span) for span in row.ahead],
+    }
+    if row.successes_since is not None:
+        lane["successes_since"] = format_instant(row.successes_since)
+    return lane
 
 
 def _past_span_json(span: Span) -> PastSpanOut:

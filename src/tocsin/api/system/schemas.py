@@ -134,7 +134,10 @@ class JobStatsOut(TypedDict):
     window: DurationText
     since: Instant
     complete: Annotated[
-        bool, Field(description="false: the window holds too many; these go back to `since`.")
+        bool,
+        Field(
+            description="false: these only go back to `since`; the rest are too many, or deleted."
+        ),
     ]
     executions: ExecutionCounts
     attempts: int

@@ -42,7 +42,8 @@ def list_incidents(
 ) -> None:
     """List the open incidents, newest first."""
     params = {"open": None if every else "true"}
-    items = call_api(server, "GET", "/incidents", params=params)["items"]
+    with connect(server) as client:
+        items = list(client.pages("/incidents", limit=100 if every else None, **params))
     if as_json:
         print_json_lines(items)
         return

@@ -77,7 +77,7 @@ def _read_first_page(client: "Client", ref: str) -> tuple[str, dict[str, Any]]:
         if no_execution.status != 404:
             raise
         try:
-            found = client.get("/executions", job=ref, state=_NOT_SKIPPED, limit=1)["items"]
+            found = list(client.pages("/executions", limit=1, job=ref, state=_NOT_SKIPPED))
         except ApiError as no_job:
             raise no_execution if _LIKE_ID.match(ref) else no_job from None
     if not found:

@@ -17,17 +17,15 @@ class AuditService:
 
     async def page(self, query: AuditQuery) -> tuple[Sequence[AuditEntry], str | None]:
         """Return a page of matching audit entries, newest first, and the next page's cursor."""
-        found = await self._store.list_audit(replace(query, limit=query.limit + 1))
-        part = found[: query.limit]
-        return part, part[-1].id if len(found) > len(part) else None
+        page = await self._store.list_audit(query)
+        return page.items, page.next_id
 
     async def iter_pages(self, query: AuditQuery) -> AsyncIterator[Sequence[AuditEntry]]:
         """Yield all matching audit entries in pages, newest first."""
         before = query.before
         while True:
-            page = await self._store.list_audit(replace(query, limit=_PAGE, before=before))
-            if page:
-                yield page
-            if len(page) < _PAGE:
+            entries, before = await self.page(replace(query, limit=_PAGE, before=before))
+            if entries:
+                yield entries
+            if before is None:
                 return
-            before = page[-1].id

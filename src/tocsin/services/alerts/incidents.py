@@ -14,7 +14,7 @@ from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.store.port import ExecutionQuery, Store
+from tocsin.store.port import ExecutionQuery, Page, Store
 from tocsin.store.port.alerts import Delivery, IncidentQuery, IncidentView
 from tocsin.store.port.documents import DocumentKind
 
@@ -59,7 +59,7 @@ class IncidentService(AuditedService):
         subject: str | None = None,
         limit: int = 100,
         before: str | None = None,
-    ) -> Sequence[IncidentView]:
+    ) -> Page[IncidentView]:
         """List the namespace's incidents, newest first."""
         return await self._store.list_incidents(
             IncidentQuery(
@@ -227,4 +227,4 @@ class IncidentService(AuditedService):
         query = IncidentQuery(
             namespace=self._scope.namespace, incident_id=incident_id, any_tags=tags, limit=1
         )
-        return next(iter(await self._store.list_incidents(query)), None)
+        return next(iter((await self._store.list_incidents(query)).items), None)

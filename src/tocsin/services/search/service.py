@@ -156,7 +156,7 @@ class SearchService(ScopedService):
                     name=str(view.state.number),
                     detail=", ".join(subject.name for subject in view.subjects),
                 )
-                for view in await self._store.list_incidents(query)
+                for view in (await self._store.list_incidents(query)).items
             ]
         return found
 

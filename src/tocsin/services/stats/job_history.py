@@ -75,10 +75,11 @@ class JobHistoryService(ScopedService):
             duration=percentiles([one for one in durations if one is not None]),
         )
 
-    @property
-    def history_since(self) -> Millis:
-        """The retention cutoff; earlier executions may have been deleted."""
-        return self._now() - self._keep
+    async def history_limits(self, job_id: str) -> tuple[Millis, Millis]:
+        """Return the times before which a job's executions, and its successes, may be deleted."""
+        job = (await self._store.get_jobs([job_id])).get(job_id)
+        cutoff = self._now() - ((job and job.spec.retention) or self._keep)
+        return cutoff, max(cutoff, await self._store.successes_complete_since(job_id))
 
     async def daily_counts(self, job_id: str, days: int, timezone: str) -> Sequence[CalendarDay]:
         """Return a job's execution counts for ``days`` local days up to today, oldest first."""

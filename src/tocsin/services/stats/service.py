@@ -74,8 +74,8 @@ class JobStats:
     """Of single attempts, without the waits between them."""
     lateness: Percentiles
     complete: bool
-    """False where the window holds more than ``SAMPLE`` executions; ``since`` says how far back
-    these go."""
+    """False where the window holds more than ``SAMPLE`` executions, or has lost successes to
+    retention; ``since`` says how far back these go."""
 
 
 class StatsService(ScopedService):
@@ -141,7 +141,9 @@ class StatsService(ScopedService):
     async def job_stats(self, job_id: str, window: Millis) -> JobStats:
         """Compute a job's statistics from its newest executions."""
         now = self._now()
-        since = max(0, now - window)
+        # Failures without the successes beside them would distort every figure.
+        kept_since = await self._store.successes_complete_since(job_id)
+        since = max(now - window, kept_since)
         counts = dict.fromkeys(State, 0)
         durations: list[float] = []
         attempt_durations: list[float] = []
@@ -182,7 +184,7 @@ class StatsService(ScopedService):
             duration=percentiles(durations),
             attempt_duration=percentiles(attempt_durations),
             lateness=percentiles(late),
-            complete=cursor is None,
+            complete=cursor is None and kept_since <= max(0, now - window),
         )
 
 

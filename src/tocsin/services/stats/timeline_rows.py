@@ -51,6 +51,8 @@ class TimelineRow:
     job: Job
     past: Sequence[Span]
     ahead: Sequence[Span]
+    successes_since: Millis | None = None
+    """Set if successes before this time, which is on the axis or later, were deleted."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -86,11 +88,19 @@ async def read_timeline_rows(
     order = sorted(found, key=lambda one: (one not in failed, jobs[one].name, one))
     shown = order[:limit]
     past = await _past_spans(store, [one for one in shown if one in ran], axis, end)
+    deleted = await store.find_deleted_successes(shown, axis.since)
     lanes = []
     with_timer = {job.id for job, fire_at in scheduled.jobs if fire_at is not None}
     for job_id in shown:
         ahead = _future_spans(jobs[job_id], axis) if job_id in with_timer else ()
-        lanes.append(TimelineRow(job=jobs[job_id], past=past.get(job_id, ()), ahead=ahead))
+        lanes.append(
+            TimelineRow(
+                job=jobs[job_id],
+                past=past.get(job_id, ()),
+                ahead=ahead,
+                successes_since=deleted.get(job_id),
+            )
+        )
         await asyncio.sleep(0)
     return TimelineRows(
         axis=axis, items=lanes, total=len(found), left_out=scheduled.total - len(scheduled.jobs)

@@ -7,6 +7,7 @@ from typing import Protocol
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis
 from tocsin.domain.key import ApiKey, Session
+from tocsin.store.port.page import Page
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -116,8 +117,11 @@ class AccessStore(Protocol):
     async def add_audit(self, audit: Sequence[AuditEntry]) -> None:
         """Store audit entries for actions that change no stored data."""
 
-    async def list_audit(self, query: AuditQuery) -> Sequence[AuditEntry]:
-        """Return the audit entries that match a query, newest first."""
+    async def list_audit(self, query: AuditQuery) -> Page[AuditEntry]:
+        """Return matching audit entries, newest first, from a bounded number of rows.
+
+        A page may be short or empty. Its cursor is ``(id,)``, the next query's ``before``.
+        """
 
     async def list_actions(self, query: ActionQuery) -> Sequence[AuditEntry]:
         """Return the newest matching audit entries first, reading none about other subjects."""

@@ -14,6 +14,7 @@ from tocsin.domain.audit import AuditEntry
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.value import Value
+from tocsin.store.port.page import Page
 
 MAX_LISTED_SUBJECTS = 50
 """Maximum subjects listed per incident; the rest are only counted."""
@@ -114,8 +115,11 @@ class AlertStore(Protocol):
     async def next_alert_due(self, now: Millis) -> Millis | None:
         """Return when ``process_alerts`` should next run; ``now`` if work is already waiting."""
 
-    async def list_incidents(self, query: IncidentQuery) -> Sequence[IncidentView]:
-        """List incidents, newest first."""
+    async def list_incidents(self, query: IncidentQuery) -> Page[IncidentView]:
+        """List incidents, newest first. The cursor is ``(id,)``, the next query's ``before``.
+
+        If closed incidents may match, a bounded number is examined, and a page may be short.
+        """
 
     async def find_incident(self, namespace: str, ref: str) -> IncidentView | None:
         """Find an incident by id or number."""

@@ -37,6 +37,8 @@ class ExecutionQuery:
     ascending: bool = False
     limit: int = 100
     cursor: Cursor | None = None
+    bounded: bool = False
+    """Examine a bounded number of rows. A page may then be short or empty, and have a cursor."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

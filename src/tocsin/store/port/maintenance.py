@@ -1,6 +1,6 @@
 """The store contract for maintenance and statistics."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
@@ -131,8 +131,8 @@ class MaintenanceStore(Protocol):
         """Apply each job's retention to up to ``limit`` jobs and as many of their executions.
 
         Begins with the job id ``start``, and returns where to continue, or ``None`` at the end.
-        The retention of successes spares retries, and the ``NEWEST_KEPT`` executions of a job that
-        is not deleted.
+        The retention of successes spares retries, backfills, and the ``NEWEST_KEPT`` executions of
+        a job that is not deleted.
         """
 
     async def successes_complete_since(self, job_id: str) -> Millis:
@@ -141,6 +141,11 @@ class MaintenanceStore(Protocol):
         A period before it may have succeeded although no execution says so. The time stays when a
         retention is raised. To draw a conclusion, read the executions first, and then this.
         """
+
+    async def find_deleted_successes(
+        self, job_ids: Sequence[str], since: Millis
+    ) -> Mapping[str, Millis]:
+        """Return ``successes_complete_since`` of the jobs for which it is after ``since``."""
 
     async def reorganize(self) -> bool:
         """Do a short step of a migration that runs beside the nodes; return whether it did one."""

@@ -17,3 +17,8 @@ class Page(Generic[T_co]):
 
     items: Sequence[T_co]
     next: Cursor | None
+
+    @property
+    def next_id(self) -> str | None:
+        """The cursor of a list that is ordered by id."""
+        return None if self.next is None else str(self.next[0])

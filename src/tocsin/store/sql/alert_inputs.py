@@ -154,10 +154,14 @@ def _load_memberships(
     states: dict[str, IncidentState] = {}
     memberships = []
     recent = or_(incidents.c.closed_at.is_(None), incidents.c.closed_at >= since)
-    both = select(incidents.c.id, incidents.c.data, incident_subjects.c.data.label("subject"))
-    found = both.join_from(
-        incident_subjects, incidents, incidents.c.id == incident_subjects.c.incident_id
-    ).where(recent)
+    member = incident_subjects.c
+    # A subquery instead of a join, for which PostgreSQL may read all incidents.
+    data = select(incidents.c.data).where(incidents.c.id == member.incident_id, recent)
+    found = select(
+        member.incident_id.label("id"),
+        data.scalar_subquery().label("data"),
+        member.data.label("subject"),
+    ).where(data.scalar_subquery().is_not(None))
     for part in sorted_chunks(ids):
         for row in conn.execute(found.where(incident_subjects.c.subject_id.in_(part))):
             state = states.get(row.id) or INCIDENT.try_load(row.data)

@@ -30,14 +30,16 @@ from tocsin.store.port.alerts import (
     IncidentView,
 )
 from tocsin.store.port.documents import DocumentKind
+from tocsin.store.port.page import Page
 from tocsin.store.sql import pool_entries, sweep
 from tocsin.store.sql.alert_transactions import process_signals
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.base import StoreBase, engine_transaction, read_transaction, write_transaction
-from tocsin.store.sql.ids import is_id, min_id_at_time, sorted_chunks
+from tocsin.store.sql.ids import is_id, sorted_chunks
 from tocsin.store.sql.incident_failures import load_incident_subjects, load_unsuccessful
 from tocsin.store.sql.incident_list import (
+    delete_deliveries,
     delivery_history_query,
     find_deliveries,
     find_incidents,
@@ -184,7 +186,7 @@ class SqlAlerts(StoreBase, AlertStore):
 
     @override
     @read_transaction
-    def list_incidents(self, conn: Connection, query: IncidentQuery) -> Sequence[IncidentView]:
+    def list_incidents(self, conn: Connection, query: IncidentQuery) -> Page[IncidentView]:
         return find_incidents(conn, query)
 
     @override
@@ -343,7 +345,7 @@ class SqlAlerts(StoreBase, AlertStore):
             conn.execute(delete(incident_subjects).where(incident_subjects.c.incident_id.in_(old)))
             conn.execute(delete(notices).where(notices.c.incident_id.in_(old)))
             conn.execute(delete(incidents).where(incidents.c.id.in_(old)))
-        conn.execute(delete(deliveries).where(deliveries.c.id < min_id_at_time(before)))
+        delete_deliveries(conn, before)
         purged = ~exists().where(jobs.c.id == job_deadlines.c.job_id)
         conn.execute(delete(job_deadlines).where(job_deadlines.c.due < before, purged))
         return len(old)

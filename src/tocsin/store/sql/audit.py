@@ -7,11 +7,12 @@ from sqlalchemy import ColumnElement, Connection, delete, or_, select, text
 
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis
-from tocsin.store.port import AuditQuery
+from tocsin.store.port import AuditQuery, Page
 from tocsin.store.port.access import ActionQuery
 from tocsin.store.sql.access_rows import audit_from_row, audit_row
 from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.rows import sanitize_text
+from tocsin.store.sql.scans import build_page, find_scan_end
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import KNOWN_BY_ID, KNOWN_BY_NAME, PAUSING, audit
 
@@ -33,7 +34,7 @@ def delete_oldest_entries(conn: Connection, before: Millis, limit: int) -> int:
     return conn.execute(delete(audit).where(audit.c.id.in_(oldest))).rowcount
 
 
-def find_entries(conn: Connection, query: AuditQuery) -> list[AuditEntry]:
+def find_entries(conn: Connection, query: AuditQuery) -> Page[AuditEntry]:
     """Return matching audit entries, newest first."""
     table = audit.c
     conditions: list[ColumnElement[bool]] = []
@@ -51,14 +52,16 @@ def find_entries(conn: Connection, query: AuditQuery) -> list[AuditEntry]:
         subject = sanitize_text(query.subject)
         conditions.append(or_(table.subject_id == subject, table.subject_name == subject))
     # Ids begin with a timestamp, so time filters use the primary key.
-    if query.since is not None:
-        conditions.append(table.id >= min_id_at_time(query.since))
-    if query.until is not None:
-        conditions.append(table.id < min_id_at_time(query.until))
-    if query.before is not None:
-        conditions.append(table.id < query.before)
-    page = select(audit).where(*conditions).order_by(table.id.desc()).limit(query.limit)
-    return [audit_from_row(row._asdict()) for row in conn.execute(page)]
+    ids = select(table.id).order_by(table.id.desc())
+    before = [query.before, None if query.until is None else min_id_at_time(query.until)]
+    if any(before):
+        ids = ids.where(table.id < min(filter(None, before)))
+    first = min_id_at_time(query.since or 0)
+    end = find_scan_end(conn, ids.where(table.id >= first)) if conditions else None
+    conditions.append(table.id >= (end or first))
+    rows = conn.execute(ids.with_only_columns(audit).where(*conditions).limit(query.limit + 1))
+    found = [audit_from_row(row._asdict()) for row in rows]
+    return build_page(found, query.limit, end, lambda entry: entry.id)
 
 
 def find_actions(conn: Connection, query: ActionQuery) -> list[AuditEntry]:

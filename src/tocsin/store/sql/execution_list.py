@@ -1,22 +1,38 @@
-"""Paginated execution queries."""
+"""Paginated execution queries.
 
-from collections.abc import Iterator
+The indexes order executions by id: all of them, those of a job, and the unsuccessful ones by state.
+Other filters use a bounded scan. If it finds too little for a namespace or tag that has few jobs,
+the list continues job by job, so that a quiet one costs the same next to any amount of history.
+"""
+
+from collections.abc import Sequence
 from dataclasses import replace
-from heapq import merge
-from itertools import islice
-from operator import itemgetter
-from typing import Any
+from operator import attrgetter, itemgetter
+from typing import Any, NamedTuple
+from uuid import UUID
 
-from sqlalchemy import ColumnElement, Connection, Select, exists, select, text
+from sqlalchemy import (
+    ColumnElement,
+    Connection,
+    Select,
+    and_,
+    bindparam,
+    exists,
+    literal,
+    select,
+    text,
+    tuple_,
+)
 
 from tocsin.domain.deferred import Phase
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.execution import Execution, State
 from tocsin.store.port import ExecutionQuery, Page
 from tocsin.store.sql.deferred_tables import deferred_attempts
-from tocsin.store.sql.ids import is_id, min_id_at_time
+from tocsin.store.sql.ids import is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.rows import Row, execution_from_row, sanitize_text
-from tocsin.store.sql.tables import CLAIMED, LIVE, UNSUCCESSFUL, executions, job_tags
+from tocsin.store.sql.scans import build_page, find_scan_end
+from tocsin.store.sql.tables import CLAIMED, LIVE, UNSUCCESSFUL, executions, job_tags, jobs
 
 _WITH_ERROR = (State.PENDING, State.CLAIMED, State.FAILED, State.CANCELLED)
 """States in which the last attempt may have failed."""
@@ -26,37 +42,105 @@ _WAITS_FOR_WORKER = exists().where(
     deferred_attempts.c.phase == Phase.WAITING.value,
 )
 
-MAX_MERGED_JOBS = 30
-"""Maximum tagged jobs to query individually; with more, a filtered scan is fast enough."""
+MAX_MERGED_JOBS = 5_000
+"""Maximum jobs to read individually; a list of more continues with another scan."""
+
+_row = executions.c
+
+
+class _Scan(NamedTuple):
+    rows: list[Row]
+    """The first matches, up to one more than the page holds."""
+    end: str | None
+    """The last id that was examined; ``None`` if there are no others."""
 
 
 def list_executions(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
     """Return a page of executions with their attempts."""
     if query.job_id is not None and not is_id(query.job_id):
         return Page(items=[], next=None)
+    if query.job_id is not None and (tag_sets := _required_tag_sets(query)):
+        job_id = literal(query.job_id, _row.job_id.type)
+        if not conn.scalar(select(and_(*_tag_conditions(tag_sets, job_id)))):
+            return Page(items=[], next=None)
+        query = replace(query, tags=(), any_tags=None)
+    page = _scan_once(conn, query)
+    items = list(page.items)
+    while page.next is not None and len(items) < query.limit and not query.bounded:
+        page = _scan_once(conn, replace(query, cursor=page.next, limit=query.limit - len(items)))
+        items += page.items
+    return Page(items=items, next=page.next)
+
+
+def _scan_once(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
     states: tuple[State | None, ...] = tuple(dict.fromkeys(query.states))
     if not states:
         states = _WITH_ERROR if query.error_kind is not None else (None,)
-    queries = [query]
-    if query.job_id is None and (query.tags or query.any_tags is not None):
-        tagged = conn.scalars(_tagged_jobs_query(query).limit(MAX_MERGED_JOBS + 1)).all()
-        if len(tagged) <= MAX_MERGED_JOBS:
-            queries = [replace(query, job_id=job_id) for job_id in tagged]
     # Merge one indexed page per state, which is fast even for rare states.
-    pages = [conn.execute(_page_query(one, state)) for one in queries for state in states]
-    rows: Iterator[Row] = merge(*pages, key=itemgetter(0), reverse=not query.ascending)
-    found = list(islice(rows, query.limit + 1))
-    part = found[: query.limit]
-    return Page(
-        items=[execution_from_row(row) for row in part],
-        next=(part[-1][0],) if len(found) > len(part) else None,
-    )
+    scans = [_scan_state(conn, query, state) for state in states]
+    ends = [one.end for one in scans if one.end is not None]
+    end = (min if query.ascending else max)(ends, default=None)
+    rows = [
+        row
+        for one in scans
+        for row in one.rows
+        if end is None or (row[0] <= end if query.ascending else row[0] >= end)
+    ]
+    rows.sort(key=itemgetter(0), reverse=not query.ascending)
+    page = build_page(rows, query.limit, end, itemgetter(0))
+    return Page(items=[execution_from_row(row) for row in page.items], next=page.next)
 
 
-def _tagged_jobs_query(query: ExecutionQuery) -> Select[str]:
-    first, *others = _required_tag_sets(query)
-    found = select(job_tags.c.job_id).where(job_tags.c.tag.in_(first)).distinct()
-    return found.where(*_tag_conditions(others, job_tags.c.job_id))
+def _scan_state(conn: Connection, query: ExecutionQuery, state: State | None) -> _Scan:
+    indexed = _index_order(query, state, query.job_id)
+    is_live = state is not None and not state.final
+    # Callers pass only their own namespace's jobs, so the namespace excludes nothing.
+    is_exact = query.job_id is not None and state is not State.SUCCEEDED and not query.error_kind
+    end = None if is_live or is_exact else find_scan_end(conn, indexed)
+    if end is not None:
+        indexed = _index_order(query, state, query.job_id, through=end)
+    page = indexed.with_only_columns(executions).where(*_other_conditions(query, state))
+    rows: list[Row] = list(conn.execute(page.limit(query.limit + 1)))
+    if len(rows) > query.limit:
+        return _Scan(rows, None)
+    if end is not None and query.job_id is None:
+        rest = _scan_by_job(conn, replace(query, cursor=(end,)), state)
+        if rest is not None:
+            return _Scan(rows + rest.rows, rest.end)
+    return _Scan(rows, end)
+
+
+def _scan_by_job(conn: Connection, query: ExecutionQuery, state: State | None) -> _Scan | None:
+    """Examine the next executions of the query's jobs; return ``None`` if these are too many."""
+    own = _jobs_query(query).limit(MAX_MERGED_JOBS + 1).subquery("own")
+    first = _index_order(query, state, own.c.id).limit(1).correlate(own).scalar_subquery()
+    heads = conn.execute(select(own.c.id, first.label("first"))).all()
+    if len(heads) > MAX_MERGED_JOBS:
+        return None
+    size, descending = 2 * (query.limit + 1), not query.ascending
+    of_job = _index_order(query, state, bindparam("of")).limit(size)
+    ids: list[str] = []
+    for head in sorted(
+        filter(attrgetter("first"), heads), key=attrgetter("first"), reverse=descending
+    ):
+        if len(ids) == size and (head.first < ids[-1]) == descending:
+            break
+        ids = sorted([*ids, *conn.scalars(of_job, {"of": head.id})], reverse=descending)[:size]
+    matches = select(executions).where(*_other_conditions(query, state))
+    rows: list[Row] = [
+        row for part in sorted_chunks(ids) for row in conn.execute(matches.where(_row.id.in_(part)))
+    ]
+    return _Scan(rows, ids[-1] if len(ids) == size else None)
+
+
+def _jobs_query(query: ExecutionQuery) -> Select[Any]:
+    """Select the ids of the jobs, also deleted ones, whose executions may match."""
+    if not (tag_sets := _required_tag_sets(query)):
+        return select(jobs.c.id).where(jobs.c.namespace == query.namespace)
+    job_id = job_tags.c.job_id
+    namespace = select(jobs.c.namespace).where(jobs.c.id == job_id).scalar_subquery()
+    found = select(job_id.label("id")).where(job_tags.c.tag.in_(tag_sets[0])).distinct()
+    return found.where(namespace == query.namespace, *_tag_conditions(tag_sets[1:], job_id))
 
 
 def _required_tag_sets(query: ExecutionQuery) -> list[list[str]]:
@@ -68,50 +152,76 @@ def _required_tag_sets(query: ExecutionQuery) -> list[list[str]]:
 
 
 def _tag_conditions(
-    tag_sets: list[list[str]], job_id: ColumnElement[str]
+    tag_sets: Sequence[list[str]], job_id: ColumnElement[str]
 ) -> list[ColumnElement[bool]]:
+    # Not EXISTS, for which PostgreSQL may start from the tags and sort all their executions.
     of_job = job_tags.alias("of_job")
-    return [exists().where(of_job.c.tag.in_(tags), of_job.c.job_id == job_id) for tags in tag_sets]
+    tag = select(of_job.c.tag).where(of_job.c.job_id == job_id).limit(1)
+    return [tag.where(of_job.c.tag.in_(tags)).scalar_subquery().is_not(None) for tags in tag_sets]
 
 
-def _page_query(query: ExecutionQuery, state: State | None) -> Select[Any]:
-    table = executions.c
-    conditions: list[Any] = [table.namespace == query.namespace]
-    hint = None
-    if state is not None:
-        conditions.append(table.state == state.value)
-        condition, index = index_for_state(state, with_job=query.job_id is not None)
-        if condition is not None:
-            conditions.append(text(condition))
-            hint = f"INDEXED BY {index}"
+def _other_conditions(query: ExecutionQuery, state: State | None) -> list[ColumnElement[bool]]:
+    """Return the conditions that ``_index_order`` leaves out."""
+    conditions = [_row.namespace == query.namespace]
+    if state is State.SUCCEEDED:
+        conditions.append(_row.state == state.value)
     if state is State.CLAIMED and query.waiting_for_worker is not None:
         conditions.append(_WAITS_FOR_WORKER if query.waiting_for_worker else ~_WAITS_FOR_WORKER)
-    if query.job_id is not None:
-        conditions.append(table.job_id == query.job_id)
-    conditions += _tag_conditions(_required_tag_sets(query), table.job_id)
     if query.error_kind is not None:
-        conditions.append(table.error_kind == query.error_kind.value)
-    if query.since is not None:
-        conditions.append(table.id >= min_id_at_time(query.since))
-    if query.until is not None:
-        conditions.append(table.id < min_id_at_time(query.until))
+        conditions.append(_row.error_kind == query.error_kind.value)
+    return conditions + _tag_conditions(_required_tag_sets(query), _row.job_id)
+
+
+def _index_order(
+    query: ExecutionQuery, state: State | None, job_id: Any, *, through: str | None = None
+) -> Select[Any]:
+    """Select the ids that follow the cursor in the index for a state and job, in list order."""
+    low, high = _id_range(query, through)
+    found = select(_row.id)
+    if job_id is not None:
+        found = found.where(_row.job_id == job_id)
+    order = [_row.id]
+    condition, index = index_for_state(state, with_job=job_id is not None)
+    if state is not None and condition is not None:
+        # Without the hint, SQLite scans by id instead of sorting the few live rows.
+        found = found.where(text(condition)).with_hint(executions, f"INDEXED BY {index}", "sqlite")
+    if state is not None and condition is UNSUCCESSFUL:
+        # With a constant state, PostgreSQL may scan by id for failures that ended a year ago.
+        order.insert(0, _row.state)
+        key = tuple_(*order)
+        found = found.where(key >= (state.value, low), key <= (state.value, high))
+    else:
+        found = found.where(_row.id >= low, _row.id <= high)
+        if state is not None and condition is not None:
+            found = found.where(_row.state == state.value)
+    return found.order_by(*(order if query.ascending else (one.desc() for one in order)))
+
+
+def _id_range(query: ExecutionQuery, through: str | None) -> tuple[str, str]:
+    """Return the lowest and the highest id that a page may have."""
+    lows = [min_id_at_time(query.since or 0)]
+    highs = [_add_to_id(min_id_at_time(1 << 48 if query.until is None else query.until), -1)]
+    near, far = (lows, highs) if query.ascending else (highs, lows)
     if query.cursor is not None:
         last = query.cursor[0] if len(query.cursor) == 1 else None
         if not isinstance(last, str) or not is_id(last):
             raise InvalidInput.of("cursor", "does not belong to this list; start again without it")
-        conditions.append(table.id > last if query.ascending else table.id < last)
-    order = table.id if query.ascending else table.id.desc()
-    page = select(executions).where(*conditions).order_by(order).limit(query.limit + 1)
-    # Without the hint, SQLite scans by id instead of sorting the few live rows.
-    return page if hint is None else page.with_hint(executions, hint, "sqlite")
+        near.append(_add_to_id(last, 1 if query.ascending else -1))
+    if through is not None:
+        far.append(through)
+    return max(lows), min(highs)
 
 
-def index_for_state(state: State, *, with_job: bool) -> tuple[str | None, str]:
+def _add_to_id(execution_id: str, step: int) -> str:
+    return str(UUID(int=min(max(UUID(execution_id).int + step, 0), (1 << 128) - 1)))
+
+
+def index_for_state(state: State | None, *, with_job: bool) -> tuple[str | None, str]:
     """Return the condition and name of the partial index that covers an execution state.
 
     Indexes of unfinished executions are not in id order, but are small enough to sort.
     """
-    if state is State.SUCCEEDED:
+    if state is None or state is State.SUCCEEDED:
         return None, ""
     if state.final:
         return UNSUCCESSFUL, "executions_notable_job" if with_job else "executions_notable"

@@ -16,7 +16,7 @@ from tocsin.domain.instant import DAY, Millis
 from tocsin.store.sql.backfill_tables import backfills
 from tocsin.store.sql.deferred_tables import deferred_attempts, output_chunks
 from tocsin.store.sql.history_tables import history_marks
-from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.metadata_keys import get_metadata, lock_metadata, set_metadata
 from tocsin.store.sql.reliability.labels import archive_job_labels
 from tocsin.store.sql.requests import purge_requests
@@ -30,8 +30,6 @@ POSITION_KEY = "retention_position"
 
 MOVING_UNTIL_KEY = "history_moving_until"
 """While a migration has some executions out of sight, an instant after their fire times."""
-
-FIRST_ID = min_id_at_time(0)
 
 OUTPUT_BATCH = 200
 """Rows of output, which are large, deleted in one transaction at most."""
@@ -73,8 +71,8 @@ _OUTPUT = (
 _DELETE_OUTPUT = delete(output_chunks).where(output_chunks.c.execution_id.in_(_IDS))
 _DELETE_ATTEMPTS = delete(deferred_attempts).where(deferred_attempts.c.execution_id.in_(_IDS))
 _DELETE_EXECUTIONS = delete(executions).where(executions.c.id.in_(_IDS))
-_SUCCESSES_SINCE = select(history_marks.c.successes_since).where(
-    history_marks.c.job_id == bindparam("of")
+_SUCCESSES_SINCE = select(history_marks.c.job_id, history_marks.c.successes_since).where(
+    history_marks.c.job_id.in_(_IDS)
 )
 OLDEST_OF_JOB = (
     select(executions.c.id).where(executions.c.job_id == jobs.c.id).order_by(executions.c.id)
@@ -92,9 +90,18 @@ _UNUSED_TOMBSTONES = select(jobs.c.id, jobs.c.spec).where(
 
 def load_successes_since(conn: Connection, job_id: str) -> Millis:
     """Implement ``MaintenanceStore.successes_complete_since``."""
-    own: Millis | None = conn.scalar(_SUCCESSES_SINCE, {"of": job_id})
-    since = complete_since(get_metadata(conn, POSITION_KEY) or FIRST_ID) if own is None else own
-    return max(since, int(get_metadata(conn, MOVING_UNTIL_KEY) or 0))
+    return find_deleted_successes(conn, [job_id], 0).get(job_id, 0)
+
+
+def find_deleted_successes(
+    conn: Connection, job_ids: Sequence[str], since: Millis
+) -> dict[str, Millis]:
+    """Implement ``MaintenanceStore.find_deleted_successes``."""
+    found = dict.fromkeys(job_ids, complete_since(get_metadata(conn, POSITION_KEY) or FIRST_ID))
+    for ids in sorted_chunks(job_ids):
+        found.update((row[0], row[1]) for row in conn.execute(_SUCCESSES_SINCE, {"ids": ids}))
+    moving = int(get_metadata(conn, MOVING_UNTIL_KEY) or 0)
+    return {key: max(at, moving) for key, at in found.items() if max(at, moving) > since}
 
 
 def complete_since(position: str) -> Millis:

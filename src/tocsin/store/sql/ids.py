@@ -11,7 +11,8 @@ CHUNK: Final = 500
 """The maximum number of values in one SQL ``IN`` list."""
 
 _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
-_LAST = "ffffffff-ffff-ffff-ffff-ffffffffffff"
+FIRST_ID: Final = "00000000-0000-0000-0000-000000000000"
+LAST_ID: Final = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 
 
 def sorted_chunks(values: Iterable[str], size: int = CHUNK) -> Iterator[list[str]]:
@@ -39,6 +40,6 @@ def duplicate_ids(ids: Iterable[str]) -> set[str]:
 def min_id_at_time(instant: Millis) -> str:
     """Return the smallest possible id of an execution with this fire time."""
     if instant >= 1 << 48:
-        return _LAST
+        return LAST_ID
     time = format(max(instant, 0), "012x")
     return f"{time[:8]}-{time[8:]}-0000-0000-000000000000"

@@ -18,6 +18,7 @@ from tocsin.domain.job import Job
 from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.deferred_rows import load_attempts
+from tocsin.store.sql.history import load_successes_since
 from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.job_deadlines import lost_periods
@@ -36,7 +37,9 @@ _OF_JOB = select(executions).where(executions.c.job_id == bindparam("of"), text(
 _RECENT = _OF_JOB.order_by(executions.c.id.desc()).limit(RECENT)
 _SCHEDULED = (
     _OF_JOB.where(
-        executions.c.id < bindparam("before"), executions.c.trigger == TriggerKind.SCHEDULE.value
+        executions.c.id >= bindparam("first"),
+        executions.c.id < bindparam("before"),
+        executions.c.trigger == TriggerKind.SCHEDULE.value,
     )
     .order_by(executions.c.id.desc())
     .limit(SKIP_WINDOW)
@@ -108,7 +111,9 @@ def load_activities(
             since, explanation = pools.waiting_since(waiting), pools.explain(key)
             activity = replace(activity, pool_waits=since, pool_explanation=explanation)
         if rule.skipped_percent is not None:
-            rows = conn.execute(_SCHEDULED, {"of": job_id, "before": min_id_at_time(now + 1)})
+            # Where successes were deleted, the share of skips would seem higher.
+            first, before = map(min_id_at_time, (load_successes_since(conn, job_id), now + 1))
+            rows = conn.execute(_SCHEDULED, {"of": job_id, "first": first, "before": before})
             activity = replace(activity, scheduled=_decode(rows.all()))
         found.append(activity)
     return found

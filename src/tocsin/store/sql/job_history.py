@@ -8,14 +8,13 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Row, bindparam, func, literal, select
 
-from tocsin.domain.execution import State
+from tocsin.domain.execution import State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import JobStatus
 from tocsin.domain.retention import NEWEST_KEPT, Retention
 from tocsin.store.sql.columns import Id
 from tocsin.store.sql.history import (
     EXAMINED_ID,
-    FIRST_ID,
     JOB_RETENTIONS,
     OLDEST_OF_JOB,
     delete_executions,
@@ -25,7 +24,7 @@ from tocsin.store.sql.history import (
     own_retention,
 )
 from tocsin.store.sql.history_tables import history_marks
-from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.tables import executions, jobs
 from tocsin.store.sql.upsert import upsert_rows
 
@@ -50,7 +49,7 @@ _SUCCESS_RANGES = select(
     _oldest_spared.scalar_subquery().label("spared"),
 ).where(jobs.c.id.in_(bindparam("ids", expanding=True)))
 _RANGE = (
-    select(_row.id, _row.state, _row.retry_of)
+    select(_row.id, _row.state, _row.retry_of, _row.trigger)
     .where(
         _row.job_id == bindparam("of"),
         _row.id >= bindparam("first"),
@@ -89,7 +88,7 @@ def trim_job_histories(
         successes = [
             row.id
             for row in rows
-            if row.state == State.SUCCEEDED.value and not (only_successes and row.retry_of)
+            if row.state == State.SUCCEEDED.value and not (only_successes and _may_repair(row))
         ]
         doomed += successes if only_successes else [row.id for row in rows]
         examined = rows[-1].id if only_successes else None
@@ -106,6 +105,11 @@ def trim_job_histories(
     upsert_rows(conn, history_marks, list(marks.values()))
     delete_tombstones(conn, [job.id for job in page if job.status == JobStatus.DELETED.value])
     return following
+
+
+def _may_repair(success: Any) -> bool:
+    """Whether a success may be all that keeps a failed period from being run again."""
+    return success.retry_of is not None or success.trigger == TriggerKind.BACKFILL.value
 
 
 def _expired_ranges(

@@ -20,7 +20,7 @@ from tocsin.store.sql.base import (
     write_transaction,
 )
 from tocsin.store.sql.finishing_jobs import count_as_active, count_finishing_jobs
-from tocsin.store.sql.history import delete_history, load_successes_since
+from tocsin.store.sql.history import delete_history, find_deleted_successes, load_successes_since
 from tocsin.store.sql.job_history import trim_job_histories
 from tocsin.store.sql.metadata_keys import get_metadata, set_metadata
 from tocsin.store.sql.pending_work import load_pending_work
@@ -126,6 +126,7 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
         return trim_job_histories(conn, now=now, default=default, start=start, limit=limit)
 
     successes_complete_since = read_method(load_successes_since)
+    find_deleted_successes = read_method(find_deleted_successes)
 
     @override
     async def reorganize(self) -> bool:

@@ -34,9 +34,9 @@ def load_incident_records(
     subject: str | None,
 ) -> list[IncidentRecord]:
     """Load the incidents that opened in a period, optionally for one job or monitor."""
+    first, last = (min_id_at_time(day * DAY) for day in (period.start, period.end))
 
     def opened(table: Table) -> list[ColumnElement[bool]]:
-        first, last = (min_id_at_time(day * DAY) for day in (period.start, period.end))
         within = [table.c.id >= first, table.c.id < last]
         return within if namespace is None else [*within, table.c.namespace == namespace]
 
@@ -44,6 +44,7 @@ def load_incident_records(
     purged = select(archive.c.data).where(*opened(archive))
     if subject is not None:
         own = select(incident_subjects.c.incident_id).filter_by(subject_id=subject)
+        own = own.where(incident_subjects.c.incident_id.between(first, last))
         live = live.where(incidents.c.id.in_(own))
         purged = purged.where(archive.c.data.contains(subject))
     records = _build_records(conn, statements, query_incidents(conn, live))

@@ -1,0 +1,1 @@
+"""Cost and correctness with a long history."""

@@ -1,0 +1,166 @@
+"""With 400 days of history, the database reads and locks no more than with 40.
+
+The requests come from the OpenAPI document, so new routes and filters are covered unnamed.
+"""
+
+from itertools import combinations
+
+import pytest
+
+from tests.aged.history import HISTORY, QUIET, Installation
+from tests.aged.meter import Meter
+from tests.support.build import DAY, HOUR, MINUTE
+from tocsin.domain.instant import format_instant
+from tocsin.domain.retention import Retention
+from tocsin.store.sql import scans
+
+YOUNG, OLD = 40, 400
+SLACK = 30
+"""Rows by which plans may differ. A statement that reads all history exceeds it ten times."""
+
+NOT_LISTS = ("/api/v1/events", "/api/v1/demo/echo")
+"""A stream and a demonstration target, neither of which reads history."""
+
+
+@pytest.fixture
+async def installation(api, monkeypatch):
+    monkeypatch.setattr(scans, "SCAN_LIMIT", 10)
+    return await Installation(api).open()
+
+
+def values_of(schema, definitions, texts):
+    """Return all values of an enumeration or boolean, or else ``texts``."""
+    if "$ref" in schema:
+        return values_of(definitions[schema["$ref"].rpartition("/")[2]], definitions, texts)
+    if parts := schema.get("anyOf") or ([schema["items"]] if "items" in schema else []):
+        return [value for part in parts for value in values_of(part, definitions, texts)]
+    by_type = {"boolean": ["true", "false"], "integer": [3], "null": []}
+    return schema.get("enum") or by_type.get(schema.get("type"), texts)
+
+
+async def resolve(installation, template):
+    """Fill a path with the resource that has the most history after or below it."""
+    collection = [*template.split("/"), "", ""][3]
+    name = {"jobs": "busy", "monitors": "watched", "channels": "ops"}.get(collection, "nothing")
+    if collection in HISTORY:
+        name = await installation.oldest(collection)
+    return "/".join(name if "{" in part else part for part in template.split("/"))
+
+
+async def accepts(api, path, params):
+    return (await api.client.get(path, params=params)).status_code != 422
+
+
+async def list_requests(installation, *, pairs):
+    """Return each GET route with each value of each parameter that it accepts."""
+    api = installation.api
+    document = await api.get("/api/openapi.json")
+    subjects = [installation.busy["id"], installation.desk.known["watched"].id]
+    names = ["busy", "idle", "nothing", *subjects]
+    past, future = (format_instant(api.clock.now + hours * HOUR) for hours in (-2, 2))
+    others = ["1h", "UTC", past, future, past[:10], past[:7]]
+    definitions = document["components"]["schemas"]
+    requests = []
+    for path, operations in document["paths"].items():
+        if "get" not in operations or path in NOT_LISTS:
+            continue
+        declared = {
+            one["name"]: one["schema"]
+            for one in operations["get"].get("parameters", ())
+            if one["in"] == "query" and one["name"] != "cursor"
+        }
+        base = {"limit": 3} if declared.pop("limit", None) else {}
+        url, filters = await resolve(installation, path), []
+        for name, schema in declared.items():
+            for texts in (names, others):
+                values = values_of(schema, definitions, texts)[: None if pairs else 8]
+                if accepted := [one for one in values if await accepts(api, url, {name: one})]:
+                    break
+            assert accepted, f"add a value that {name} of {path} accepts"
+            filters += [{name: value} for value in accepted]
+        if pairs and path.rpartition("/")[2] in HISTORY:
+            filters += [
+                a | b for a, b in list(combinations(filters, 2))[::5] if a.keys() != b.keys()
+            ]
+        requests += [(path, base | one) for one in [{}, *filters]]
+    return requests
+
+
+async def measure_requests(installation, meter, requests):
+    """Return the cost of the requests that succeed, and of their second pages."""
+    costs = {}
+    for template, params in requests:
+        path = await resolve(installation, template)
+        for headers in ({}, QUIET) if template.rpartition("/")[2] in HISTORY else ({},):
+            query = params
+            for page in (1, 2):
+                request = installation.api.client.get(path, params=query, headers=headers)
+                response, cost = await meter.cost_of(request)
+                assert response.status_code < 500, response.text
+                if response.status_code != 200:
+                    break
+                costs[template, tuple(params.items()), bool(headers), page] = cost
+                if "limit" not in params or not (cursor := response.json().get("next_cursor")):
+                    break
+                query = params | {"cursor": cursor}
+    return costs
+
+
+def require_same_cost(young, old):
+    assert young.keys() == old.keys()
+    grown = [
+        f"{key}: {young[key]} -> {cost}"
+        for key, cost in old.items()
+        if cost.rows > 1.2 * young[key].rows + SLACK or cost.locks > young[key].locks
+    ]
+    assert not grown, "\n".join(grown)
+
+
+@pytest.mark.parametrize("pairs", [False, pytest.param(True, marks=pytest.mark.exhaustive)])
+async def test_no_request_costs_more_with_more_history(installation, pairs):
+    meter = Meter(installation.api.store)
+    requests = await list_requests(installation, pairs=pairs)
+    await installation.age_to(YOUNG)
+    young = await measure_requests(installation, meter, requests)
+    assert max(cost.rows for cost in young.values()) > SLACK, "the meter counts nothing"
+    await installation.age_to(OLD)
+    require_same_cost(young, await measure_requests(installation, meter, requests))
+
+
+async def measure_work(installation, meter):
+    """Return the cost of firing, recording and each kind of maintenance, in a steady state."""
+    api, store, desk = installation.api, installation.api.store, installation.desk
+    keep = Retention(executions=800 * DAY, successes=700 * DAY)
+    costs = {}
+    for _ in range(2):
+        now = api.clock.now = api.clock.now + MINUTE
+        before = now - keep.executions
+        work = {
+            "a failure": lambda: api.run(ok=False),
+            "alerts": lambda: desk.wait(api.clock.now - desk.clock.now()),
+            "a success": lambda: api.run(ok=True),
+            "poll": lambda now=now: store.pending_work(now, key="zones"),
+            "sweep": lambda now=now: store.reconcile_alerts(now, full=True),
+            "retention": lambda at=before: store.delete_history(before=at, limit=500),
+            "retention by job": lambda now=now: store.trim_job_histories(
+                now=now, default=keep, start=None, limit=500
+            ),
+            "incident retention": lambda at=before: store.purge_incidents(before=at),
+            "report retention": lambda now=now: store.purge_reports(
+                after=None, now=now, keep=keep.executions
+            ),
+            "reorganize": store.reorganize,
+        }
+        for name, run in work.items():
+            _, costs[name] = await meter.cost_of(run())
+            api.clock.now += MINUTE * (name == "alerts")
+    return costs
+
+
+@pytest.mark.parametrize("store_kind", ["sqlite", "postgres"])
+async def test_firing_and_maintenance_cost_no_more_with_more_history(installation):
+    meter = Meter(installation.api.store)
+    await installation.age_to(YOUNG)
+    young = await measure_work(installation, meter)
+    await installation.age_to(OLD)
+    require_same_cost(young, await measure_work(installation, meter))
