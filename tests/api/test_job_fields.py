@@ -138,7 +138,7 @@ def test_the_cli_displays_any_target_kind_and_attempt_details(capsys):
     details = {"exception": "KeyError", "traceback": "Traceback:\n  rows[key]\n"}
     print_execution({"state": "failed", "attempts": [{"number": 1, "details": details}]})
     output = capsys.readouterr().out
-    assert "Target printer: lobby Paper size [A4] Timeout 5s Retry" in " ".join(output.split())
+    assert "Target printer: lobby Paper size [A4] Timeout 5s Parameters" in " ".join(output.split())
     assert output.endswith("Exception:\nKeyError\n\nTraceback:\nTraceback:\n  rows[key]\n")
 
 

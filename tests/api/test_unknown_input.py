@@ -22,6 +22,7 @@ EXEMPT = {
     "get /api/v1/events": "its response never ends",
     "get /api/v1/demo/echo": "it returns the body",
     "post /api/v1/demo/echo": "it returns the body",
+    "post /hooks/{token}": "other services send it whatever they like",
     "post /api/v1/runs/{token}/output": "its body is text, which is stored",
 }
 """Operations that are sent no unknown body field."""
@@ -89,6 +90,9 @@ class Operations:
                 await self.api.create(name=name)
                 made = await self.send("post", f"{JOBS}/{name}/silence", {"duration": "1h"})
                 return made["items"][0]["name"]
+            case "/hooks":
+                await self.api.create(name=name)
+                return (await self.send("post", f"{JOBS}/{name}/hook"))["url"].rpartition("/")[2]
             case "cluster/members":
                 return name
             case "schedulers":

@@ -47,7 +47,7 @@ export function TriggerUrl({ job }: { job: JobOut }) {
         <SkeletonLines count={2} />
       ) : change.data ? (
         <>
-          <Code text={change.data} label="Trigger URL" wrap />
+          <Code text={change.data} label="Secret URL" wrap />
           <p>Copy it now: it is shown only once. Anyone who has it can run this job, with POST.</p>
         </>
       ) : (

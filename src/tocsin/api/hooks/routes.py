@@ -3,7 +3,7 @@
 from typing import Annotated, Final, Literal, NotRequired
 
 import structlog
-from fastapi import APIRouter, FastAPI, Path, Request, Response
+from fastapi import FastAPI, Path, Request, Response
 from limits import RateLimitItemPerMinute
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -93,16 +93,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         await scoped(request).delete(ref)
         return Response(status_code=204)
 
-    public = APIRouter(route_class=LenientRoute)
-
-    @public.post(
-        f"{HOOK_PATH}{{token}}",
-        status_code=202,
-        summary="Run a job from another service's webhook",
-        description="Declared parameters are read from the query, or else from the JSON or form "
-        "body. Everything else is ignored. A repeated delivery creates no second run.",
-        responses=response_docs(202, HookCallOut, "What became of it", 404, 409, 413, 429, 507),
-    )
     @public_route()
     async def call_hook(token: Token, request: Request) -> Response:
         job = await hooks.find_job(token)
@@ -124,4 +114,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         result = "duplicate" if existed else "accepted"
         return json_response({"result": result, "execution_id": run}, 202)
 
-    app.include_router(public)
+    app.router.add_api_route(
+        f"{HOOK_PATH}{{token}}",
+        call_hook,
+        methods=["POST"],
+        route_class_override=LenientRoute,
+        status_code=202,
+        summary="Run a job from another service's webhook",
+        description="Declared parameters are read from the query, or else from the JSON or form "
+        "body. Everything else is ignored. A repeated delivery creates no second run.",
+        responses=response_docs(202, HookCallOut, "What became of it", 404, 409, 413, 429, 507),
+    )

@@ -107,7 +107,7 @@ def print_preview(response: dict[str, Any]) -> None:
             local += " *"
             clock_changes = True
         table.add(*([local] if is_utc else [local, at]), format_relative_time(at, now))
-    table.print("it never runs again")
+    table.print("no runs are scheduled")
     if clock_changes:
         print_note("* the clocks have changed since the previous run")
     for error in response.get("errors") or ():

@@ -19,7 +19,8 @@ _ESCAPE = re.compile(r"\\.", re.DOTALL)
 # The Unicode classes are large, and would accept look-alike digits and letters.
 _ASCII = {r"\w": "[[:word:]]", r"\W": "[[:^word:]]", r"\d": "[[:digit:]]", r"\D": "[[:^digit:]]"}
 _TOKEN = re.compile(
-    r"\\[pPxuU]\{[^}]*\}|\\.|\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\]\\])*+\]|\{[\d\s,]+\}|.", re.DOTALL
+    r"\\[pPxuU]\{[^}]*\}|\\[pP]?.|\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\]\\])*+\]|\{[\d\s,]+\}|.",
+    re.DOTALL,
 )
 _UNICODE_CLASS = re.compile(r"\\[pP]")
 _VERBOSE = re.compile(r"\(\?[a-zA-Z-]*x")

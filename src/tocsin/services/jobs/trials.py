@@ -12,13 +12,13 @@ from tocsin.domain.errors import Conflict
 from tocsin.domain.execution import Attempt, Execution, State, TriggerKind, execution_id
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.parameters import lacks_values
 from tocsin.services.common.masking import masked_spec
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.common.store_metadata import SAMPLED_UNTIL
 from tocsin.services.jobs.creation import EnsureSigning
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
-from tocsin.services.jobs.parameters import read_values
 from tocsin.store.port import Claim, Store
 
 MAX_TIMEOUT: Millis = 30 * SECOND
@@ -115,7 +115,11 @@ class TrialService(AuditedService):
                 "job and trigger it",
                 code="not_supported",
             )
-        read_values(definition.spec.params, {})  # A test call has only the defaults.
+        if lacks_values(definition.spec.params, None):
+            raise Conflict(
+                "a test call has no value for a required parameter; save the job and trigger it",
+                code="not_supported",
+            )
         holder = self._scope.actor.id
         refusal = self._slots.limit_reached(holder)
         if refusal is not None:
