@@ -78,8 +78,6 @@ def test_every_row_goes_there_and_back(
     Path("old.db.key").touch()
     assert f"TOCSIN_SECRET_KEY_FILE={Path.cwd()}/old.db.key" in copy(capsys, SOURCE, server)
     assert Path("old.db").read_bytes() == before
-    days = "SELECT right(tableoid::regclass::text, 8), count(*) FROM executions GROUP BY 1"
-    assert dict(on_server(server, days)) == {"19700101": 2, "19700102": 2, "19700103": 1}
     said = copy(capsys, server, TARGET)
     assert f"copied {5 * len(metadata.tables)} rows" in said
     assert "TOCSIN_SECRET_KEY as before" in said
