@@ -15,7 +15,7 @@ async def summary(api):
     job = await api.get(JOB)
     listed = [one["name"] for one in (await api.get(JOBS, status=job["status"]))["items"]]
     counts = (await api.get("/api/v1/stats"))["jobs"]
-    assert (listed, counts[job["status"]], counts["total"]) == (["job"], 1, 1)
+    assert (listed, counts[job["status"]], counts["completed"]) == (["job"], 1, 0)
     return job["status"], job["schedule"]["description"], job["next_fire_at"] is not None
 
 

@@ -171,3 +171,16 @@ def test_mistakes_in_a_declaration_are_told_where_it_stands(database: str) -> No
     scheduled(every="1d")(run)
     with pytest.raises(ValueError, match="run is declared twice"):
         scheduled("run", every="1d")(lambda: None)
+
+
+async def test_a_function_gets_its_parameters(database: str) -> None:
+    calls: list[Any] = []
+
+    @scheduled(on_demand=True, params={"customer": {}, "days": {"default": 7}})
+    def export(customer: str, call: tocsin.Received) -> None:
+        calls.append((customer, call.params))
+
+    async with Node(database=database) as node:
+        started = await node.client.jobs.trigger("export", params={"customer": 42})
+        await node.client.executions.wait(started.id, timeout=60)
+    assert calls == [("42", {"customer": "42", "days": "7"})]

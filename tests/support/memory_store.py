@@ -55,6 +55,7 @@ from tocsin.domain.schedule import At, Cron
 from tocsin.domain.settle import cancellation_reason, mark_pending
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.domain.waiting import affects_waiting, revise_waiting
+from tocsin.domain.windows import bind_context, covered_window
 from tocsin.store.port import (
     AdmissionCheck,
     AuditQuery,
@@ -119,6 +120,8 @@ class MemoryState:
         self.sizes: dict[str, int] = {}
         """Bytes of each definition as JSON."""
         self.timers: dict[str, Timer] = {}
+        self.covered: dict[str, Millis] = {}
+        """How far the windows of each job that uses ``{{ since }}`` have reached."""
         self.executions: dict[str, Execution] = {}
         self.nodes: dict[str, Node] = {}
         self.health: dict[str, State] = {}
@@ -811,7 +814,8 @@ class MemoryStore(pools.MemoryPools, Unwatched):
     async def claim(self, request: ClaimRequest, plan: Planner) -> ClaimResult:
         async with self._transaction("claim") as state:
             _require_node(state, request.incarnation)
-            return _Claiming(state, request, plan).run()
+            result = _Claiming(state, request, plan).run()
+            return replace(result, claims=[_bind(state, claim) for claim in result.claims])
 
     async def owned_job_versions(self, incarnation: str) -> dict[str, int]:
         async with self._transaction("owned_job_versions") as state:
@@ -1533,6 +1537,8 @@ def _date_back(state: MemoryState, now: Millis, by_store: Millis) -> None:
             left = node.lease_until - node.heartbeat_at
             back = replace(node, heartbeat_at=by_store, lease_until=by_store + left)
             state.put(state.nodes, node.incarnation, back)
+    for job_id in [job_id for job_id, until in state.covered.items() if until > now]:
+        state.drop(state.covered, job_id)
     for key, request in list(state.requests.items()):
         if request.created_at > now:
             state.put(state.requests, key, replace(request, created_at=now))
@@ -1622,11 +1628,33 @@ def _cancel(
     return ended
 
 
+def _bind(state: MemoryState, claim: Claim) -> Claim:
+    job, covered = claim.job, None
+    if job.spec.target.uses_since:
+        successes = (
+            one.fire_time
+            for one in state.executions.values()
+            if (one.job_id, one.state, one.trigger)
+            == (job.id, State.SUCCEEDED, TriggerKind.SCHEDULE)
+            and one.fire_time < claim.execution.fire_time
+        )
+        covered = state.covered.get(job.id) or max(successes, default=job.created_at)
+        state.put(state.covered, job.id, covered)
+    elif not job.spec.params:
+        return claim
+    execution = bind_context(claim.execution, job, covered)
+    state.put_execution(execution)
+    return Claim(execution=execution, job=job)
+
+
 def _end(state: MemoryState, executions: Iterable[Execution]) -> None:
     """Write executions that have just ended, and what follows from it."""
     for execution in executions:
         state.put_execution(execution)
         assert execution.finished_at is not None, "an ended execution has its finished_at"
+        window, covered = covered_window(execution), state.covered.get(execution.job_id, -1)
+        if window is not None and window[0] <= covered < window[1]:
+            state.put(state.covered, execution.job_id, window[1])
         minute = floor_to_minute(execution.finished_at)
         place = (minute, execution.namespace)
         tally = deepcopy(state.tallies.get(place, ExecutionCounters()))

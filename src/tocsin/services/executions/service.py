@@ -12,8 +12,8 @@ from tocsin.domain.execution import (
     Reason,
     State,
     TriggerKind,
-    execution_id,
 )
+from tocsin.domain.formats import PAST_TRIGGER
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job, JobStatus, Json
 from tocsin.domain.output import OutputChunk
@@ -24,11 +24,16 @@ from tocsin.domain.planning import (
     apply_overlap_policy,
     queue_on_overlap,
 )
+from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.scope import AuditedService
+from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.common.validation import validate_input
+from tocsin.services.executions.manual import describe_trigger, manual_execution, retry_context
+from tocsin.services.executions.past_times import read_past_time
+from tocsin.services.jobs.parameters import read_values
 from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.services.jobs.targets.base import Problems
 from tocsin.services.jobs.targets.http import check_json_body
@@ -202,25 +207,24 @@ class ExecutionService(AuditedService):
     ) -> RequestedExecution:
         """Run a job now, even if paused or completed; ``key`` is an idempotency key.
 
-        Raises ``InvalidInput`` unless ``data`` is ``{}`` or has a valid ``body``, ``NotFound`` for
+        Raises ``InvalidInput`` unless ``data`` is a valid ``TriggerIn``, ``NotFound`` for
         an unknown job, and ``Conflict`` for a cancelled job.
         """
         view = await self.get_job(ref)
-        body = _read_trigger(data)
-        if body is not None and not (target := view.job.spec.target).accepts_input:
-            message = f"is not accepted by a {target.kind} job; trigger it without a body"
-            raise InvalidInput.of("body", message, "conflict")
+        job, request, now = view.job, validate_input(TriggerIn, data), self._now()
+        body = _read_body(request.get("body"), job.spec.target)
+        params = read_values(job.spec.params, request.get("params") or {})
         keyed = IdempotencyKey.for_request(
-            self._scope.namespace, f"jobs.trigger:{view.job.id}", key, data
+            self._scope.namespace, f"jobs.trigger:{job.id}", key, data
         )
-        now = self._now()
         salt = self._new_id() if key is None else key
-        execution = _manual_execution(view.job, TriggerKind.MANUAL, salt, now, body)
-        entry = self._new_audit_entry(
-            "job.trigger",
-            AuditSubject(type="job", id=view.job.id, name=view.job.name),
-            after={"execution": execution.id},
-        )
+        execution = manual_execution(job, TriggerKind.MANUAL, salt, now, body, params=params)
+        if (text := request.get("fire_time")) is not None:
+            past = read_past_time(text, job.spec.schedule, now)
+            (await UpgradeGuard.load(self._store, now)).require([PAST_TRIGGER])
+            execution = replace(execution, original_fire_time=past)
+        subject = AuditSubject(type="job", id=job.id, name=job.name)
+        entry = self._new_audit_entry("job.trigger", subject, after=describe_trigger(execution))
         return await self._store_execution(execution, keyed, now, entry)
 
     async def find_periods(self, finished: Sequence[tuple[Execution, Job]]) -> list[Period]:
@@ -262,11 +266,12 @@ class ExecutionService(AuditedService):
         now = self._now()
         slot = slot or RetryTiming(fire_time=now, due=now)
         execution = replace(
-            _manual_execution(job, TriggerKind.RETRY, self._new_id(), slot.fire_time, before.input),
+            manual_execution(job, TriggerKind.RETRY, self._new_id(), slot.fire_time, before.input),
             due=slot.due,
             available_at=slot.due,
             retry_of=before.id,
             original_fire_time=period.fire_time,
+            context=retry_context(before, job),
         )
         entry = self._audit_entry(
             "execution.retry", before, {"state": before.state}, {"execution": execution.id}
@@ -355,26 +360,6 @@ class ExecutionService(AuditedService):
         return view
 
 
-def _manual_execution(
-    job: Job, trigger: TriggerKind, salt: str, now: Millis, body: Json
-) -> Execution:
-    return Execution(
-        id=execution_id(job.id, now, salt),
-        job_id=job.id,
-        job_name=job.name,
-        namespace=job.namespace,
-        job_version=job.version,
-        trigger=trigger,
-        fire_time=now,
-        due=now,
-        state=State.PENDING,
-        available_at=now,
-        lane=job.spec.lane,
-        exact=job.spec.claim_when_due,
-        input=body,
-    )
-
-
 def _decide_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
     return apply_overlap_policy(job.spec.execution_overlap, live)
 
@@ -383,11 +368,13 @@ def _queue_on_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
     return queue_on_overlap(job.spec.execution_overlap, live)
 
 
-def _read_trigger(data: object) -> Json:
-    body: Json = validate_input(TriggerIn, data).get("body")
+def _read_body(body: Json, target: Target) -> Json:
     problems: Problems = []
     if body is not None:
         check_json_body(body, "body", problems)
     if problems:
         raise InvalidInput(problems)
+    if body is not None and not target.accepts_input:
+        message = f"is not accepted by a {target.kind} job; trigger it without a body"
+        raise InvalidInput.of("body", message, "conflict")
     return body

@@ -1,0 +1,200 @@
+"""``{{ since }}``: the windows of a job's successful runs leave no instant out.
+
+The oracle is a receiver that keeps the windows in the URLs that it is called with.
+"""
+
+import random
+from datetime import datetime
+from urllib.parse import parse_qs, urlsplit
+
+import pytest
+
+from tests.api.harness import EXECUTIONS
+from tests.api.test_waiting_runs import JOB, api
+from tests.support import build
+from tests.support.build import DAY, HOUR, MINUTE, NOW
+from tocsin.delivery.compose import RequestComposer
+from tocsin.domain.instant import format_instant
+from tocsin.domain.rewind import plan_rewind
+
+__all__ = ["api"]
+
+URL = "https://example.com/?from={{ since }}&to={{ fire_time }}&who={{ param.who }}"
+WINDOWED = {
+    "schedule": {"cron": "0 * * * *"},
+    "target": {"url": URL},
+    "params": {"who": {"default": "all"}},
+    "retry": {"max_attempts": 1},
+    "overlap": "skip",
+}
+
+
+class Receiver:
+    def __init__(self, api):
+        self.api = api
+        self.running = []
+        self.windows = {}
+        """By execution id."""
+        self.processed = []
+
+    async def start(self):
+        store, now = self.api.store, self.api.clock.now
+        for backfill in await store.list_due_backfills(now):
+            await store.advance_backfill(backfill, now=now)
+        for claim in await self.api.claim():
+            composer, run = RequestComposer(None), claim.execution
+            compiled = composer.compile(claim.job, claim.job.spec.target)
+            query = parse_qs(urlsplit(composer.render(compiled, claim.job, run)[0]).query)
+            window = tuple(
+                round(datetime.fromisoformat(query[name][0]).timestamp() * 1_000)
+                for name in ("from", "to")
+            )
+            assert window[0] <= window[1]
+            assert self.windows.setdefault(run.id, window) == window, "an attempt moved it"
+            self.running.append((claim, window, query["who"] == ["all"]))
+
+    async def finish(self, index=0, *, ok=True):
+        claim, window, is_whole = self.running.pop(index)
+        await self.api.record((build.succeed if ok else build.fail)(claim, self.api.clock.now))
+        if ok and is_whole:
+            self.processed.append(window)
+        return tuple((at - NOW) / HOUR for at in window)
+
+    async def run_at(self, hours, *, ok=True):
+        """Return the window of the run that is due then, in hours."""
+        self.api.clock.now = NOW + round(hours * HOUR)
+        await self.start()
+        return await self.finish(ok=ok)
+
+    async def trigger(self, **options):
+        self.api.clock.now += 1
+        return (await self.api.ask("POST", f"{JOB}/trigger", status=202, json=options)).json()
+
+    def gaps(self):
+        reached, gaps = NOW, []
+        for start, end in sorted(self.processed):
+            if start > reached:
+                gaps.append((reached, start))
+            reached = max(reached, end)
+        return gaps
+
+
+async def test_a_window_begins_at_the_creation_and_then_at_the_last_success(api):
+    api.clock.now += 15 * MINUTE
+    await api.create(name="job", **WINDOWED)
+    receiver = Receiver(api)
+    assert await receiver.run_at(1, ok=False) == (0.25, 1)
+    assert await receiver.run_at(2) == (0.25, 2)
+    assert await receiver.run_at(3) == (2, 3)
+    await api.store.delete_history(before=NOW + DAY, limit=100)
+    assert (await api.get(EXECUTIONS))["items"] == []
+    assert await receiver.run_at(30.5) == (3, 30)
+    assert (await api.get(EXECUTIONS, state="succeeded"))["items"][0]["since"] == format_instant(
+        NOW + 3 * HOUR
+    )
+
+
+async def test_an_existing_job_begins_at_its_last_scheduled_success(api):
+    await api.create(name="job", **WINDOWED | {"target": {"log": "-"}})
+    for hour, ok in ((1, True), (2, False)):
+        api.clock.now = NOW + hour * HOUR
+        await api.run(ok=ok)
+    await api.ask("PATCH", JOB, json={"target": {"url": URL}})
+    assert await Receiver(api).run_at(3) == (1, 3)
+
+
+async def test_a_retry_keeps_its_window_and_a_past_period_gets_its_own(api):
+    await api.create(name="job", **WINDOWED)
+    receiver = Receiver(api)
+    await receiver.run_at(1, ok=False)
+    await receiver.run_at(2, ok=False)
+    failed = (await api.get(EXECUTIONS))["items"][0]
+    await receiver.run_at(3)
+    await api.ask("POST", f"{EXECUTIONS}/{failed['id']}/retry", status=202)
+    assert await receiver.run_at(3.1) == (0, 2)
+    await receiver.trigger(fire_time=format_instant(NOW + 2 * HOUR))
+    assert await receiver.run_at(3.2) == (1, 2)
+    assert await receiver.run_at(4) == (3, 4)
+
+
+@pytest.mark.parametrize("options", [{"params": {"who": "one"}}, {"body": {"only": 1}}])
+async def test_a_run_with_its_own_input_covers_nothing(api, options):
+    await api.create(name="job", **WINDOWED)
+    receiver = Receiver(api)
+    api.clock.now += 30 * MINUTE
+    await receiver.trigger(**options)
+    await receiver.run_at(0.6)
+    assert await receiver.run_at(1) == (0, 1)
+
+
+async def test_time_that_a_wrong_clock_skipped_is_covered(api):
+    await api.create(name="job", **WINDOWED)
+    receiver = Receiver(api)
+    await receiver.run_at(1)
+    await receiver.run_at(1_000)
+    now, after = NOW + 3 * HOUR + MINUTE, None
+    while True:
+        done = await api.store.rewind(
+            now=now, decide=lambda *found: plan_rewind(*found, now=now), after=after
+        )
+        if (after := done.next) is None:
+            break
+    assert await receiver.run_at(4) == (1, 4)
+
+
+async def make_trouble(receiver, rng, *, reruns):
+    api = receiver.api
+    match rng.randrange(12 if reruns else 8):
+        case 0:
+            api.clock.now += rng.randrange(3 * DAY)  # An outage.
+        case 1:
+            await api.ask("POST", f"{JOB}/{rng.choice(['pause', 'resume', 'resume'])}")
+        case 2:
+            await receiver.trigger(params={"who": rng.choice(["all", "one"])})
+        case 3:
+            await api.store.delete_history(before=api.clock.now - HOUR, limit=1_000)
+        case 4:
+            schedule = rng.choice([{"every": "40m"}, {"cron": "0 * * * *"}, None])
+            await api.ask("PATCH", JOB, json={"schedule": schedule})
+        case 5:
+            await api.client.post(f"{JOB}/skip")
+        case 8:
+            await receiver.trigger(fire_time=format_instant(api.clock.now - rng.randrange(DAY)))
+        case 9 | 10 if listed := (await api.get(EXECUTIONS, limit=8))["items"]:
+            await api.client.post(f"{EXECUTIONS}/{rng.choice(listed)['id']}/retry")
+        case 11:
+            start = format_instant(api.clock.now - 3 * HOUR)
+            await api.client.post(f"{JOB}/backfills", json={"from": start, "all": True})
+
+
+@pytest.mark.parametrize(
+    "seed", [0, 1, 2, *(pytest.param(n, marks=pytest.mark.exhaustive) for n in range(3, 16))]
+)
+async def test_no_instant_is_left_out(api, seed):
+    rng = random.Random(seed)
+    exact = seed % 3 == 0
+    policies = {
+        "overlap": rng.choice(["skip", "queue", *["allow", "allow", "replace"] * (not exact)]),
+        "misfire": {"policy": rng.choice(["latest", "all", "skip"]), "max": 3},
+        "retry": {"max_attempts": 2},
+    }
+    await api.create(name="job", **WINDOWED | policies)
+    receiver = Receiver(api)
+    for _ in range(60):
+        api.clock.now += rng.choice([MINUTE, HOUR - api.clock.now % HOUR])
+        await make_trouble(receiver, rng, reruns=not exact)
+        await receiver.start()
+        while receiver.running and rng.random() < 0.7:
+            await receiver.finish(rng.randrange(len(receiver.running)), ok=rng.random() < 0.6)
+            assert receiver.gaps() == []
+    await api.ask("PATCH", JOB, json={"schedule": None})
+    while await receiver.start() or receiver.running:
+        await receiver.finish()
+    await api.ask("PATCH", JOB, json={"overlap": "queue"})
+    await receiver.trigger()
+    while await receiver.start() or receiver.running:
+        await receiver.finish()
+    assert (receiver.gaps(), max(end for _, end in receiver.processed)) == ([], api.clock.now)
+    assert len(receiver.processed) > 3
+    if exact:
+        assert sum(end - start for start, end in receiver.processed) == api.clock.now - NOW
