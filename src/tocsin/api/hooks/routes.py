@@ -17,7 +17,7 @@ from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.parameters import JobRef
 from tocsin.api.http.problems import RequestRejected
 from tocsin.api.http.responses import json_response
-from tocsin.api.http.routing import LenientRoute
+from tocsin.api.http.routing import LazyRoute
 from tocsin.api.http.schemas import Instant
 from tocsin.domain.access import Action
 from tocsin.domain.errors import InvalidInput
@@ -50,6 +50,12 @@ class HookCallOut(TypedDict):
         Field(description="`ignored`: the `ping` event with which GitHub checks a webhook."),
     ]
     execution_id: str | None
+
+
+class _HookRoute(LazyRoute):
+    """Accepts any query parameter, since the job declares which of them count."""
+
+    lenient = True
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -118,7 +124,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{HOOK_PATH}{{token}}",
         call_hook,
         methods=["POST"],
-        route_class_override=LenientRoute,
+        route_class_override=_HookRoute,
         status_code=202,
         summary="Run a job from another service's webhook",
         description="Declared parameters are read from the query, or else from the JSON or form "
