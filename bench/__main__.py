@@ -15,6 +15,7 @@ from bench import (
     cluster,
     commands,
     create,
+    dependencies,
     fairness,
     growth,
     history,
@@ -63,6 +64,8 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "cluster-failover": (cluster.failovers, "their leader is stopped ten times, and killed ten"),
     "commands": (commands.run, "start lateness of commands beside cron; an idle runner's memory"),
     "pg-commands": (commands.on_postgres, "the same on PostgreSQL"),
+    "dependencies": (dependencies.run, "from a parent's result to its child; 10,000 that wait"),
+    "pg-dependencies": (partial(dependencies.run, postgres=True), "the same on PostgreSQL"),
     "fairness": (fairness.run, "lone jobs beside a burst of 100,000 to 200 hosts"),
     "pg-fairness": (fairness.on_postgres, "the same on PostgreSQL"),
     **{

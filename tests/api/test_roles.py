@@ -74,6 +74,7 @@ NEEDS = {
     ("POST", "/api/v1/jobs:compare"): "read",
     ("POST", "/api/v1/jobs:rehearse"): "read",
     ("POST", "/api/v1/schedules:preview"): "read",
+    ("GET", "/api/v1/jobs/{ref}/dependencies"): "read",
     ("POST", "/api/v1/keys"): "admin",
     ("GET", "/api/v1/keys"): "admin",
     ("GET", "/api/v1/sessions"): "admin",

@@ -68,6 +68,8 @@ WHOLE = (
     "deferred_attempts_due", "deferred_attempts_open", "jobs_timed_pause", "backfills_due",
     # A claim looks for any one entry.
     "pool_entries_queue",
+    # Results look for any one link, and the poller for the earliest wait and edit.
+    "job_parents_children", "parent_waits_due", "job_parents_stale",
     # These hold only what is down or has a pending message.
     "notices_due", "notices_queue", "watches_not_up", "incidents_open", "incidents_cause",
     # Joined to few rows; without statistics of the column PostgreSQL takes them for many.

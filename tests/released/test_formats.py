@@ -79,6 +79,8 @@ EXAMPLES = {
         ("channel", f"settings.{name}"): {"settings": EMAIL | OAUTH}
         for name in OAUTH.keys() - {"user"}
     },
+    ("job", "after"): {"after": ["load"]},
+    ("job", "wait"): {"after": ["load"], "wait": "1h"},
     ("job", "links"): {"links": [{"title": "Runbook", "url": "https://example.com"}]},
     ("job", "notify_output"): {"notify_output": ["mail"]},
     ("job", "owner"): {"owner": "ops"},
@@ -139,6 +141,7 @@ async def api():
             "credentials/billing": OAUTH_CLIENT,
             "credentials/aws": AWS_KEY,
             "pools/db": MINIMAL["pool"],
+            "jobs/load": JOB,
             "channels/mail": MINIMAL["channel"],
         }.items():
             await api.ask("PUT", f"/api/v1/{path}", status=201, json=body)

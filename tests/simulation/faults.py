@@ -23,6 +23,7 @@ READS = frozenset(
         "find_request",
         "get_jobs",
         "list_jobs",
+        "list_children",
         "last_planned_fire",
         "storage_usage",
         "get_execution",

@@ -4,6 +4,15 @@
 class Unwatched:
     """What the engine asks a store of monitors and alerts, where there are none."""
 
+    def set_dependency_listener(self, listener):
+        return None
+
+    async def list_children(self, parent_id, *, limit):
+        return []
+
+    async def check_dependencies(self, *, now):
+        return False
+
     async def record_availability(self, now, *, gap):
         return None
 

@@ -8,6 +8,7 @@ import orjson
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 from tests.support.build import NOW, attempt, cron, every, spec
 from tests.support.scale import examples
 from tests.support.strategies import attempts, specs
@@ -20,6 +21,7 @@ from tocsin.domain.codec import (
     spec_text,
     spec_to_json,
 )
+from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.execution import Attempt, ErrorKind, RedirectStep, ResponseExcerpt, Timings
 from tocsin.domain.job import JobSpec, Misfire, MisfirePolicy
 from tocsin.domain.parameters import Parameter
@@ -119,6 +121,8 @@ def test_every_field_of_a_definition_is_written() -> None:
     full = spec(
         pool="db",
         notify_output=("mail",),
+        after=(Parent(name="load"),),
+        wait=1_000,
         params={"id": Parameter(default="", pattern=".*", description="Who", path="data.id")},
         retention=2,
         success_retention=1,
@@ -126,7 +130,10 @@ def test_every_field_of_a_definition_is_written() -> None:
         owner="Ana",
         links=(Link(title="Runbook", url="https://example.com"),),
     )
-    assert set(spec_to_json(full)) == {field.name for field in fields(JobSpec)}
+    names = {field.name for field in fields(JobSpec)} - {"inherits_schedule"}
+    assert set(spec_to_json(full)) == names
+    follower = replace(full, inherits_schedule=True)
+    assert spec_from_json(spec_to_json(follower)) == follower
 
 
 @pytest.mark.parametrize(

@@ -125,6 +125,8 @@ def without_full_reads(lines: list[str]) -> list[str]:
                 "executions_queued",
                 "health_failing",
                 "pool_entries_queue",
+                "job_parents_children",
+                "job_parents_stale",
                 "incident_subjects_down",
                 "incidents_look",
                 "jobs_deleted",

@@ -22,7 +22,7 @@ from tocsin.api.http import problems
 from tocsin.api.http.direct import DirectRouteMiddleware, direct_routes
 from tocsin.api.http.openapi import openapi_document
 from tocsin.api.http.routing import LazyRoute
-from tocsin.api.jobs import puts, rehearsals, schedules, trials
+from tocsin.api.jobs import dependencies, puts, rehearsals, schedules, trials
 from tocsin.api.jobs import routes as jobs
 from tocsin.api.monitors import checks, schedulers
 from tocsin.api.monitors import metrics as monitor_metrics
@@ -66,6 +66,7 @@ RESOURCES = {
     insights: "jobs",
     timeline: "system",
     trials: "jobs",
+    dependencies: "jobs",
     puts: "jobs",
     rehearsals: "jobs",
     jobs: "jobs",

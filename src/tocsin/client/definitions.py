@@ -98,6 +98,9 @@ class JobFields(ScheduleFields, total=False):
     misfire: Mapping[str, Any]
     overlap: Literal["allow", "skip", "queue", "replace"]
     pool: str | None
+    after: Iterable[str | Mapping[str, str]] | None
+    """Parents: names of jobs, ``{"monitor": NAME}`` or ``{"monitor": NAME, "on": "missed"}``."""
+    wait: Duration | None
     delivery: Literal["at_least_once", "at_most_once"]
     success: Iterable[str]
     tags: Iterable[str]

@@ -65,6 +65,8 @@ class Execution:
     """Where the latest attempt ran."""
     waiting_for: str | None = None
     """The runner that a claimed execution is still waiting for."""
+    parents: Sequence[Mapping[str, Any]] = ()
+    """What it needs from its job's parents: each one's ``name``, ``fire_time`` and ``met``."""
     params: Mapping[str, str] = field(default_factory=dict, compare=False)
     since: datetime | None = None
     """The value of ``{{ since }}``, if the job uses it."""
@@ -92,6 +94,7 @@ class Execution:
             error=data.get("error"),
             host=data.get("latest_attempt", {}).get("host"),
             waiting_for=data.get("latest_attempt", {}).get("waiting_for"),
+            parents=tuple(data.get("parents", ())),
             params=data.get("params", {}),
             since=instant(data.get("since")),
             data=data,
@@ -160,6 +163,7 @@ class Job:
     """A fire time that will be skipped; ``next_fire_at`` is the one that runs."""
     managed_by: str | None = None
     """The runner whose file defines the job, which can then be edited only there."""
+    after: Sequence[str | Mapping[str, str]] = ()
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @classmethod
@@ -179,6 +183,7 @@ class Job:
             paused_until=instant(data.get("paused_until")),
             skipped_fire_at=instant(data.get("skipped_fire_at")),
             managed_by=data.get("managed_by"),
+            after=tuple(data.get("after", ())),
             data=data,
         )
 

@@ -11,12 +11,14 @@ import orjson
 from msgspec.structs import asdict, fields
 
 from tocsin.domain.alerts.incident import Link
+from tocsin.domain.dependencies.model import Parent, parent_from_json
 from tocsin.domain.duration import Duration, format_duration, parse_duration
 from tocsin.domain.execution import Attempt, ErrorKind, RedirectStep, ResponseExcerpt, Timings
 from tocsin.domain.instant import format_instant, parse_instant
 from tocsin.domain.job import JobSpec, Json
 from tocsin.domain.parameters import Parameter, parameters_from_json, parameters_to_json
 from tocsin.domain.schedule import Schedule, schedule_from_json
+from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.registry import target_class
@@ -57,6 +59,10 @@ _CODECS: dict[object, _Codec[Any] | None] = {
         lambda data: tuple(Link(title=link["title"], url=link["url"]) for link in data),
     ),
     Mapping[str, Parameter]: _Codec(parameters_to_json, parameters_from_json),
+    tuple[Parent, ...]: _Codec(
+        lambda parents: [one.to_json() for one in parents],
+        lambda data: tuple(map(parent_from_json, data)),
+    ),
     Duration: _Codec(format_duration, parse_duration),
     StatusCodeSet: _with_decode_cache(_Codec(lambda rule: list(rule.tokens), StatusCodeSet)),
     Schedule: _Codec(Schedule.to_json, schedule_from_json),
@@ -115,13 +121,15 @@ def struct_codec(
 
 
 # Fields added after 0.1.0 are optional, so that existing jobs keep their stored text.
-spec_to_json, spec_from_json = struct_codec(
+_encode_spec, _decode_spec = struct_codec(
     JobSpec,
     optional=(
         "pool",
         "owner",
         "links",
         "notify_output",
+        "after",
+        "wait",
         "params",
         "retention",
         "success_retention",
@@ -130,11 +138,31 @@ spec_to_json, spec_from_json = struct_codec(
 )
 
 
+INHERITED_SCHEDULE = "inherited_schedule"
+
+
+def spec_to_json(spec: JobSpec) -> dict[str, Any]:
+    """Encode a job definition. An inherited schedule is kept apart, so edits do not adopt it."""
+    data = _encode_spec(spec)
+    if data.pop("inherits_schedule"):
+        data[INHERITED_SCHEDULE] = data["schedule"]
+        data["schedule"] = Schedule(kind=OnDemand(), timezone=spec.schedule.timezone).to_json()
+    return data
+
+
+def spec_from_json(data: Mapping[str, Any]) -> JobSpec:
+    """Decode the output of ``spec_to_json``."""
+    if INHERITED_SCHEDULE in data:
+        data = {**data, "schedule": data[INHERITED_SCHEDULE], "inherits_schedule": True}
+    return _decode_spec(data)
+
+
 def spec_text(spec: JobSpec) -> str:
     """Serialize a job definition to the JSON text that is stored."""
     data = spec_to_json(spec)
     if spec.schedule.days is not None:
-        data["schedule"] = spec.schedule.to_stored_json()
+        key = INHERITED_SCHEDULE if spec.inherits_schedule else "schedule"
+        data[key] = spec.schedule.to_stored_json()
     return json_text(data)
 
 

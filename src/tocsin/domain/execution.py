@@ -7,6 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.instant import Millis
 from tocsin.domain.run_context import RunContext
 from tocsin.domain.value import Json, Value
@@ -59,6 +60,10 @@ class Reason(StrEnum):
     PURGED = "purged"
     EXPIRED = "expired"
     LOST = "lost"
+    UPSTREAM = "upstream"
+    """Its parents did not succeed in time. A pending execution has it while it waits for them."""
+    NOT_NEEDED = "not_needed"
+    """The monitor of a standby has reported the run."""
 
 
 class ErrorKind(StrEnum):
@@ -162,7 +167,7 @@ class Execution(Value, frozen=True, kw_only=True):
     queued: bool = False
     """Whether the execution waits for older ones of its job to end (overlap ``queue``)."""
     available_at: Millis | None = None
-    """When a pending execution may be claimed; ``None`` while it waits for its job's pool."""
+    """When a pending execution may be claimed; ``None`` while it waits for a pool or parents."""
     lane: int
     exact: bool
     owner: str | None = None
@@ -207,7 +212,17 @@ class Execution(Value, frozen=True, kw_only=True):
     @property
     def waits_for_pool(self) -> bool:
         """Whether the execution is due but is waiting for capacity in its job's pool."""
-        return self.state is _PENDING and self.available_at is None
+        return self.state is _PENDING and self.available_at is None and self.reason is None
+
+    @property
+    def awaits_parents(self) -> bool:
+        """Whether the execution waits for its job's parents, and so does not count as overlap."""
+        return self.state is _PENDING and self.reason is Reason.UPSTREAM
+
+    @property
+    def parent_wait(self) -> ParentWait | None:
+        """What the execution waits for, or has waited for, if its job has parents."""
+        return None if self.context is None else self.context.wait
 
     @property
     def live(self) -> bool:

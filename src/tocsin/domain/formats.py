@@ -82,6 +82,7 @@ FEATURES = [
         )
         for field in ("business_day", "calendar", "repeat", "when_closed")
     ),
+    Feature(4, "job", "after"),
     Feature(4, "job", "links"),
     Feature(4, "job", "notify_output"),
     Feature(4, "job", "owner"),
@@ -92,6 +93,7 @@ FEATURES = [
     Feature(4, "job", "schedule.on_demand"),
     Feature(4, "job", "target.failure_keywords"),
     Feature(4, "job", "target.success_keywords"),
+    Feature(4, "job", "wait"),
     Feature(4, "limit"),
     Feature(4, "pool", "expire_after"),
     Feature(4, "rule", "skipped_percent"),

@@ -41,7 +41,9 @@ def _is_user_decision(reason: Reason) -> bool:
     match reason:
         case Reason.PAUSED | Reason.DELETED | Reason.CHANGED | Reason.REQUESTED | Reason.PURGED:
             return True
-        case Reason.EXPIRED:
+        case Reason.NOT_NEEDED:
+            return True
+        case Reason.EXPIRED | Reason.UPSTREAM:
             return False
         case Reason.MISFIRE | Reason.OVERLAP | Reason.QUEUE_FULL | Reason.REPLACED | Reason.LOST:
             return False

@@ -19,7 +19,9 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.planning import fire_times_until, range_matches_schedule
 
-_NOT_MISSED = frozenset({Reason.PAUSED, Reason.DELETED, Reason.CHANGED, Reason.PURGED})
+_NOT_MISSED = frozenset(
+    {Reason.PAUSED, Reason.DELETED, Reason.CHANGED, Reason.PURGED, Reason.NOT_NEEDED}
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -6,6 +6,7 @@ from typing import assert_never
 
 from msgspec.structs import replace
 
+from tocsin.domain.dependencies.waits import await_parents
 from tocsin.domain.execution import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.job import Job, JobSpec, MisfirePolicy, Overlap
@@ -111,8 +112,12 @@ def queue_on_overlap(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
 
 
 def is_replaceable(execution: Execution) -> bool:
-    """Whether overlap ``replace`` cancels an unfinished execution; retries and backfills stay."""
-    return execution.trigger not in {TriggerKind.RETRY, TriggerKind.BACKFILL}
+    """Whether overlap ``replace`` cancels an unfinished execution; retries and backfills stay.
+
+    So do runs that still wait for their parents.
+    """
+    is_repeat = execution.trigger in {TriggerKind.RETRY, TriggerKind.BACKFILL}
+    return not (is_repeat or execution.awaits_parents)
 
 
 def first_timer(job_id: str, spec: JobSpec, after: Millis) -> Timer | None:
@@ -158,7 +163,7 @@ def _plan_single_fire(job: Job, timer: Timer, window: ClaimWindow) -> FirePlan |
     This fast path handles nearly every fire, three times as fast as ``_plan_all_due_fires``.
     """
     spec, due = job.spec, timer.due_at
-    if spec.overlap is not _ALLOW or due > window.until or window.capacity <= 0:
+    if spec.overlap is not _ALLOW or spec.after or due > window.until or window.capacity <= 0:
         return None
     grace = spec.misfire.grace
     if window.now - due > max(0, MIN_GRACE if grace is None else grace):
@@ -232,6 +237,9 @@ def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimW
             continue
         if fire.fire_time in skipped:
             rows.add_skip(fire, Reason.MISFIRE)
+            continue
+        if job.spec.after:
+            rows.add_waiting_run(fire)
             continue
         admission = apply_overlap_policy(
             job.spec.execution_overlap, replace(live, running=running, queued=queued)
@@ -330,6 +338,12 @@ class _PlanBuilder:
         state = State.PENDING if owner is None else State.CLAIMED
         execution = _scheduled_execution(self._job, fire.fire_time, fire.due, state)
         self._rows.append(replace(execution, available_at=fire.due, owner=owner, queued=queued))
+
+    def add_waiting_run(self, fire: _DueFire) -> None:
+        """Add an execution that waits for its parents; the overlap policy applies afterwards."""
+        self.end_skipped_range()
+        execution = _scheduled_execution(self._job, fire.fire_time, fire.due, State.PENDING)
+        self._rows.append(await_parents(execution, self._now))
 
     def build(self) -> tuple[Execution, ...]:
         self.end_skipped_range()

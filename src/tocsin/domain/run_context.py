@@ -5,6 +5,7 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
+from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.instant import Millis
 from tocsin.domain.value import Value
 
@@ -20,6 +21,7 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The values of the job's parameters. Retries keep them."""
     since: Millis | None = None
     """The value of ``{{ since }}``, from the first attempt on."""
+    wait: ParentWait | None = None
     partial: bool = False
     """Whether a run with a window has its own body or parameters, and so does not cover it."""
 

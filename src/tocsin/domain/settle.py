@@ -133,6 +133,8 @@ def was_rescheduled(execution: Execution, job: Job) -> bool:
         return False
     if execution.attempts and not schedule.is_once:
         return False
+    if job.spec.after and schedule.is_on_demand:  # Its first parent gave it the time.
+        return False
     try:
         kept = schedule.next_after(fire_time - 1)
     except ValueError:  # An unknown time zone must not fail the claims of other jobs.

@@ -39,7 +39,7 @@ def revise_waiting(
     """
     revised = [_revise_execution(old, job, one, now) for one in waiting]
     if (overlap := job.spec.execution_overlap) is not old.execution_overlap:
-        live = [one for one in revised if one.live]
+        live = [one for one in revised if one.live and not one.awaits_parents]
         admitted = {one.id: one for one in _apply_overlap(overlap, live, running, now)}
         revised = [admitted.get(one.id, one) for one in revised]
     return [after for before, after in zip(waiting, revised, strict=True) if after != before]

@@ -33,6 +33,7 @@ from tocsin.engine.maintenance.alert_timers import AlertTimers, PauseCallback, i
 from tocsin.engine.maintenance.backfills import BackfillStarter
 from tocsin.engine.maintenance.clock_sync import ClockSync
 from tocsin.engine.maintenance.deferred import DeferredTimeouts
+from tocsin.engine.maintenance.dependencies import DependencyChecker
 from tocsin.engine.maintenance.digests import DigestScheduler
 from tocsin.engine.maintenance.forecast import FireForecaster, ForecastListener
 from tocsin.engine.maintenance.heartbeat import Heartbeat
@@ -206,6 +207,9 @@ class Engine:
         )
         self.deferred_timeouts = DeferredTimeouts(store=store, clock=clock, bus=bus)
         self.backfills = BackfillStarter(store=store, clock=clock, bus=bus)
+        self.dependencies = DependencyChecker(
+            store=store, clock=clock, bus=bus, meter=meter, wake=self.poller.wake
+        )
         self.outbox = (
             None
             if notifier is None
@@ -275,6 +279,11 @@ class Engine:
             ),
             MaintenanceTask(
                 name="backfills", has_work=self.backfills.has_work, step=self.backfills.step
+            ),
+            MaintenanceTask(
+                name="dependencies",
+                has_work=self.dependencies.has_work,
+                step=self.dependencies.step,
             ),
             MaintenanceTask(name="retention", interval=cleanup, step=self._expire_executions),
             MaintenanceTask(name="reorganize", interval=cleanup, step=self._reorganize),

@@ -6,7 +6,7 @@ from typing import Any, TypeAlias
 import structlog
 
 from tocsin.domain.counters import lateness
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.execution import Execution, Reason, State
 from tocsin.domain.instant import format_instant
 
 log = structlog.stdlib.get_logger("tocsin")
@@ -42,7 +42,8 @@ def log_outcomes(executions: Iterable[Execution]) -> None:
                 "fire_time": format_instant(execution.fire_time),
                 **_build_log_fields(execution),
             }
-            warnings.append(("execution.skipped", fields))
+            lines = infos if execution.reason is Reason.NOT_NEEDED else warnings
+            lines.append(("execution.skipped", fields))
         elif state is State.PENDING and execution.available_at and execution.attempts:
             fields = _build_log_fields(execution)
             fields["retry_at"] = format_instant(execution.available_at)

@@ -6,12 +6,18 @@ import time
 from collections import Counter
 
 from tests.simulation.alerts.deferred import DeferredScenario
+from tests.simulation.alerts.dependencies import DependencyScenario
 from tests.simulation.alerts.deployment import STORES
 from tests.simulation.alerts.runners import RunnerScenario
 from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.world import World
 
-SCENARIOS = {"plain": Scenario, "deferred": DeferredScenario, "runners": RunnerScenario}
+SCENARIOS = {
+    "plain": Scenario,
+    "deferred": DeferredScenario,
+    "runners": RunnerScenario,
+    "dependencies": DependencyScenario,
+}
 
 
 def main():

@@ -2,7 +2,7 @@
 
 from tests.simulation.alerts.clock import MINUTE
 
-BY_TOCSIN = {"misfire", "overlap", "queue_full", "replaced", "expired"}
+BY_TOCSIN = {"misfire", "overlap", "queue_full", "replaced", "expired", "upstream"}
 
 
 def check_report(history, require):

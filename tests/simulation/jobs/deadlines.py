@@ -37,7 +37,7 @@ def alerting(history, job, time, *, threshold=True):
     found = list(_too_many_skips(history, job, runs, time))
     for run in runs:
         if run.ended > time + RECORDING:
-            found += _unfinished(history, job, run, time)
+            found += _unfinished(history, job, run, time) if run.was_released else ()
         elif run.ended <= time and not _is_made_up_for(job, run, time):
             found += _unsuccessful(history, job, run, time)
     one_off = all("at" in one["schedule"] for one in job.definition.during(-inf, time))
@@ -137,7 +137,10 @@ def _unsuccessful(history, job, run, time):
         return  # The new schedule may lack the period.
     limits = _Limits(history, job, run, time)
     allowed = limits.max_wait + limits.run_time + MINUTE + SWEEP
-    if run.ended + (AT_ONCE if run.reason in {"expired", "misfire"} else allowed) < time:
+    if (
+        run.ended + (AT_ONCE if run.reason in {"expired", "misfire", "upstream"} else allowed)
+        < time
+    ):
         others = [one for one in job.runs if one.ended >= run.ended and one.created <= time]
         failed = any(one.listed["attempts"] or one.reason == "replaced" for one in others)
         yield Problem("lost period", run, {"missed", "failed"} if failed else {"missed"})
@@ -206,6 +209,8 @@ def is_healthy(history, job, time):
 def _is_flawless(run, rules, time):
     if run.ended <= time and run.state != "succeeded":
         return (run.state, run.reason) == ("skipped", "requested")
+    if run.listed.get("parents") and min(run.started, time) - run.created > 4:
+        return False  # It may have joined the incident of a parent.
     longest = min(seconds(rule.get("longest_run"), MINUTE) for rule in rules)
     return (
         min(run.started, time) - run.due < 4

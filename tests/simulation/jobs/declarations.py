@@ -45,7 +45,7 @@ class Declarations:
 
     def objects(self, schema):
         """Return the names of the objects that a field, or each of its items, can be."""
-        return [name for name, one in self._alternatives(schema) if "properties" in one]
+        return [name for name, one in self._alternatives(schema) if name and "properties" in one]
 
     def choices(self, schema):
         """Return the values of an enumeration or a boolean."""

@@ -89,6 +89,8 @@ class Run:
         self.last_period = instant(listed["skipped_until"], self.period)
         self.count = listed["skipped_count"] or 1
         self.due = instant(listed["due"])
+        self.was_released = all(one["met"] for one in listed.get("parents", ()))
+        """Whether its wait for its parents is over, or it had none. It became due then."""
         self.started = calls[0].started if calls else inf
         self.ended = instant(listed["finished_at"], inf)
 

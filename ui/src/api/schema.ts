@@ -1044,6 +1044,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/jobs/{ref}/dependencies": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List a job's parents and children */
+        get: operations["getJobDependencies"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/jobs/{ref}/executions": {
         parameters: {
             query?: never;
@@ -2973,6 +2990,38 @@ export interface components {
             url: string;
         };
         /**
+         * AwaitedParentOut
+         * @description The result that a run needs from one of its job's parents.
+         */
+        AwaitedParentOut: {
+            /**
+             * Fire Time
+             * @description The parent's scheduled time whose result counts.
+             */
+            fire_time: string | null;
+            /** Id */
+            id: string;
+            /**
+             * Kind
+             * @enum {string}
+             */
+            kind: "job" | "monitor";
+            /** Met */
+            met: boolean;
+            /** Name */
+            name: string;
+            /**
+             * On
+             * @enum {string}
+             */
+            on: "succeeded" | "missed";
+            /**
+             * Since
+             * @description If set, any result from this time on counts too.
+             */
+            since: string | null;
+        };
+        /**
          * BackfillFailureOut
          * @description A period whose run failed or was cancelled.
          */
@@ -3738,6 +3787,17 @@ export interface components {
             ok: boolean;
         };
         /**
+         * ChildOut
+         * @description A job that waits for another.
+         */
+        ChildOut: {
+            /** Id */
+            id: string;
+            /** Name */
+            name: string;
+            status: components["schemas"]["JobStatus"];
+        };
+        /**
          * Closing
          * @description The reason why an incident closed.
          *
@@ -4255,6 +4315,21 @@ export interface components {
             next_cursor: string | null;
         };
         /**
+         * DependenciesOut
+         * @description A job's parents, in the order of `after`, and its children.
+         */
+        DependenciesOut: {
+            /** Children */
+            children: components["schemas"]["ChildOut"][];
+            /**
+             * More Children
+             * @description Whether it has more than 200 children.
+             */
+            more_children: boolean;
+            /** Parents */
+            parents: components["schemas"]["ParentOut"][];
+        };
+        /**
          * DifferenceOut
          * @description A changed field. Secret values are `***`, long values are cut, and null means not set.
          */
@@ -4641,7 +4716,7 @@ export interface components {
             attempts: components["schemas"]["AttemptOut"][];
             /**
              * Available At
-             * @description While waiting: when it may start, or null if it waits for a pool.
+             * @description While waiting: when it may start, or null for a pool or parents.
              */
             available_at: string | null;
             /**
@@ -4705,13 +4780,15 @@ export interface components {
             params?: {
                 [key: string]: string;
             };
+            /** Parents */
+            parents?: components["schemas"]["AwaitedParentOut"][];
             pool_wait?: components["schemas"]["PoolWaitOut"];
             /**
              * Queued
              * @description Waits for older executions of its job to end.
              */
             queued: boolean;
-            /** @description While running: a cancellation that the target has not confirmed. */
+            /** @description While waiting: `upstream` if it waits for its parents. While running: a cancellation that the target has not confirmed. */
             reason: components["schemas"]["Reason"] | null;
             retries?: components["schemas"]["RetriesOut"];
             /** Retry Of */
@@ -4740,6 +4817,13 @@ export interface components {
             started_at: string | null;
             state: components["schemas"]["State"];
             trigger: components["schemas"]["TriggerKind"];
+            /**
+             * Wait Until
+             * Format: date-time
+             * @description While it waits for its parents: the deadline.
+             * @example 2026-12-24T18:00:00Z
+             */
+            wait_until?: string;
         };
         /**
          * ExecutionPage
@@ -4763,7 +4847,7 @@ export interface components {
             attempt_count: number;
             /**
              * Available At
-             * @description While waiting: when it may start, or null if it waits for a pool.
+             * @description While waiting: when it may start, or null for a pool or parents.
              */
             available_at: string | null;
             /**
@@ -4813,12 +4897,14 @@ export interface components {
              * @description Of the last attempt.
              */
             node: string | null;
+            /** Parents */
+            parents?: components["schemas"]["AwaitedParentOut"][];
             /**
              * Queued
              * @description Waits for older executions of its job to end.
              */
             queued: boolean;
-            /** @description While running: a cancellation that the target has not confirmed. */
+            /** @description While waiting: `upstream` if it waits for its parents. While running: a cancellation that the target has not confirmed. */
             reason: components["schemas"]["Reason"] | null;
             /** Retry Of */
             retry_of: string | null;
@@ -4839,6 +4925,13 @@ export interface components {
             started_at: string | null;
             state: components["schemas"]["State"];
             trigger: components["schemas"]["TriggerKind"];
+            /**
+             * Wait Until
+             * Format: date-time
+             * @description While it waits for its parents: the deadline.
+             * @example 2026-12-24T18:00:00Z
+             */
+            wait_until?: string;
         };
         /**
          * ExportOut
@@ -5332,6 +5425,19 @@ export interface components {
          * @description The definition of a job.
          */
         JobIn: {
+            /**
+             * After
+             * @description The jobs and monitors that each scheduled run waits for. Without a `schedule`, the job has that of the first.
+             */
+            after?: (string | {
+                job?: string;
+                monitor?: string;
+                /**
+                 * @description `missed` runs the job when the monitor misses a run.
+                 * @enum {string}
+                 */
+                on?: "succeeded" | "missed";
+            })[] | null;
             /** Delivery */
             delivery?: ("at_least_once" | "at_most_once") | null;
             /** Description */
@@ -5397,6 +5503,11 @@ export interface components {
             /** Tags */
             tags?: string[] | null;
             target: components["schemas"]["TargetIn"];
+            /**
+             * Wait
+             * @description How long a run waits; up to 31 days. By default until the next run.
+             */
+            wait?: string | number | null;
         };
         /**
          * JobLineOut
@@ -5441,6 +5552,8 @@ export interface components {
          * @description A job's definition, status and last execution.
          */
         JobOut: {
+            /** After */
+            after?: (string | components["schemas"]["MonitorParentOut"])[];
             /**
              * Created At
              * Format: date-time
@@ -5459,6 +5572,8 @@ export interface components {
             failures_in_a_row: number;
             /** Id */
             id: string;
+            /** @description The first parent's, if the job has no schedule. */
+            inherited_schedule?: components["schemas"]["ScheduleOut"];
             last_execution: components["schemas"]["ExecutionSummary"] | null;
             /** Links */
             links?: components["schemas"]["LinkOut"][];
@@ -5524,6 +5639,11 @@ export interface components {
              */
             version: number;
             /**
+             * Wait
+             * @example 1h30m
+             */
+            wait?: string;
+            /**
              * Warning
              * @description Why no runner can run it. Only when one job is read or saved.
              */
@@ -5547,6 +5667,19 @@ export interface components {
          * @description A partial definition. Omitted fields are unchanged; null restores the default.
          */
         JobPatch: {
+            /**
+             * After
+             * @description The jobs and monitors that each scheduled run waits for. Without a `schedule`, the job has that of the first.
+             */
+            after?: (string | {
+                job?: string;
+                monitor?: string;
+                /**
+                 * @description `missed` runs the job when the monitor misses a run.
+                 * @enum {string}
+                 */
+                on?: "succeeded" | "missed";
+            })[] | null;
             /** Delivery */
             delivery?: ("at_least_once" | "at_most_once") | null;
             /** Description */
@@ -5612,6 +5745,11 @@ export interface components {
             /** Tags */
             tags?: string[] | null;
             target?: components["schemas"]["TargetIn"] | null;
+            /**
+             * Wait
+             * @description How long a run waits; up to 31 days. By default until the next run.
+             */
+            wait?: string | number | null;
         };
         /**
          * JobPauseIn
@@ -5639,6 +5777,19 @@ export interface components {
          * @description A job to create or replace by its name.
          */
         JobPutIn: {
+            /**
+             * After
+             * @description The jobs and monitors that each scheduled run waits for. Without a `schedule`, the job has that of the first.
+             */
+            after?: (string | {
+                job?: string;
+                monitor?: string;
+                /**
+                 * @description `missed` runs the job when the monitor misses a run.
+                 * @enum {string}
+                 */
+                on?: "succeeded" | "missed";
+            })[] | null;
             /** Delivery */
             delivery?: ("at_least_once" | "at_most_once") | null;
             /** Description */
@@ -5705,6 +5856,11 @@ export interface components {
             /** Tags */
             tags?: string[] | null;
             target: components["schemas"]["TargetIn"];
+            /**
+             * Wait
+             * @description How long a run waits; up to 31 days. By default until the next run.
+             */
+            wait?: string | number | null;
         };
         /**
          * JobPutOut
@@ -6727,6 +6883,19 @@ export interface components {
             next_cursor: string | null;
         };
         /**
+         * MonitorParentOut
+         * @description A monitor that a job waits for. With `missed`, the job is its standby.
+         */
+        MonitorParentOut: {
+            /** Monitor */
+            monitor: string;
+            /**
+             * On
+             * @enum {string}
+             */
+            on: "succeeded" | "missed";
+        };
+        /**
          * MonitorPatch
          * @description A partial definition. Omitted fields are unchanged; null restores the default.
          */
@@ -7317,6 +7486,34 @@ export interface components {
             pattern?: string;
         };
         /**
+         * ParentOut
+         * @description A job or monitor that a job waits for.
+         */
+        ParentOut: {
+            /**
+             * Id
+             * @description null: this key cannot see it.
+             */
+            id: string | null;
+            /**
+             * Kind
+             * @enum {string}
+             */
+            kind: "job" | "monitor";
+            /** Name */
+            name: string;
+            /**
+             * On
+             * @enum {string}
+             */
+            on: "succeeded" | "missed";
+            /**
+             * Schedule
+             * @description Its schedule in words, if it has one.
+             */
+            schedule: string | null;
+        };
+        /**
          * PartyOut
          * @description The actor of an audit log entry, or the resource that the action affected.
          */
@@ -7783,7 +7980,7 @@ export interface components {
          * @description Why an execution was skipped, cancelled or lost.
          * @enum {string}
          */
-        Reason: "misfire" | "overlap" | "queue_full" | "paused" | "deleted" | "changed" | "replaced" | "requested" | "purged" | "expired" | "lost";
+        Reason: "misfire" | "overlap" | "queue_full" | "paused" | "deleted" | "changed" | "replaced" | "requested" | "purged" | "expired" | "lost" | "upstream" | "not_needed";
         /**
          * RecentOut
          * @description The recent executions of each requested job, in the order of the request.
@@ -10476,6 +10673,7 @@ export type AuditEntryOut = components['schemas']['AuditEntryOut'];
 export type AuditPage = components['schemas']['AuditPage'];
 export type AuthIn = components['schemas']['AuthIn'];
 export type AuthorizationOut = components['schemas']['AuthorizationOut'];
+export type AwaitedParentOut = components['schemas']['AwaitedParentOut'];
 export type BackfillFailureOut = components['schemas']['BackfillFailureOut'];
 export type BackfillIn = components['schemas']['BackfillIn'];
 export type BackfillList = components['schemas']['BackfillList'];
@@ -10506,6 +10704,7 @@ export type ChannelKindOut = components['schemas']['ChannelKindOut'];
 export type ChannelList = components['schemas']['ChannelList'];
 export type ChannelOut = components['schemas']['ChannelOut'];
 export type CheckOut = components['schemas']['CheckOut'];
+export type ChildOut = components['schemas']['ChildOut'];
 export type Closing = components['schemas']['Closing'];
 export type ClusterOut = components['schemas']['ClusterOut'];
 export type ComponentProblemOut = components['schemas']['ComponentProblemOut'];
@@ -10520,6 +10719,7 @@ export type DeferredIn = components['schemas']['DeferredIn'];
 export type DeliveryMode = components['schemas']['DeliveryMode'];
 export type DeliveryOut = components['schemas']['DeliveryOut'];
 export type DeliveryPage = components['schemas']['DeliveryPage'];
+export type DependenciesOut = components['schemas']['DependenciesOut'];
 export type DifferenceOut = components['schemas']['DifferenceOut'];
 export type DigestIn = components['schemas']['DigestIn'];
 export type DigestList = components['schemas']['DigestList'];
@@ -10609,6 +10809,7 @@ export type MisfirePolicy = components['schemas']['MisfirePolicy'];
 export type MonitorIn = components['schemas']['MonitorIn'];
 export type MonitorOut = components['schemas']['MonitorOut'];
 export type MonitorPage = components['schemas']['MonitorPage'];
+export type MonitorParentOut = components['schemas']['MonitorParentOut'];
 export type MonitorPatch = components['schemas']['MonitorPatch'];
 export type NamespaceOut = components['schemas']['NamespaceOut'];
 export type NamespacePage = components['schemas']['NamespacePage'];
@@ -10630,6 +10831,7 @@ export type OwnerList = components['schemas']['OwnerList'];
 export type OwnerOut = components['schemas']['OwnerOut'];
 export type ParameterIn = components['schemas']['ParameterIn'];
 export type ParameterOut = components['schemas']['ParameterOut'];
+export type ParentOut = components['schemas']['ParentOut'];
 export type PartyOut = components['schemas']['PartyOut'];
 export type PastSpanOut = components['schemas']['PastSpanOut'];
 export type PastStepOut = components['schemas']['PastStepOut'];
@@ -19193,6 +19395,86 @@ export interface operations {
             };
             /** @description A limit is reached, or the disk is full */
             507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    getJobDependencies: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The parents and children */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DependenciesOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -7,6 +7,7 @@ import { type Chunks, useChunks } from "../api/chunks";
 import { useLiveEvents } from "../api/liveContext";
 import { bandsQuery, executionChunks, type HistoryFilter } from "../api/queries";
 import type { BandOut, ExecutionOut } from "../api/schema";
+import { awaitsParents, unmetNames } from "../dependencies/parents";
 import { beganBetween, NO_BANDS } from "../lib/bands";
 import { describeReason, explainError, shownState, triggerLabel } from "../lib/labels";
 import { hrefOf } from "../lib/namespace";
@@ -312,6 +313,9 @@ function Cells({ execution, withJob }: RowProps) {
 }
 
 function detailsText(execution: ExecutionOut): string {
+  if (execution.reason === "upstream") {
+    return `${awaitsParents(execution) ? "waiting" : "gave up waiting"} for ${unmetNames(execution)}`;
+  }
   if (execution.state === "skipped" || execution.state === "cancelled") {
     const range =
       execution.skipped_count && execution.skipped_count > 1

@@ -7,6 +7,7 @@ import { Code } from "../components/Code";
 import { Panel } from "../components/Panel";
 import { Segments } from "../components/Segments";
 import { ClockTime } from "../components/Time";
+import { parentToText } from "../dependencies/parents";
 import type { Job } from "../lib/definition";
 import { asCurl, asJson, asPython, asYaml } from "../lib/export";
 import { POLICY_HELP } from "../lib/labels";
@@ -63,6 +64,15 @@ export function JobDefinition({ job }: { job: Job }) {
                   <Link className="link" to={calendarPage(job.schedule.calendar)}>
                     {job.schedule.calendar}
                   </Link>
+                </dd>
+              </>
+            )}
+            {job.after && (
+              <>
+                <dt>Runs after</dt>
+                <dd className="wrap">
+                  {job.after.map(parentToText).join(", ")}; waits{" "}
+                  {job.wait ? `up to ${job.wait}` : "until the next run"}
                 </dd>
               </>
             )}

@@ -12,6 +12,7 @@ import { ScrollX } from "../components/ScrollX";
 import { Segments } from "../components/Segments";
 import { StateMark } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
+import { JobDependencies } from "../dependencies/JobDependencies";
 import { outcomeLabel, stateDisplay, statusDisplay } from "../lib/labels";
 import { useZone } from "../lib/prefs";
 import { count, percent } from "../lib/text";
@@ -101,6 +102,7 @@ export function JobOverview({ job }: { job: JobOut }) {
           />
         </div>
       </section>
+      <JobDependencies job={job} />
       <Charts job={job} />
       <div className="grid cols-2">
         {job.schedule.on_demand ? (

@@ -20,6 +20,7 @@ export const READ_ONLY: Record<Exclude<keyof JobOut, keyof JobIn>, true> = {
   paused_until: true,
   skipped_fire_at: true,
   managed_by: true,
+  inherited_schedule: true,
   last_execution: true,
   failing_since: true,
   failures_in_a_row: true,

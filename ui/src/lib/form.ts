@@ -1,6 +1,7 @@
 import { type ContactForm, contactForm, linksOf } from "../alerts/contact";
 import type { ScheduleIn, ScheduleOut } from "../api/schema";
 import { ANY_DAY, type DaysForm, daysForm, daysFrom } from "../calendars/days";
+import { parentFromText, parentToText } from "../dependencies/parents";
 import { TARGETS, type TargetForm, targetForm } from "../targets";
 import type { Definition, Job } from "./definition";
 import {
@@ -24,6 +25,8 @@ export interface JobForm extends ContactForm {
   description: string;
   tags: string[];
   notify_output: string[];
+  after: string[];
+  wait: string;
   params: ParameterRow[];
   metadata: string;
   schedule: {
@@ -65,6 +68,8 @@ export const NEW_JOB: JobForm = {
   links: [],
   tags: [],
   notify_output: [],
+  after: [],
+  wait: "",
   params: [],
   metadata: "",
   schedule: {
@@ -99,6 +104,8 @@ export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobFor
     ...contactForm(job),
     tags: [...job.tags],
     notify_output: [...(job.notify_output ?? [])],
+    after: job.after?.map(parentToText) ?? [],
+    wait: job.wait ?? "",
     params: Object.entries(job.params ?? {}).map(([name, one]) => parameterRow(name, one)),
     metadata: Object.keys(job.metadata).length ? formatJson(job.definition.metadata) : "",
     schedule: scheduleForm(job.schedule, isSimple),
@@ -189,6 +196,8 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
     owner: optionalText(form.owner),
     links: links.length ? links : undefined,
     notify_output: form.notify_output.length ? form.notify_output : undefined,
+    after: form.after.length ? form.after.map(parentFromText) : undefined,
+    wait: optionalText(form.wait),
     tags: form.tags,
     metadata: optionalJson(form.metadata, "metadata", errors),
   });

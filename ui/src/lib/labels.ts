@@ -48,6 +48,8 @@ export function describeReason(reason: string | null): string {
     purged: "a user purged the backlog of its pool",
     expired: "it waited too long for its pool",
     lost: "the node was lost during the call",
+    upstream: "its parents did not succeed in time",
+    not_needed: "the monitor did not miss this run",
   };
   return known[reason as Reason] ?? reason;
 }
@@ -65,6 +67,8 @@ export function reasonLabel(reason: string): string {
     requested: "by user",
     purged: "purged",
     expired: "expired",
+    upstream: "no result from parents",
+    not_needed: "not needed",
     lost: "node lost",
   };
   return known[reason as Reason] ?? reason;

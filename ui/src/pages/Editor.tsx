@@ -11,6 +11,7 @@ import { AttemptView, ErrorExplanation, RequestView } from "../components/Attemp
 import { confirmIfAtMostOnce } from "../components/confirmIfAtMostOnce";
 import { Guarded } from "../components/Guarded";
 import { Panel } from "../components/Panel";
+import { ParentFields } from "../dependencies/ParentFields";
 import { ParameterFields } from "../editor/ParameterFields";
 import { PolicyFields, policySummary, RetryFields, retrySummary } from "../editor/PolicyFields";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
@@ -122,6 +123,13 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           onChange={(params) => set({ params })}
           errors={errors}
         />
+      </Advanced>
+      <Advanced
+        title="Dependencies"
+        summary={form.after.join(", ") || "None"}
+        open={form.after.length > 0}
+      >
+        <ParentFields editor={editor} />
       </Advanced>
       <Advanced title="Retries" summary={retrySummary(form)} plain>
         <RetryFields form={form} set={set} errors={errors} />

@@ -15,6 +15,7 @@ import { Panel, SkeletonLines } from "../components/Panel";
 import { StateBadge } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
 import { useRetry } from "../components/useRetry";
+import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { Failure } from "../execution/Failure";
 import { OpenAttempt } from "../execution/OpenAttempt";
 import { Output } from "../execution/Output";
@@ -93,7 +94,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
         <Statistics execution={execution} />
 
         {execution.pool_wait && <PoolWait wait={execution.pool_wait} />}
-        {execution.reason && live && (
+        {isCancelling(execution) && (
           <div className="note warn">
             <div>
               <strong>Cancelling: {describeReason(execution.reason)}.</strong> The execution ends
@@ -123,6 +124,12 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                 )}
             </div>
           </div>
+        )}
+
+        {execution.parents && (
+          <Panel title="Parents" flush aside={<WaitDeadline execution={execution} />}>
+            <ParentResults execution={execution} />
+          </Panel>
         )}
 
         <Output key={execution.id} execution={execution} />
@@ -267,6 +274,11 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
   );
 }
 
+/** Whether a running execution was cancelled, and its target has not confirmed that yet. */
+function isCancelling(execution: ExecutionOut): boolean {
+  return execution.state === "claimed" && execution.reason !== null;
+}
+
 function Actions({ execution }: { execution: ExecutionOut }) {
   const client = useQueryClient();
   const navigate = useNavigate();
@@ -317,11 +329,11 @@ function Actions({ execution }: { execution: ExecutionOut }) {
                 leftSection={<IconBan size={15} aria-hidden="true" />}
                 loading={cancel.isPending}
                 disabled={disabled}
-                onClick={() => (execution.reason ? confirmForce() : cancel.mutate({}))}
+                onClick={() => (isCancelling(execution) ? confirmForce() : cancel.mutate({}))}
               >
-                {execution.reason ? "Force cancel" : "Cancel"}
+                {isCancelling(execution) ? "Force cancel" : "Cancel"}
               </Button>
-              {!execution.reason && (
+              {!isCancelling(execution) && (
                 <Button
                   variant="default"
                   px={8}

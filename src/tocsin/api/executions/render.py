@@ -3,6 +3,7 @@
 from typing import Any, cast
 
 from tocsin.api.executions.schemas import (
+    AwaitedParentOut,
     ExecutionOut,
     ExecutionSummary,
     OpenAttemptOut,
@@ -12,6 +13,7 @@ from tocsin.api.executions.schemas import (
 from tocsin.domain.codec import attempts_to_json
 from tocsin.domain.counters import lateness
 from tocsin.domain.deferred import DeferredAttempt, Phase
+from tocsin.domain.dependencies.model import Need
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.targets.description import AttemptDescription
@@ -22,7 +24,7 @@ def summary_json(execution: Execution) -> ExecutionSummary:
     """Render an execution as JSON, without its list of attempts."""
     attempts = execution.attempts
     first, last = execution.first_started_attempt, attempts[-1] if attempts else None
-    return {
+    summary: ExecutionSummary = {
         "id": execution.id,
         "job_id": execution.job_id,
         "job_name": execution.job_name,
@@ -46,6 +48,23 @@ def summary_json(execution: Execution) -> ExecutionSummary:
         "error_kind": None if last is None else last.error_kind,
         "error": None if last is None else last.error,
         "node": None if last is None else last.node,
+    }
+    if execution.context is not None and (wait := execution.context.wait) is not None:
+        summary["parents"] = [_need_json(one) for one in wait.needs]
+        if execution.awaits_parents:
+            summary["wait_until"] = format_instant(wait.until)
+    return summary
+
+
+def _need_json(need: Need) -> AwaitedParentOut:
+    return {
+        "kind": "job" if need.kind == "job" else "monitor",
+        "id": need.id,
+        "name": need.name,
+        "on": "missed" if need.standby else "succeeded",
+        "fire_time": format_optional(need.period),
+        "since": format_optional(need.since),
+        "met": need.met,
     }
 
 

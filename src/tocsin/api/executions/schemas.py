@@ -1,6 +1,6 @@
 """Response schemas for executions and attempts."""
 
-from typing import Annotated, Any, NotRequired
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -65,6 +65,22 @@ class AttemptOut(TypedDict):
     started: NotRequired[bool]
 
 
+class AwaitedParentOut(TypedDict):
+    """The result that a run needs from one of its job's parents."""
+
+    kind: Literal["job", "monitor"]
+    id: str
+    name: str
+    on: Literal["succeeded", "missed"]
+    fire_time: Annotated[
+        Instant | None, Field(description="The parent's scheduled time whose result counts.")
+    ]
+    since: Annotated[
+        Instant | None, Field(description="If set, any result from this time on counts too.")
+    ]
+    met: bool
+
+
 class ExecutionSummary(TypedDict):
     """An execution without its attempts."""
 
@@ -80,12 +96,15 @@ class ExecutionSummary(TypedDict):
     state: State
     reason: Annotated[
         Reason | None,
-        Field(description="While running: a cancellation that the target has not confirmed."),
+        Field(
+            description="While waiting: `upstream` if it waits for its parents. While running: a "
+            "cancellation that the target has not confirmed."
+        ),
     ]
     queued: Annotated[bool, Field(description="Waits for older executions of its job to end.")]
     available_at: Annotated[
         Instant | None,
-        Field(description="While waiting: when it may start, or null if it waits for a pool."),
+        Field(description="While waiting: when it may start, or null for a pool or parents."),
     ]
     skipped_until: Annotated[
         Instant | None, Field(description="The last scheduled time of a skipped range.")
@@ -103,6 +122,10 @@ class ExecutionSummary(TypedDict):
     error_kind: Annotated[ErrorKind | None, Field(description="Of the last attempt.")]
     error: Annotated[str | None, Field(description="Of the last attempt.")]
     node: Annotated[str | None, Field(description="Of the last attempt.")]
+    parents: NotRequired[list[AwaitedParentOut]]
+    wait_until: NotRequired[
+        Annotated[Instant, Field(description="While it waits for its parents: the deadline.")]
+    ]
 
 
 class OpenAttemptOut(TypedDict):

@@ -10,7 +10,9 @@ from tocsin.api.jobs.schemas import JobOut, JobStatusOut, PreviewOut
 from tocsin.domain.codec import spec_to_json
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import format_instant, format_optional
+from tocsin.domain.job import JobSpec
 from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.services.executions.service import JobState
 from tocsin.services.jobs.previews import Preview
 from tocsin.store.port import JobView
@@ -33,6 +35,9 @@ def job_json(view: JobView, encoded: Mapping[str, Any] | None = None) -> JobOut:
         "failing_since": _format_cached(view.failing_since),
         "failures_in_a_row": view.failures,
     }
+    if job.spec.inherits_schedule:
+        data["inherited_schedule"] = data["schedule"]
+        data["schedule"] = _follower_schedule_json(job.spec)
     # Absent unless set: clients that send a job back remove only the read-only fields they know.
     if job.paused_until is not None:
         data["paused_until"] = format_instant(job.paused_until)
@@ -48,6 +53,15 @@ _format_cached = lru_cache(maxsize=8_192)(format_optional)
 @lru_cache(maxsize=8_192)
 def _schedule_json(schedule: Schedule) -> Mapping[str, str | None]:
     return schedule.to_json() | {"description": schedule.describe()}
+
+
+def _follower_schedule_json(spec: JobSpec) -> Mapping[str, Any]:
+    first, schedule = spec.after[0], spec.schedule
+    description = f"{'Standby for' if first.standby else 'After'} {first.name}"
+    if not schedule.is_on_demand:
+        description += f": {schedule.describe()}"
+    own = Schedule(kind=OnDemand(), timezone=schedule.timezone)
+    return own.to_json() | {"description": description}
 
 
 def job_status_json(state: JobState) -> JobStatusOut:

@@ -1,6 +1,6 @@
 """Response schemas for jobs, job status and previews."""
 
-from typing import Annotated, Any, NotRequired, TypeAlias
+from typing import Annotated, Any, Literal, NotRequired, TypeAlias
 
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -64,6 +64,13 @@ class MisfireOut(TypedDict):
     max: int
 
 
+class MonitorParentOut(TypedDict):
+    """A monitor that a job waits for. With `missed`, the job is its standby."""
+
+    monitor: str
+    on: Literal["succeeded", "missed"]
+
+
 FailingSince: TypeAlias = Annotated[
     Instant | None, Field(description="null: the last run did not fail.")
 ]
@@ -106,6 +113,11 @@ class JobOut(TypedDict):
     params: NotRequired[dict[str, ParameterOut]]
     retention: NotRequired[str]
     success_retention: NotRequired[str]
+    after: NotRequired[list[str | MonitorParentOut]]
+    wait: NotRequired[DurationText]
+    inherited_schedule: NotRequired[
+        Annotated[ScheduleOut, Field(description="The first parent's, if the job has no schedule.")]
+    ]
     managed_by: NotRequired[
         Annotated[str, Field(description="The runner whose file defines it; edit the job there.")]
     ]

@@ -244,6 +244,9 @@ def format_outcome(execution: Item, now: Millis) -> Text:
         extra = execution.get("reason") or ""
         if count := execution.get("skipped_count"):
             extra = f"{extra} ×{count}"  # noqa: RUF001
+    elif name == "pending" and execution.get("reason") == "upstream":
+        unmet = [one["name"] for one in execution.get("parents") or () if not one["met"]]
+        extra = f"for {unmet[0] if len(unmet) == 1 else 'parents'}"
     elif name == "pending" and execution.get("available_at", "") is None:
         extra = "in pool"
     elif name == "claimed" and execution.get("reason"):

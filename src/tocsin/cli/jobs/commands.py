@@ -147,7 +147,8 @@ def list_jobs(
 @app.command(rich_help_panel=READ_PANEL)
 def show(job: JobRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a job with its schedule, policies and last result."""
-    show_with_pause(server, resource_path("jobs", job), print_job, as_json=as_json)
+    path = resource_path("jobs", job)
+    show_with_pause(server, path, print_job, as_json=as_json, with_children=True)
 
 
 app.command(rich_help_panel=READ_PANEL)(preview)

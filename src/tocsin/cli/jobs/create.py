@@ -40,6 +40,7 @@ _target = partial(
     rich_help_panel="Target (one of --url, --command, --sqs, --amqp, --log, --function)",
 )
 _command = partial(typer.Option, rich_help_panel="Command")
+_parents = partial(typer.Option, rich_help_panel="Dependencies")
 _policy = partial(typer.Option, rich_help_panel="Policies")
 _parameter = partial(typer.Option, rich_help_panel="Parameters")
 _detail = partial(typer.Option, rich_help_panel=DETAILS_PANEL)
@@ -71,6 +72,18 @@ def create(
     starts_at: StartsAt = None,
     ends_at: EndsAt = None,
     jitter: Jitter = None,
+    after: Annotated[
+        list[str] | None,
+        _parents(
+            help="Wait for a job or monitor:NAME; missed:NAME runs only if that monitor misses a "
+            "run. Repeatable; '' for none.",
+            metavar="PARENT",
+        ),
+    ] = None,
+    wait: Annotated[
+        str | None,
+        _parents(help="How long a run waits. Default: until the next.", metavar="DURATION"),
+    ] = None,
     url: Annotated[str | None, _target(help="URL to call.", metavar="URL")] = None,
     method: Annotated[
         str | None,

@@ -10,6 +10,7 @@ from typing import Any
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.times import load_zone, now_ms, parse_user_time
 from tocsin.cli.files.text_input import read_input
+from tocsin.cli.jobs.parents import parse_parents
 from tocsin.domain.duration import NoFixedLengthError, parse_duration
 from tocsin.domain.instant import format_instant
 from tocsin.domain.json_errors import RepeatedKey, explain_json_error, reject_repeated_keys
@@ -30,6 +31,8 @@ OPTIONS = {
     "schedule.starts_at": "--starts-at",
     "schedule.ends_at": "--ends-at",
     "schedule.jitter": "--jitter",
+    "after": "--after",
+    "wait": "--wait",
     "target.url": "--url",
     "target.method": "--method",
     "target.headers": "--header",
@@ -320,6 +323,7 @@ _PARSERS: dict[str, Callable[[str, Any], Any]] = {
     "--success": lambda _, values: split_commas(values),
     "--delivery": lambda _, text: text.replace("-", "_"),
     "--link": parse_links,
+    "--after": parse_parents,
     "--notify-output": lambda _, values: split_commas(values),
     "--metadata": partial(parse_pairs, separator="="),
 }
@@ -328,7 +332,8 @@ _PARSERS: dict[str, Callable[[str, Any], Any]] = {
 def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) -> dict[str, Any]:
     """Build a job definition from command-line options, or a merge patch if ``as_patch``."""
     on_demand = {"on_demand": True} if options["on_demand"] else {}
-    schedule = ScheduleOptions.from_options(options).to_json(as_patch=as_patch or bool(on_demand))
+    is_optional = as_patch or bool(on_demand) or any(options["after"] or ())
+    schedule = ScheduleOptions.from_options(options).to_json(as_patch=is_optional)
     values: dict[str, Any] = {
         "schedule": schedule | on_demand or None,
         "params": build_parameters(options) or None,
@@ -348,11 +353,13 @@ def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) 
         for parent in parents:
             part = part.setdefault(parent, {})
         part[name] = value
-    for name in ("pool", "owner", "retention", "success_retention"):
+    for name in ("pool", "wait", "owner", "retention", "success_retention"):
         if definition.get(name) == "":
             definition[name] = None
     if options["param"] and "params" not in definition:
         definition["params"] = None
+    if definition.get("after") == []:
+        definition.setdefault("wait", None)
     if options["deferred"] == "off":
         definition["target"]["deferred"] = None
     return definition

@@ -25,6 +25,7 @@ from tocsin.cli.display.output import (
     print_json,
     single_line,
 )
+from tocsin.cli.jobs.parents import add_parent_rows, add_wait_rows
 from tocsin.cli.runners.results import is_command_result, print_command_result
 from tocsin.domain.instant import Millis
 
@@ -72,12 +73,14 @@ def print_job(job: Item) -> None:
     schedule = job.get("schedule") or {}
     table.add("Schedule", schedule.get("description") or format_schedule(schedule))
     if not schedule.get("on_demand"):
-        table.add("", Text(_format_schedule_details(schedule), style="dim"))
+        schedule = job.get("inherited_schedule") or schedule
+    table.add("", Text(_format_schedule_details(schedule), style="dim"))
     for label, field in _HOLDS:
         if at := job.get(field):
             table.add(label, format_timestamp(at, now))
     for line in _format_next_fire(job, now):
         table.add(*line)
+    add_parent_rows(table, job)
     _add_target_rows(table, job.get("target") or {})
     for index, (name, declared) in enumerate((job.get("params") or {}).items()):
         table.add("" if index else "Parameters", Text(_format_parameter(name, declared)))
@@ -145,6 +148,7 @@ def print_execution(execution: Item) -> None:
         table.add("Retry of", str(of))
     if reason := execution.get("reason"):
         table.add("Reason", str(reason))
+    add_wait_rows(table, execution, now)
     if wait := execution.get("pool_wait"):
         table.add("Waiting for", Text(f"the pool {wait['pool']}: {wait['description']}"))
         entered = format_relative_time(wait["since"], now)

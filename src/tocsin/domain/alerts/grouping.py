@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from tocsin.domain.alerts.blocked_runs import upstream_key
 from tocsin.domain.alerts.incident import PAUSED_BY_RULE, Closing, Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.job_signals import check_run_limits
 from tocsin.domain.alerts.lifecycle import (
@@ -152,12 +153,14 @@ class _IncidentGrouper:
         alert = policy.evaluate(subject, info.channels, self._now)
         if info.one_off:
             alert = replace(alert, rule=rule.for_one_off())
+        # A run that is only held up has missed nothing yet.
+        is_held_up = bool(signal.blocked_by) and signal.trouble is Trouble.LATE
         if current is None:
-            if alert.meets_rule:
+            if alert.meets_rule and not self._join_cause(signal, info, alert) and not is_held_up:
                 self._assign_to_incident(info, alert, info.grouping_key(signal))
         elif signal.paused_by is not None:
             self._announce_pause(current, alert)
-        else:
+        elif not is_held_up:
             succeeded = signal.after_success or signal.lasted is not None
             self._record_repeat_failure(current, info, alert, succeeded=succeeded)
 
@@ -236,6 +239,21 @@ class _IncidentGrouper:
             after = _merge_alert(state, alert)
         if (after, subject) != (state, stored):  # The sweep repeats what is still overdue.
             self._save_incident(after, subject, visible=not alert.silenced)
+
+    def _join_cause(self, signal: Signal, info: SubjectInfo, alert: Alert) -> bool:
+        """Join the incident of a parent that holds up the run, or of other runs that it holds up.
+
+        A parent that goes down after its children joins theirs. Returns whether one was joined.
+        """
+        candidates = [self._find_open_incident(one) for one in signal.blocked_by]
+        for parent_id in (*signal.blocked_by, info.id):
+            others = self._by_cause[info.namespace, upstream_key(parent_id)]
+            candidates += (self._incidents[one] for one in others)
+        for state in candidates:
+            if state and state.subjects < MAX_SUBJECTS and _can_join_incident(state, alert):
+                self._join_incident(state, info, alert)
+                return True
+        return False
 
     def _assign_to_incident(self, info: SubjectInfo, alert: Alert, cause: str | None) -> None:
         """Add a newly failing job or monitor to a matching incident, or open a new incident."""

@@ -24,6 +24,8 @@ CRASH_LOOP_CATCH_UP: Millis = 30 * SECOND
 
 OVERLAP_SKIPS = frozenset({Reason.OVERLAP, Reason.QUEUE_FULL})
 
+_CHOSEN_SKIPS = frozenset({Reason.REQUESTED, Reason.NOT_NEEDED})
+
 _EXEMPT = frozenset({Reason.PAUSED, Reason.DELETED, Reason.PURGED, Reason.MISFIRE})
 """Reasons that start no deadline. A misfire has its own alert, unless a later run fires."""
 
@@ -93,7 +95,7 @@ def next_fire_time(schedule: Schedule, after: Millis) -> Millis | None:
 
 def needs_deadline(execution: Execution) -> bool:
     """Whether a skipped or cancelled run must raise an alert unless the job succeeds soon."""
-    if execution.state is State.SKIPPED and execution.reason is Reason.REQUESTED:
+    if execution.state is State.SKIPPED and execution.reason in _CHOSEN_SKIPS:
         return False
     if execution.state is State.CANCELLED and execution.reason is Reason.CHANGED:
         return False

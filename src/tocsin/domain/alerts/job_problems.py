@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from tocsin.domain.alerts.blocked_runs import blocked_signal
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.job_deadlines import (
     OVERLAP_SKIPS,
@@ -72,6 +73,8 @@ class JobActivity:
     """Since when runs wait for the job's pool, by execution id."""
     pool_explanation: str = ""
     """Why they wait."""
+    awaiting_parents: Sequence[Execution] = ()
+    """The oldest runs that wait for their parents. They are not among ``unfinished``."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -118,7 +121,7 @@ def prevents_recovery(activity: JobActivity, now: Millis) -> bool:
 def _is_reported_run_unfinished(activity: JobActivity) -> bool:
     subject = activity.subject
     return subject is not None and any(
-        one.id == subject.execution_id for one in activity.unfinished
+        one.id == subject.execution_id for one in (*activity.unfinished, *activity.awaiting_parents)
     )
 
 
@@ -158,6 +161,7 @@ def _list_problems(activity: JobActivity, now: Millis) -> list[Signal]:
         *_deadline_problems(activity, now),
         *(one for run in activity.unfinished for one in _early_problems(activity, run, now)),
         *_unclaimed_problems(activity),
+        *_parent_wait_problems(activity),
         *_skipped_share_problems(activity),
     ]
     new = (one for one in found if one.at > activity.dismissed_at)
@@ -166,7 +170,8 @@ def _list_problems(activity: JobActivity, now: Millis) -> list[Signal]:
 
 def _loss_problems(activity: JobActivity, lost: LostPeriods) -> Iterator[Signal]:
     losses = list_losses(activity.recent, lost)
-    if losses and losses[0] is activity.recent[0] and is_miss(losses[0]):
+    is_latest = losses and (losses[0] is activity.recent[0] or losses[0].reason is Reason.UPSTREAM)
+    if is_latest and is_miss(losses[0]):
         yield miss_signal(losses[0])
         return
     running = any(one.state is State.CLAIMED for one in activity.unfinished)
@@ -233,6 +238,13 @@ def _unclaimed_problems(activity: JobActivity) -> Iterator[Signal]:
             due = next_fire_time(spec.schedule, activity.dismissed_at - limit)
         if due is not None:
             yield _problem(activity, trouble, due + limit, since=due, error=_NO_NODE)
+
+
+def _parent_wait_problems(activity: JobActivity) -> Iterator[Signal]:
+    """Yield a problem for each wait that no node has ended in time."""
+    for run in activity.awaiting_parents:
+        until = run.due if run.parent_wait is None else run.parent_wait.until
+        yield blocked_signal(run, until + START_WITHIN)
 
 
 def _skipped_share_problems(activity: JobActivity) -> Iterator[Signal]:

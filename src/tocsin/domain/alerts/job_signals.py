@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import replace
 
+from tocsin.domain.alerts.blocked_runs import blocked_signal
 from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.policy import AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
@@ -64,6 +65,8 @@ def describe_signal(signal: Signal, attempt: Attempt, described: AttemptDescript
 
 def miss_signal(execution: Execution) -> Signal:
     """Build the alert signal that reports a job as down because it missed a run."""
+    if execution.reason is Reason.UPSTREAM:
+        return blocked_signal(execution, _end_time(execution))
     return Signal(
         kind=SubjectKind.JOB,
         id=execution.job_id,
@@ -163,7 +166,7 @@ def recovery_signal(execution: Execution) -> Signal:
 
 def is_miss(execution: Execution) -> bool:
     """Whether an execution was given up because it could not start in time."""
-    return execution.reason is Reason.MISFIRE or execution.reason is Reason.EXPIRED
+    return execution.reason in {Reason.MISFIRE, Reason.EXPIRED, Reason.UPSTREAM}
 
 
 def _describe_delay(delay: Millis) -> str:

@@ -51,5 +51,7 @@ class Signal:
     """Whether the job has succeeded since it went down, so that only this problem remains."""
     paused_by: str | None = None
     """The name of the alert rule that has just paused the job."""
+    blocked_by: tuple[str, ...] = ()
+    """The jobs and monitors that hold up the run, nearest first. It joins their incident."""
     cause: str | None = None
     """The key that groups jobs and monitors that fail for the same reason."""

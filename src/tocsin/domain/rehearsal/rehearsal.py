@@ -12,6 +12,7 @@ from tocsin.domain.rehearsal.changes import fire_change_findings
 from tocsin.domain.rehearsal.date_format import LocalDays
 from tocsin.domain.rehearsal.finding import Finding, Kind, format_job_names, merge_findings
 from tocsin.domain.rehearsal.minute_counts import jitter_minutes
+from tocsin.domain.rehearsal.pairings import pairing_findings
 from tocsin.domain.rehearsal.schedule_findings import (
     clock_change_findings,
     overlap_findings,
@@ -121,6 +122,7 @@ def rehearse(
         found += _burst_findings(
             host, jobs_before, jobs_after, since=since, until=until, threshold=crowd
         )
+    found += _parent_findings(changes, other_jobs, since, until)
     new = sum(change.before is None for change in changes)
     gone = sum(change.after is None for change in changes)
     return Rehearsal(
@@ -134,6 +136,19 @@ def rehearse(
         fires_after=fires_after,
         findings=merge_findings(found),
     )
+
+
+def _parent_findings(
+    changes: Sequence[ProposedChange], other_jobs: Sequence[Job], since: Millis, until: Millis
+) -> Iterator[Finding]:
+    proposed = [one.after for one in changes if one.after is not None]
+    by_name = {job.name: job for job in (*other_jobs, *proposed)}
+    edited = {one.after.name for one in changes if one.after and one.after != one.before}
+    for job in proposed:
+        for entry in job.spec.after:
+            if entry.kind == "job" and (parent := by_name.get(entry.name)):
+                by_change = not edited.isdisjoint((job.name, parent.name))
+                yield from pairing_findings(job, parent, since, until, by_change=by_change)
 
 
 def _active_schedule(job: Job | None) -> Schedule | None:

@@ -50,7 +50,7 @@ def scheduled(name: str | None = None, **job: Unpack[JobFields]) -> Callable[[F]
 
     An exception fails the attempt. ``job`` are the fields of the job's definition.
     """
-    if callable(cast("object", name)) or "schedule" not in job_of(job):
+    if callable(cast("object", name)) or not {"schedule", "after"} & job_of(job).keys():
         raise TypeError('missing schedule, such as: @scheduled(cron="0 3 * * *") or on_demand=True')
 
     def declare(function: F) -> F:

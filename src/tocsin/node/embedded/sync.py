@@ -2,15 +2,15 @@
 
 import asyncio
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from typing import Any
 
 import structlog
 
-from tocsin.client import AsyncClient, Job, NotFound, Refused, TocsinError
+from tocsin.client import AsyncClient, Conflict, Job, NotFound, Refused, TocsinError
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import Millis
 from tocsin.node.embedded.declared import Program
+from tocsin.services.jobs.dependencies import parents_first
 from tocsin.store.port import Node, Store
 
 log = structlog.stdlib.get_logger("tocsin.functions")
@@ -45,7 +45,8 @@ class JobSync:
         owned = await self._fetch_owned_jobs()
         others = await self._nodes_of_other_releases()
         self._deploying |= bool(others)
-        for name, definition in self._program.jobs.items():
+        for name in _sort_parents_first(self._program.jobs):
+            definition = self._program.jobs[name]
             job = await self._client.jobs.find(name)
             if job is not None:
                 if job.id != owned.get(name):
@@ -53,16 +54,25 @@ class JobSync:
                 self._ids[name] = job.id
             await self._put_job(name, definition)
         self._excluded_jobs.intersection_update(owned.values())
-        for name in owned.keys() - self._program.jobs.keys():
+        removed = {
+            name: job.data if (job := await self._client.jobs.find(owned[name])) else {}
+            for name in owned.keys() - self._program.jobs.keys()
+        }
+        for name in reversed(_sort_parents_first(removed)):
             # Its target may need no capability: a route's URL, or what version 0.1.0 stored.
             self._excluded_jobs.add(owned[name])
             capability = self._program.job_capability(name)
             if not any(
                 one.capabilities is None or capability in one.capabilities for one in others
             ):
-                with suppress(NotFound):
+                try:
                     await self._client.jobs.delete(owned[name])
                     log.warning("function.job_deleted", job=name, reason="not declared any more")
+                except NotFound:
+                    pass
+                except Conflict as error:  # Another job still waits for it.
+                    log.warning("function.job_kept", job=name, error=str(error))
+                    continue
                 self._deleted.add(owned[name])
                 self._excluded_jobs.discard(owned[name])
 
@@ -132,6 +142,13 @@ class JobSync:
             else:
                 error.add_note(f"in @scheduled of the job {name}")
                 raise
+
+
+def _sort_parents_first(jobs: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    """Return the names of jobs, each after its parents. Those of a cycle fail when saved."""
+    names = list(jobs)
+    groups, cycles = parents_first([{**job, "name": name} for name, job in jobs.items()])
+    return [names[index] for group in (*groups, cycles) for index in group]
 
 
 _EXPIRED = {

@@ -91,6 +91,7 @@ class BulkJobParser:
         if not (
             type(when) is type(call) is type(metadata) is dict
             and "url" in call
+            and "after" not in data
             and "params" not in data  # Whether they need defaults depends on the schedule.
             and "credential" not in call  # It affects the lane.
             and (name is None or (type(name) is str and is_name(name)))

@@ -11,6 +11,7 @@ from tocsin.cluster.bus import Bus, JobsChanged
 from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.codec import spec_to_json
+from tocsin.domain.dependencies.graph import cycle_error
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput, NotFound
 from tocsin.domain.formats import added_features
 from tocsin.domain.instant import Millis
@@ -30,6 +31,12 @@ from tocsin.services.common.validation import MAX_PROBLEMS
 from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.jobs.batches import BulkJobParser
 from tocsin.services.jobs.definitions import JobDefaults
+from tocsin.services.jobs.dependencies import (
+    ParentFinder,
+    parent_job_names,
+    parents_first,
+    require_inherited_interval,
+)
 from tocsin.services.jobs.limits import LimitCache, NamespaceLimits
 from tocsin.services.pools.service import load_pool_names, require_pool
 from tocsin.services.secrets.vault import Vault
@@ -150,13 +157,21 @@ class JobCreator(ScopedService):
         self, items: Sequence[object], now: Millis
     ) -> tuple[list[NewJob], list[FieldProblem]]:
         reader = self.new_parser(now)
-        new_jobs: list[NewJob] = []
-        problems: list[FieldProblem] = []
-        for start in range(0, len(items), BATCH_SLICE):
-            checked = await self.validate_many(reader, items[start : start + BATCH_SLICE])
-            for index, one in enumerate(checked, start):
+        groups, cycles = parents_first(items)
+        parents = ParentFinder(self._store, self._scope) if len(groups) > 1 else None
+        order = [index for group in groups for index in group]
+        new_jobs: dict[int, NewJob] = {}
+        problems = [
+            problem
+            for index, error in cycles.items()
+            for problem in error.with_prefix(f"jobs.{index}").problems
+        ]
+        for start in range(0, len(order), BATCH_SLICE):
+            indexes = order[start : start + BATCH_SLICE]
+            checked = await self.validate_many(reader, [items[one] for one in indexes], parents)
+            for index, one in zip(indexes, checked, strict=True):
                 if isinstance(one, NewJob):
-                    new_jobs.append(one)
+                    new_jobs[index] = one
                 elif isinstance(one, InvalidInput):
                     problems.extend(one.with_prefix(f"jobs.{index}").problems)
                 else:
@@ -164,7 +179,7 @@ class JobCreator(ScopedService):
             if len(problems) >= MAX_PROBLEMS:
                 break
             await asyncio.sleep(0)
-        return new_jobs, problems
+        return [new_jobs[index] for index in sorted(new_jobs)], problems
 
     # --- streams, in which each job succeeds or fails on its own
 
@@ -175,13 +190,21 @@ class JobCreator(ScopedService):
         )
 
     async def validate_many(
-        self, reader: BulkJobParser, items: Sequence[object]
+        self, reader: BulkJobParser, items: Sequence[object], parents: ParentFinder | None = None
     ) -> list[NewJob | InvalidInput | Forbidden]:
-        """Validate up to ``BATCH_SLICE`` definitions; return a new job or an error for each."""
-        return await self._validate_within(await self._namespace_limits.get(), reader, items)
+        """Validate up to ``BATCH_SLICE`` definitions; return a new job or an error for each.
+
+        ``parents`` remembers the new jobs, so that later definitions can name them.
+        """
+        limits = await self._namespace_limits.get()
+        return await self._validate_within(limits, reader, items, parents)
 
     async def _validate_within(
-        self, limits: NamespaceLimits, reader: BulkJobParser, items: Sequence[object]
+        self,
+        limits: NamespaceLimits,
+        reader: BulkJobParser,
+        items: Sequence[object],
+        parents: ParentFinder | None = None,
     ) -> list[NewJob | InvalidInput | Forbidden]:
         checked: list[NewJob | InvalidInput | Forbidden] = []
         whole = self._scope.sees_all_jobs
@@ -198,6 +221,11 @@ class JobCreator(ScopedService):
                 if one.job.spec.schedule.days is not None:
                     calendars = calendars or await load_calendars(self._store, one.job.namespace)
                     one = _with_calendar(one, calendars)
+                if one.job.spec.after:
+                    if parents is None:
+                        earlier = (new.job for new in checked if isinstance(new, NewJob))
+                        parents = ParentFinder(self._store, self._scope, earlier)
+                    one = await self._with_parents(one, parents)
                 spec = one.job.spec
                 if limits.min_intervals:
                     limits.check_schedule(self._scope.namespace, spec.schedule)
@@ -226,7 +254,19 @@ class JobCreator(ScopedService):
                 checked.append(error)
             else:
                 checked.append(one)
+                if parents is not None:
+                    parents.add(one.job)
         return checked
+
+    async def _with_parents(self, new: NewJob, parents: ParentFinder) -> NewJob:
+        """Check that a new job's parents exist, and give it the schedule that it inherits."""
+        job = new.job
+        if job.name in parent_job_names(job.spec):
+            raise cycle_error([job.name, job.name])
+        spec = await parents.resolve(job.spec)
+        require_inherited_interval(spec, self._defaults.min_interval)
+        definition = JobDefinition(name=job.name, spec=spec)
+        return plan_create(definition, job_id=job.id, namespace=job.namespace, now=job.created_at)
 
     async def store_atomically(self, new_jobs: Sequence[NewJob], now: Millis) -> None:
         """Store new jobs in one transaction, and record all their ids in the audit log."""

@@ -9,6 +9,7 @@ import orjson
 from msgspec import convert
 from msgspec.structs import replace
 
+from tocsin.domain.codec import INHERITED_SCHEDULE
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, Millis
@@ -30,6 +31,7 @@ from tocsin.services.common.durations import read_duration, read_optional_durati
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.links import read_links
 from tocsin.services.common.validation import add_problem, drop_redundant_problems, validate_partial
+from tocsin.services.jobs.dependencies import read_after, read_wait
 from tocsin.services.jobs.frequency import LOWEST_MIN_INTERVAL, require_min_interval
 from tocsin.services.jobs.parameters import check_declared, read_parameters
 from tocsin.services.jobs.schemas import (
@@ -116,10 +118,15 @@ def read_definition(
         "metadata": read_metadata(job.get("metadata"), problems),
         **_read_retention(job, problems),
     }
-    unattended = schedule is not None and not schedule.is_on_demand
+    unattended = bool(job.get("after")) or (schedule is not None and not schedule.is_on_demand)
     parsed["params"] = read_parameters(job.get("params"), problems, unattended=unattended)
     if parsed["target"] is not None:
         check_declared(parsed["target"], parsed["params"], problems)
+    if "after" in job or "wait" in job:
+        parsed["after"] = read_after(job.get("after"), problems)
+        parsed["wait"] = read_wait(job, problems)
+        # `ParentFinder.resolve` then supplies the schedule.
+        parsed["inherits_schedule"] = bool(parsed["after"] and schedule and schedule.is_on_demand)
     if schema_problems or problems:
         raise InvalidInput([*schema_problems, *drop_redundant_problems(schema_problems, problems)])
     # The schema fully validates the remaining fields.
@@ -144,6 +151,8 @@ def merge_patch(old: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, A
         drop_replaced_fields(merged["target"], target)
     if isinstance(schedule := patch.get("schedule"), dict):
         drop_replaced_kind(merged["schedule"], schedule)
+    if INHERITED_SCHEDULE in old and not merged.get("after") and "schedule" not in patch:
+        merged["schedule"] = old[INHERITED_SCHEDULE]  # Otherwise the job would stop running.
     return merged
 
 

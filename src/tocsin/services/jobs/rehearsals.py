@@ -15,6 +15,7 @@ from tocsin.domain.rehearsal.local_time import years_after
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.schemas import OptionalInstant
 from tocsin.services.common.validation import STRICT, require_object, validate_input
+from tocsin.services.jobs.dependencies import parent_job_names
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
@@ -78,6 +79,7 @@ class RehearsalService:
         took = await _last_durations(jobs, changes)
         async with self._lock:
             other_jobs = await _jobs_on_same_hosts(changes, timeline)
+            other_jobs = await _add_parents(other_jobs, changes, jobs)
             return await asyncio.to_thread(
                 rehearse,
                 changes,
@@ -148,6 +150,16 @@ async def _last_durations(jobs: JobService, changes: Sequence[ProposedChange]) -
             if last is not None and last.attempts:
                 found[one.after.name] = round(last.duration_ms or 0)
     return found
+
+
+async def _add_parents(
+    others: Sequence[Job], changes: Sequence[ProposedChange], jobs: JobService
+) -> Sequence[Job]:
+    """Add the unchanged parents of the changed jobs to ``others``."""
+    proposed = [one.after for one in changes if one.after is not None]
+    names = {name for job in proposed for name in parent_job_names(job.spec)}
+    names -= {job.name for job in (*proposed, *others)}
+    return [*others, *(await jobs.find_by_refs(sorted(names))).values()]
 
 
 async def _jobs_on_same_hosts(

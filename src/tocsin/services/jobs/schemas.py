@@ -8,6 +8,7 @@ from typing import Annotated, Any, Final, Literal, Required, TypeAlias
 from pydantic import Field, WithJsonSchema, with_config
 from typing_extensions import TypedDict
 
+from tocsin.domain.dependencies.model import MAX_PARENTS, ON_MISS, ON_SUCCESS
 from tocsin.services.common.links import LinksIn
 from tocsin.services.common.notes import NoteIn
 from tocsin.services.common.schemas import (
@@ -154,6 +155,35 @@ JobScheduleIn: TypeAlias = Annotated[
 ]
 
 
+_NAME_SCHEMA: Final = {"type": "string", "pattern": NAME_PATTERN}
+
+ParentIn: TypeAlias = Annotated[
+    Any,
+    WithJsonSchema(
+        {
+            "anyOf": [
+                _NAME_SCHEMA | {"description": "The name of a job."},
+                {
+                    "type": "object",
+                    "description": "One of `job` and `monitor`.",
+                    "additionalProperties": False,
+                    "properties": {
+                        "job": _NAME_SCHEMA,
+                        "monitor": _NAME_SCHEMA,
+                        "on": {
+                            "type": "string",
+                            "enum": [ON_SUCCESS, ON_MISS],
+                            "description": "`missed` runs the job when the monitor misses a run.",
+                        },
+                    },
+                },
+            ]
+        }
+    ),
+]
+"""Written manually, because errors about a union would name each of its members."""
+
+
 @with_config(STRICT)
 class TargetIn(*(schema.request for schema in SCHEMAS)):  # type: ignore[misc]  # all kinds
     """What a fire does: exactly one kind, such as an HTTP request (`url`) or a log line (`log`).
@@ -256,6 +286,18 @@ class JobIn(TypedDict, total=False):
         list[Annotated[str, Field(pattern=NAME_PATTERN, max_length=100)]] | None,
         Field(max_length=10, description="Channels that get the output of each run that has any."),
     ]
+    after: Annotated[
+        list[ParentIn] | None,
+        Field(
+            max_length=MAX_PARENTS,
+            description="The jobs and monitors that each scheduled run waits for. Without a "
+            "`schedule`, the job has that of the first.",
+        ),
+    ]
+    wait: Annotated[
+        Duration,
+        Field(description="How long a run waits; up to 31 days. By default until the next run."),
+    ]
     retention: Annotated[
         Duration,
         Field(
@@ -346,7 +388,7 @@ READ_ONLY: Final = frozenset(
 )
 """Job fields that only responses may contain."""
 
-ECHOED: Final = frozenset({"paused_until", "skipped_fire_at", "managed_by"})
+ECHOED: Final = frozenset({"paused_until", "skipped_fire_at", "managed_by", "inherited_schedule"})
 """Response fields that a definition ignores: clients of 0.2.0 send them back as they got them."""
 
 

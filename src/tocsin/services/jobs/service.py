@@ -37,6 +37,7 @@ from tocsin.services.jobs.creation import (
     name_mismatch_error,
 )
 from tocsin.services.jobs.definitions import JobDefaults, merge_patch, read_definition
+from tocsin.services.jobs.dependencies import ParentFinder, Relatives, require_inherited_interval
 from tocsin.services.jobs.frequency import require_min_interval
 from tocsin.services.jobs.limits import LimitCache
 from tocsin.services.jobs.managed import require_maintainer
@@ -137,6 +138,11 @@ class JobService(AuditedService):
         """Return the audit entry that says who paused a job and why; ``None`` if it is unknown."""
         job = (await self.get(ref)).job
         return await self._find_pause("job", job.id) if job.status is JobStatus.PAUSED else None
+
+    async def list_relatives(self, ref: str) -> Relatives:
+        """Return a job's parents and children."""
+        job = (await self.get(ref)).job
+        return await ParentFinder(self._store, self._scope).list_relatives(job)
 
     async def resolve_id(self, ref: str) -> str:
         """Resolve a job's id or name to its id; raises ``NotFound`` if it is unknown.
@@ -342,6 +348,7 @@ class JobService(AuditedService):
         async def decide(view: JobView, now: Millis) -> JobChange | None:
             self._scope.require_target(view.job.spec.target)
             await require_maintainer(self._store, self._scope, view.job)
+            await ParentFinder(self._store, self._scope).require_no_children(view.job)
             return lifecycle.plan_delete(view, now=now)
 
         await self._change_with_retry(ref, match, decide, "job.delete")
@@ -442,6 +449,10 @@ class JobService(AuditedService):
         )
         schedule = await self.with_calendar(definition.spec.schedule)
         definition = replace(definition, spec=structs.replace(definition.spec, schedule=schedule))
+        if definition.spec.after:
+            spec = await ParentFinder(self._store, self._scope).resolve(definition.spec, job)
+            require_inherited_interval(spec, self._defaults.min_interval, job)
+            definition = replace(definition, spec=spec)
         limits = await self.namespace_limits.get()
         limits.check_schedule(job.namespace, definition.spec.schedule, job.spec.schedule)
         await require_format(

@@ -16,6 +16,7 @@ from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.validation import STRICT, require_object
 from tocsin.services.common.versions import VersionCondition
 from tocsin.services.jobs.creation import BATCH_SLICE
+from tocsin.services.jobs.dependencies import parents_first
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.service import JobService, job_fields
 from tocsin.services.jobs.stream import StreamLine
@@ -83,14 +84,24 @@ class JobUpserter:
         """Create or replace each job, and return the results in order.
 
         With ``conditions``, ``if_version`` is the required version; 0 means that the job must not
-        exist. New jobs whose names are in ``paused`` are created paused.
+        exist. New jobs whose names are in ``paused`` are created paused. Parents are saved first.
         """
+        groups, cycles = parents_first(items)
+        outcomes: dict[int, Outcome] = dict(cycles)
+        seen: set[str] = set()
+        for group in groups:
+            saved = await self._put_group([items[one] for one in group], seen, conditions, paused)
+            outcomes.update(zip(group, saved, strict=True))
+        return [outcomes[index] for index in range(len(items))]
+
+    async def _put_group(
+        self, items: Sequence[object], seen: set[str], conditions: bool, paused: Container[str]
+    ) -> Sequence[Outcome]:
         existing = await self._jobs.find_by_refs(
             [name for name in map(_item_name, items) if name is not None]
         )
         outcomes: dict[int, Outcome] = {}
         new: list[tuple[int, dict[str, Any]]] = []
-        seen: set[str] = set()
 
         async def take(index: int, item: object) -> UpsertedJob | None:
             """Process one definition; ``None`` if it is new."""

@@ -25,6 +25,7 @@ from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrades import UpgradeGuard, require_format
 from tocsin.services.common.validation import require_object
 from tocsin.services.common.versions import VersionCondition, require_version
+from tocsin.services.jobs.dependencies import ParentFinder
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
 from tocsin.store.port import Page, Store
 from tocsin.store.port.monitors import HealthCount, MonitorEdit, MonitorQuery, MonitorWithState
@@ -259,6 +260,7 @@ class MonitorService(AuditedService):
     async def delete(self, ref: str) -> None:
         """Delete a monitor and its history; raises ``NotFound`` if the monitor is unknown."""
         found = await self.get(ref)
+        await ParentFinder(self._store, self._scope).require_no_children(found.monitor)
         now = self._now()
         entry = self._audit_entry(
             "monitor.delete", found.monitor, masked_definition(_audit_fields(found)), None

@@ -17,7 +17,7 @@ from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.resources import DocumentKind
+from tocsin.domain.resources import JOB, MONITOR, DocumentKind
 from tocsin.domain.secret_sources import SecretSource
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.vault import DecryptedSecret, Vault
@@ -46,7 +46,7 @@ _READS = ("get_", "find_", "list_", "count_", "last_", "failing_", "pool_usage")
 class DraftStore:
     """The part of ``Store`` that saving and deleting resources needs, with its constraints.
 
-    A job is written at most once, so reads of jobs return the stored ones.
+    A job is written at most once, so only the reads that its children make return the written one.
     """
 
     def __init__(self, store: Store, namespace: str, now: Callable[[], Millis]) -> None:
@@ -59,6 +59,10 @@ class DraftStore:
         """The written secrets by name; ``None`` if deleted."""
         self._jobs: dict[str, tuple[Job, Job]] = {}
         """Each changed job by name, before and after."""
+        self._written_jobs: dict[str, Job] = {}
+        """The new and changed jobs by name."""
+        self._children: dict[tuple[str, str], list[Job]] = {}
+        """Those of them that have parents, by each parent's kind and name."""
         self._read_jobs: dict[str, Job] = {}
         """The jobs that were read in order to change them, by id."""
         self._usage: list[int] = []
@@ -135,6 +139,27 @@ class DraftStore:
             self._read_jobs[view.job.id] = view.job
         return view
 
+    async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
+        """Find jobs by name, as the draft has written them."""
+        found = await self._store.find_jobs(namespace, names)
+        found.update((one, self._written_jobs[one]) for one in names if one in self._written_jobs)
+        return {name: job for name, job in found.items() if job.status is not JobStatus.DELETED}
+
+    async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
+        """List the jobs that name a job or monitor which the draft has read."""
+        stored = await self._store.list_children(parent_id, limit=limit)
+        if any(one.name in self._written_jobs for one in stored):
+            stored = await self._store.list_children(parent_id, limit=limit + len(self._jobs))
+        watched = self._monitors.get(parent_id)
+        key = (MONITOR, watched.monitor.name) if watched else (JOB, self._read_jobs[parent_id].name)
+        unchanged = (one for one in stored if one.name not in self._written_jobs)
+        return [*unchanged, *self._children.get(key, ())][:limit]
+
+    def _write_job(self, job: Job) -> None:
+        self._written_jobs[job.name] = job
+        for parent in () if job.status is JobStatus.DELETED else job.spec.after:
+            self._children.setdefault((parent.kind.value, parent.name), []).append(job)
+
     async def create_job_batches(
         self, sets: Sequence[JobBatch], *, limits: StorageLimits
     ) -> Sequence[CreateOutcome]:
@@ -152,6 +177,8 @@ class DraftStore:
             else:
                 size = sum(_size(one.job, one.written) for one in batch.jobs)
                 outcomes.append(await self._grow(limits, len(batch.jobs), size))
+                for one in () if outcomes[-1] else batch.jobs:
+                    self._write_job(one.job)
         return outcomes
 
     async def change_job(
@@ -166,6 +193,7 @@ class DraftStore:
         ):
             raise error
         self._jobs[before.name] = before, job
+        self._write_job(job)
         return ()
 
     async def _grow(self, limits: StorageLimits, jobs: int, size: int) -> CapacityExceeded | None:

@@ -57,10 +57,14 @@ class Ownership:
         for kind, handler in reversed(list(handlers.items())):
             ids = {name: id_ for of, name, id_ in removed if of == plural(kind)}
             found = await handler.find(ids)
-            obsolete += [
-                Step(kind=kind, name=name, definition=None, before=found[name])
+            pruned = [
+                found[name]
                 for name, id_ in ids.items()
                 if name in found and found[name].id == id_ and handler.can_prune(found[name].stored)
+            ]
+            obsolete += [
+                Step(kind=kind, name=one.name, definition=None, before=one)
+                for one in handler.deletion_order(pruned)
             ]
         return obsolete
 

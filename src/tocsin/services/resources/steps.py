@@ -154,6 +154,10 @@ class Handler(ABC, Generic[T]):
         """Whether a resource is deleted once it has left its owner's files."""
         return True
 
+    def deletion_order(self, resources: Sequence[Resource[T]]) -> Sequence[Resource[T]]:
+        """Sort resources so that each precedes those of its own kind that it needs."""
+        return resources
+
     def compared(self, stored: T) -> dict[str, Any]:
         """Return the fields in which a plan looks for differences. They are never shown."""
         return self.export(stored)

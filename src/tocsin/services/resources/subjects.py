@@ -9,7 +9,7 @@ from uuid import UUID, uuid4
 
 from typing_extensions import override
 
-from tocsin.domain.codec import spec_to_json
+from tocsin.domain.codec import INHERITED_SCHEDULE, spec_to_json
 from tocsin.domain.errors import TocsinError
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.monitors.codec import monitor_spec_to_json
@@ -20,6 +20,7 @@ from tocsin.domain.schedule import Schedule
 from tocsin.services.common.documents import Reference
 from tocsin.services.common.masking import masked_definition
 from tocsin.services.jobs import schemas as job_schemas
+from tocsin.services.jobs.dependencies import parent_job_names, parents_first
 from tocsin.services.jobs.service import JobService, job_fields
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
 from tocsin.services.monitors import schemas as monitor_schemas
@@ -88,11 +89,15 @@ class JobHandler(Handler[Job]):
     async def save(self, steps: Sequence[Step[Job]]) -> None:
         pending = to_save(steps)
         await self._follow_calendar_edits([step for step, _ in pending])
-        for start in range(0, len(pending), BATCH):
-            batch = pending[start : start + BATCH]
+        groups, cycles = parents_first([definition for _, definition in pending])
+        for index, error in cycles.items():
+            pending[index][0].fail(error)
+        for group, start in ((one, at) for one in groups for at in range(0, len(one), BATCH)):
+            batch = [pending[index] for index in group[start : start + BATCH]]
+            versions = await self._expected_versions([step for step, _ in batch])
             items = [
-                {**definition, "if_version": step.before.version}
-                if step.planned_version and step.before
+                {**definition, "if_version": versions[step.name]}
+                if step.name in versions
                 else definition
                 for step, definition in batch
             ]
@@ -121,13 +126,34 @@ class JobHandler(Handler[Job]):
             if self.compared(now.stored) == self.compared(before):
                 step.before = now
 
+    async def _expected_versions(self, steps: Sequence[Step[Job]]) -> dict[str, int]:
+        """Return the versions that updates require. An earlier step may have changed a child's."""
+        planned = {
+            one.name: one.before.stored for one in steps if one.planned_version and one.before
+        }
+        followers = [name for name, job in planned.items() if job.spec.inherits_schedule]
+        for name, job in (await self._jobs.find_by_refs(followers) if followers else {}).items():
+            if replace(job.spec, schedule=planned[name].spec.schedule) == planned[name].spec:
+                planned[name] = job
+        return {name: job.version for name, job in planned.items()}
+
     @override
     async def delete(self, name: str) -> None:
         await self._jobs.delete(name)
 
     @override
+    def deletion_order(self, resources: Sequence[Resource[Job]]) -> Sequence[Resource[Job]]:
+        links = [
+            {"name": one.name, "after": parent_job_names(one.stored.spec)} for one in resources
+        ]
+        return [resources[index] for group in parents_first(links)[0][::-1] for index in group]
+
+    @override
     def export(self, stored: Job) -> dict[str, Any]:
-        return _exported(spec_to_json(stored.spec), paused=stored.status is JobStatus.PAUSED)
+        fields = spec_to_json(stored.spec)
+        if fields.pop(INHERITED_SCHEDULE, None):
+            del fields["schedule"]
+        return _exported(fields, paused=stored.status is JobStatus.PAUSED)
 
     @override
     def left_out(self, stored: Job, now: int) -> str | None:
@@ -151,6 +177,15 @@ class JobHandler(Handler[Job]):
 
     @override
     def warning(self, step: Step[Job]) -> str | None:
+        before, after = (one and one.stored.spec for one in (step.before, step.after))
+        if (
+            before
+            and after
+            and before.inherits_schedule
+            and not after.after
+            and after.schedule.is_on_demand
+        ):
+            return "no longer runs by itself: without `after`, it needs a `schedule`"
         match step.action, step.before and step.before.stored.status, step.paused:
             case StepAction.UPDATE, JobStatus.ACTIVE | JobStatus.COMPLETED, True:
                 return "is not paused: `status` applies only on creation; see 'tocsin jobs pause'"

@@ -40,6 +40,7 @@ REVISIONS = (
     "0024",
     "0025",
     "0026",
+    "0027",
 )
 """All revision ids, oldest first."""
 

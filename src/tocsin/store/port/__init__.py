@@ -30,6 +30,7 @@ from tocsin.store.port.claims import (
 )
 from tocsin.store.port.components import ComponentStore
 from tocsin.store.port.deferred import DeferredStore
+from tocsin.store.port.dependencies import DependencyStore
 from tocsin.store.port.documents import DocumentStore
 from tocsin.store.port.executions import AdmissionCheck, BucketCount, ExecutionQuery, ExecutionStore
 from tocsin.store.port.hooks import HookStore
@@ -106,6 +107,7 @@ class Store(
     BackfillStore,
     ClaimStore,
     DeferredStore,
+    DependencyStore,
     NodeStore,
     MonitorStore,
     AlertStore,

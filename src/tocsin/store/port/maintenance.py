@@ -41,6 +41,8 @@ class PendingWork:
     """The requested time of the next full ``reconcile_alerts``."""
     deferred_at: Millis | None = None
     """When a deferred attempt is next due for ``check_run_timeouts``."""
+    dependencies_at: Millis | None = None
+    """When ``check_dependencies`` is next due."""
     resume_at: Millis | None = None
     """When the first pause of a job ends."""
     backfill_at: Millis | None = None

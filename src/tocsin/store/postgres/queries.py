@@ -23,7 +23,16 @@ from tocsin.store.sql.rows import (
     READ_JOB_SQL,
 )
 from tocsin.store.sql.statements import RESULT_COLUMNS, SUCCESS_COLUMNS
-from tocsin.store.sql.tables import LIVE, QUEUED, WAITING, audit, executions, jobs, timers
+from tocsin.store.sql.tables import (
+    LIVE,
+    PAST_PARENTS,
+    QUEUED,
+    WAITING,
+    audit,
+    executions,
+    jobs,
+    timers,
+)
 
 LOOK_AHEAD = 1_000
 """Maximum timers in busy lanes to skip when searching for the next due timer."""
@@ -117,7 +126,7 @@ def due_executions_sql(*, exact: bool, lanes: bool, jobs: bool, newest: bool) ->
 
 _NOTHING_RUNS = f"""NOT EXISTS (
             SELECT 1 FROM executions o
-            WHERE o.job_id = e.job_id AND o.{LIVE} AND NOT o.queued)"""  # noqa: S608
+            WHERE o.job_id = e.job_id AND o.{LIVE} AND NOT o.queued AND {PAST_PARENTS})"""  # noqa: S608
 
 
 def lock_queued_jobs_sql(*, lanes: bool, jobs: bool) -> str:
@@ -195,7 +204,8 @@ ADVISORY_LOCK = "SELECT pg_advisory_xact_lock(%s)"
 LIVE_COUNTS = f"""
     SELECT job_id, count(*) FILTER (WHERE NOT queued), count(*) FILTER (WHERE queued),
            bool_or(trigger = '{TriggerKind.BACKFILL.value}')
-    FROM executions WHERE job_id = ANY (%s::uuid[]) AND {LIVE} GROUP BY job_id"""  # noqa: S608
+    FROM executions WHERE job_id = ANY (%s::uuid[]) AND {LIVE} AND {PAST_PARENTS}
+    GROUP BY job_id"""  # noqa: S608
 
 PLANNED_FIRES = f"""
     SELECT t.job_id, e.fire_time

@@ -12,7 +12,8 @@ from tocsin.store.sql.report_statements import MonitorStateRow
 # Lock in a fixed order to avoid deadlocks.
 _LOCK = """
     SELECT id::text, namespace, name, ping_id::text, slug, scheduler_id, origin, version,
-        created_at, updated_at, spec, reports, data
+        created_at, updated_at, spec, reports, data,
+        (SELECT true FROM job_parents WHERE parent_id = monitor_id LIMIT 1) IS NOT NULL
     FROM monitors JOIN watches ON monitor_id = id
     WHERE monitor_id = ANY (%s::uuid[]) ORDER BY monitor_id FOR UPDATE OF watches"""
 _INSERT = f"""

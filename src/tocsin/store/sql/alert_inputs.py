@@ -6,6 +6,7 @@ from dataclasses import replace
 import structlog
 from sqlalchemy import Connection, func, or_, select, text
 
+from tocsin.domain.alerts.blocked_runs import upstream_key
 from tocsin.domain.alerts.grouping import GroupingInput
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.signal import Signal
@@ -50,10 +51,12 @@ def load_grouping_input(
     if len(infos) <= MAX_AUDIT_LOOKUPS:
         infos = {key: _with_last_edit(conn, one, now) for key, one in infos.items()}
     ids = {signal.id for signal in signals} | {one.parent for one in infos.values() if one.parent}
+    blockers = {parent_id for one in signals for parent_id in one.blocked_by}
     within = max((one.reopen_within for one in infos.values()), default=REOPEN_WITHIN)
-    states, memberships = _load_memberships(conn, ids, now - within)
+    states, memberships = _load_memberships(conn, ids | blockers, now - within)
     causes = {infos[one.id].grouping_key(one) for one in signals if one.id in infos}
     causes |= {one.parent_grouping_key for one in infos.values()}
+    causes.update(map(upstream_key, blockers.union(one.id for one in signals if one.trouble)))
     if any(one.late is not None for one in signals):
         causes.add(Trouble.LATE.value)  # An overrun by one rule may only be late by its own.
     for part in sorted_chunks(filter(None, causes)):

@@ -13,8 +13,10 @@ from tocsin.domain.alerts.grouping import apply_signals
 from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
+from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.sql.alert_inputs import load_grouping_input
 from tocsin.store.sql.base import Database, WriteKind
+from tocsin.store.sql.dependency_work import DependencyWork
 from tocsin.store.sql.descriptions import describe_signals
 from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.incidents import request_review, save_incidents, save_memberships
@@ -45,7 +47,15 @@ class AlertingDatabase:
     no alert work take no extra lock and run no extra statement.
     """
 
-    def __init__(self, database: Database, statements: Statements, cache: JobCache) -> None:
+    def __init__(
+        self,
+        database: Database,
+        statements: Statements,
+        cache: JobCache,
+        finish_dependency_work: Callable[[Connection, DependencyWork], DependencyChanges],
+    ) -> None:
+        self._finish_dependency_work = finish_dependency_work
+        self.on_dependency_changes: Callable[[DependencyChanges], None] = lambda _: None
         self._db = database
         self._statements = statements
         self._cache = cache
@@ -68,13 +78,16 @@ class AlertingDatabase:
         return await self._db.read(work)
 
     async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
-        """Run a write transaction, and store the alerts that it causes."""
+        """Run a write transaction, and store its effects on children and the alerts it causes."""
 
-        def with_alerts(conn: Connection) -> tuple[T, bool]:
+        def with_alerts(conn: Connection) -> tuple[T, bool, DependencyChanges | None]:
             info = conn.info
+            changes = None
             alerts = info[AlertWork] = AlertWork()
             try:
                 result = work(conn)
+                if (notes := info.get(DependencyWork)) is not None:
+                    changes = self._finish_dependency_work(conn, notes)
                 if new := alerts.signals:
                     ids = sorted({one.id for one in new})
                     if not process_signals(
@@ -92,11 +105,14 @@ class AlertingDatabase:
                         swap_metadata(conn, FULL_SWEEP_AT, str(alerts.sweep_at))
             finally:
                 info.pop(AlertWork, None)
-            return result, alerts.wake
+                info.pop(DependencyWork, None)
+            return result, alerts.wake, changes
 
-        result, wake = await self._db.write(with_alerts, kind)
+        result, wake, changes = await self._db.write(with_alerts, kind)
         if wake:
             self.on_work()
+        if changes is not None:
+            self.on_dependency_changes(changes)
         return result
 
 

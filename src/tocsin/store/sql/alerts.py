@@ -31,7 +31,7 @@ from tocsin.store.port.alerts import (
 )
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.page import Page
-from tocsin.store.sql import pool_entries, sweep
+from tocsin.store.sql import held_up_jobs, pool_entries, sweep
 from tocsin.store.sql.alert_transactions import process_signals
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.backfill_tables import NO_BACKFILL
@@ -138,6 +138,9 @@ class SqlAlerts(StoreBase, AlertStore):
             )
         await self._find_and_handle_in_batches(sweep.find_stalled_jobs, check_stalled, now)
         await self._find_and_handle_in_batches(sweep.find_due_deadlines, check, now)
+        await self._find_and_handle_in_batches(
+            held_up_jobs.find_held_up_runs, held_up_jobs.report_held_up_runs, now
+        )
         await self._find_and_handle_in_batches(
             pool_entries.find_ended_entries, pool_entries.delete_ended_entries, now
         )

@@ -3,6 +3,7 @@
 from tocsin.store.sql import (
     backfill_tables,
     deferred_tables,
+    dependency_tables,
     history_tables,
     monitoring_tables,
     pool_tables,
@@ -15,6 +16,7 @@ from tocsin.store.sql.reliability import tables as reliability_tables
 __all__ = [
     "backfill_tables",
     "deferred_tables",
+    "dependency_tables",
     "history_tables",
     "metadata",
     "monitoring_tables",

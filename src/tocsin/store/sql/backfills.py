@@ -38,7 +38,7 @@ from tocsin.store.sql.pool_entries import load_pools_in_use
 from tocsin.store.sql.requests import find_duplicate_request, store_request
 from tocsin.store.sql.rows import dump_json, execution_from_row
 from tocsin.store.sql.signals import AlertWork
-from tocsin.store.sql.tables import LIVE, executions, jobs, timers
+from tocsin.store.sql.tables import LIVE, PAST_PARENTS, executions, jobs, timers
 
 MAX_EXAMINED = 1_000
 """How many of a job's executions, and of the earliest timers, one check reads."""
@@ -56,7 +56,9 @@ _COVERING = select(_PERIOD.label("period"), _run.trigger, _run.finished_at, _run
     or_(_run.trigger == TriggerKind.SCHEDULE.value, _run.original_fire_time.is_not(None)),
     or_(_SUCCEEDED, text(LIVE)),
 )
-_UNFINISHED = select(*WITHOUT_BODIES).where(_OF_JOB, text(LIVE)).limit(MAX_EXAMINED)
+_UNFINISHED = (
+    select(*WITHOUT_BODIES).where(_OF_JOB, text(LIVE), text(PAST_PARENTS)).limit(MAX_EXAMINED)
+)
 _LOCK_RUNS = select(executions).where(_OF_JOB, text(LIVE), _IS_BACKFILL).with_for_update()
 _NEWEST = select(executions).where(_OF_JOB).order_by(_run.id.desc()).limit(10 * RECENT_RUNS)
 _JOB = select(*READ_JOB).where(jobs.c.id == bindparam("of"))

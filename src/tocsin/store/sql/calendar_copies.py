@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from sqlalchemy import Connection, select
 
+from tocsin.domain.codec import INHERITED_SCHEDULE
 from tocsin.domain.errors import Conflict
 from tocsin.domain.resources import DocumentKind
 from tocsin.domain.schedule import Schedule
@@ -28,7 +29,8 @@ def require_current_calendar(
     An edit of that calendar waits for the lock, so waiting for it in turn would be a deadlock.
     """
     if schedule is not None and (days := schedule.days) and days.calendar:
-        old = load_json(old_spec).get("schedule") or {}
+        stored = load_json(old_spec)
+        old = stored.get(INHERITED_SCHEDULE) or stored.get("schedule") or {}
         if (old.get("calendar"), old.get("open_days")) != (days.calendar, days.open_days.encode()):
             require_current_calendars(conn, [(namespace, schedule)])
 

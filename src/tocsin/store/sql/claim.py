@@ -22,6 +22,7 @@ from tocsin.domain.settle import cancellation_reason
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner, newest_work_quota
 from tocsin.store.sql import counters
 from tocsin.store.sql.claimed_rows import try_decode_execution
+from tocsin.store.sql.dependency_work import note_waiting_run
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.live import (
     existing_execution_ids,
@@ -413,6 +414,8 @@ class ClaimTransaction:
                     self._claims.append(Claim(execution=row, job=job))
                 elif row.state.final:
                     self._closed.append(row)
+                elif row.awaits_parents:
+                    note_waiting_run(conn, row, self._request.now)
                 elif row.queued:
                     self._queued.setdefault(row.job_id, row)
                 elif job.spec.pool is not None:

@@ -27,7 +27,15 @@ from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects, jo
 from tocsin.store.sql.policies import load_policies
 from tocsin.store.sql.pool_alerts import PoolWaits
 from tocsin.store.sql.statements import Statements
-from tocsin.store.sql.tables import FAILING, LIVE, executions, health, timers
+from tocsin.store.sql.tables import (
+    AWAITS_PARENTS,
+    FAILING,
+    LIVE,
+    PAST_PARENTS,
+    executions,
+    health,
+    timers,
+)
 
 RECENT = 20
 """How many of a job's newest, and of its oldest unfinished executions are read."""
@@ -45,12 +53,19 @@ _SCHEDULED = (
     .limit(SKIP_WINDOW)
 )
 _UNFINISHED = (
-    _OF_JOB.where(text(LIVE), executions.c.due.between(bindparam("first"), bindparam("now")))
+    _OF_JOB.where(
+        text(LIVE),
+        text(PAST_PARENTS),
+        executions.c.due.between(bindparam("first"), bindparam("now")),
+    )
     .order_by(executions.c.id)
     .limit(bindparam("limit"))
 )
 _UNSTARTED = _UNFINISHED.where(
     executions.c.state == State.PENDING.value, ~executions.c.queued, executions.c.attempt_count == 0
+)
+_AWAITING_PARENTS = (
+    _OF_JOB.where(text(LIVE), text(AWAITS_PARENTS)).order_by(executions.c.id).limit(RECENT)
 )
 _DEADLINES = select(job_deadlines).where(job_deadlines.c.job_id.in_(_IDS))
 _TIMERS = select(timers).where(timers.c.job_id.in_(_IDS))
@@ -110,6 +125,9 @@ def load_activities(
         if key is not None and waiting:
             since, explanation = pools.waiting_since(waiting), pools.explain(key)
             activity = replace(activity, pool_waits=since, pool_explanation=explanation)
+        if job is not None and job.spec.after:
+            runs = _decode(conn.execute(_AWAITING_PARENTS, {"of": job_id}).all())
+            activity = replace(activity, awaiting_parents=runs)
         if rule.skipped_percent is not None:
             # Where successes were deleted, the share of skips would seem higher.
             first, before = map(min_id_at_time, (load_successes_since(conn, job_id), now + 1))

@@ -37,6 +37,7 @@ from tocsin.store.sql import counters
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_method, read_transaction, write_transaction
 from tocsin.store.sql.calendar_copies import require_current_calendar
+from tocsin.store.sql.dependency_work import note_job_change
 from tocsin.store.sql.finished_jobs import find_finished_jobs
 from tocsin.store.sql.ids import id_chunks, is_id, sorted_chunks
 from tocsin.store.sql.job_batches import create_job_batches
@@ -91,7 +92,7 @@ _BY_NAMES = select(*READ_JOB).where(
     text(NOT_DELETED),
 )
 _OLD = (
-    select(jobs.c.version, jobs.c.status, jobs.c.kind, jobs.c.size, jobs.c.spec)
+    select(jobs.c.name, jobs.c.version, jobs.c.status, jobs.c.kind, jobs.c.size, jobs.c.spec)
     .add_columns(*(jobs.c[name] for name in PAUSE_COLUMNS))
     .where(jobs.c.id == bindparam("job_id"))
     .with_for_update()
@@ -276,6 +277,7 @@ class SqlJobs(StoreBase, JobStore):
             ended += [execution for execution in closing if execution.id not in existed]
         record_outcomes(conn, self._statements, ended)
         self._signal_job_change(conn, job, status, now, audit)
+        note_job_change(conn, job, old.name, old.spec, now)
         # Last: counter rows are contended, so their holder must not wait for other locks.
         self._statements.add_to_counters(conn, changes)
         write_audit(conn, self._statements, audit)
@@ -321,7 +323,7 @@ class SqlJobs(StoreBase, JobStore):
 
             def change(job: Job, if_version: int, timer: Timer | None) -> None:
                 self._change_job(
-                    conn, job, if_version=if_version, timer=timer, limits=_NO_LIMITS, now=now
+                    conn, job, if_version=if_version, timer=timer, limits=NO_STORAGE_LIMITS, now=now
                 )
 
             transaction = RewindTransaction(
@@ -372,7 +374,7 @@ _SET_ASIDE = {
     JobStatus.DELETED: SignalKind.DELETED,
 }
 
-_NO_LIMITS = StorageLimits(max_jobs=2**62, max_bytes=2**62)
+NO_STORAGE_LIMITS = StorageLimits(max_jobs=2**62, max_bytes=2**62)
 
 CACHE_HORIZON = 10 * MINUTE
 """Only new jobs due this soon are cached, so large batches do not evict jobs in use."""

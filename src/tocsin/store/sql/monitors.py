@@ -12,7 +12,7 @@ from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import DAY, MINUTE, Millis
-from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Report
 from tocsin.store.port.monitors import (
     LAST_AVAILABLE_AT,
@@ -32,6 +32,7 @@ from tocsin.store.sql.base import (
     write_transaction,
 )
 from tocsin.store.sql.calendar_copies import require_current_calendar, require_current_calendars
+from tocsin.store.sql.dependency_work import dependency_work, note_monitor_change, note_report
 from tocsin.store.sql.ids import CHUNK, is_id
 from tocsin.store.sql.metadata_keys import swap_metadata
 from tocsin.store.sql.monitor_definitions import write_monitor
@@ -180,6 +181,7 @@ class SqlMonitors(StoreBase, MonitorStore):
             # Another rule may apply now, or the deadline after a manual close may have moved.
             request_full_sweep(conn, changed.monitor.updated_at)
         save_monitor_updates(conn, [(changed.monitor, before.state, changed.step)])
+        note_monitor_change(conn, before, changed.monitor, changed.step.state)
         write_audit(conn, self._statements, changed.audit)
         return replace(before, monitor=changed.monitor, state=changed.step.state)
 
@@ -196,8 +198,9 @@ class SqlMonitors(StoreBase, MonitorStore):
         if not is_id(monitor_id):
             return False
         # Lock `watches` first, like all other writers.
-        if conn.execute(_LOCKED.where(monitors.c.id == monitor_id)).first() is None:
+        if (row := conn.execute(_LOCKED.where(monitors.c.id == monitor_id)).first()) is None:
             return False
+        dependency_work(conn, now).deleted[monitor_id] = row.name
         archive_monitor(conn, monitor_id, now)
         conn.execute(delete(watches).where(watches.c.monitor_id == monitor_id))
         conn.execute(delete(monitors).where(monitors.c.id == monitor_id))
@@ -219,8 +222,11 @@ class SqlMonitors(StoreBase, MonitorStore):
         ids = sorted({monitor_id for monitor_id, _ in reports if is_id(monitor_id)})
         by_id: dict[str, MonitorWithState | StoreCorrupt] = {}
         counts: dict[str, int] = {}
+        parents: set[str] = set()
         for row in self._statements.lock_monitors(conn, ids):
             by_id[row.id], counts[row.id] = try_decode_monitor(row), row.reports
+            if row.has_children:
+                parents.add(row.id)
         steps: list[tuple[Monitor, MonitorState, MonitorUpdate]] = []
         results: list[MonitorWithState | StoreCorrupt | None] = []
         stored: list[tuple[str, Report]] = []
@@ -235,6 +241,8 @@ class SqlMonitors(StoreBase, MonitorStore):
             if isinstance(current, MonitorWithState):
                 step = ingest(current.monitor, current.state, report)
                 stored.append((monitor_id, step.report or report))
+                if monitor_id in parents:
+                    note_report(conn, current.monitor, current.state, step.state, report.at)
                 if step.transitions or step.signals:
                     steps.append((current.monitor, current.state, step))
                 current = MonitorWithState(
@@ -276,6 +284,8 @@ class SqlMonitors(StoreBase, MonitorStore):
                     conn.execute(_UPDATE_STATE, {"key": row.id, "look_at": now + MINUTE})
                     continue
                 step = check(current.monitor, current.state, now, downtime)
+                if current.state.health is Health.PAUSED:
+                    note_monitor_change(conn, current, current.monitor, step.state)
                 steps.append((current.monitor, current.state, step))
             save_monitor_updates(conn, steps, now)
         if len(rows) == limit:

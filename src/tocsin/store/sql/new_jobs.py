@@ -13,6 +13,7 @@ from tocsin.store.port import NewJob, StorageLimits
 from tocsin.store.port.jobs import name_taken_problem
 from tocsin.store.sql import counters
 from tocsin.store.sql.calendar_copies import require_current_calendars
+from tocsin.store.sql.dependency_work import note_new_jobs
 from tocsin.store.sql.ids import CHUNK
 from tocsin.store.sql.rows import (
     JOB_COLUMNS,
@@ -38,7 +39,9 @@ def insert_related_rows(
     tags = [(tag, one.job.id) for one in new for tag in storable_job_tags(one.job.spec)]
     if tags:
         statements.insert_tags(conn, tags)
-    add_required_capabilities(conn, [one.job for one in new])
+    created = [one.job for one in new]
+    add_required_capabilities(conn, created)
+    note_new_jobs(conn, created)
     first = [timer_row(one.timer) for one in new if one.timer is not None]
     if first:
         statements.insert_timers(conn, first)

@@ -22,6 +22,7 @@ from tocsin.domain.missed_runs import is_excused
 from tocsin.domain.reliability.counts import JobLookup
 from tocsin.store.sql.backfill_rows import concerns_job, record_backfill_results
 from tocsin.store.sql.counters import EXCUSED, namespaced_name
+from tocsin.store.sql.dependency_work import note_job_results
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.job_deadlines import add_lost_periods
 from tocsin.store.sql.recoveries import find_still_overdue, load_failed_periods, settle_lost_periods
@@ -81,6 +82,7 @@ def record_outcomes(
         if execution.original_fire_time is not None:
             reruns.append(execution)
             if not concerns_job(conn, execution):
+                note_job_results(conn, [execution], now)  # A child may wait for that period.
                 continue
         state = execution.state
         if state is _SUCCEEDED or state is _FAILED:
@@ -164,6 +166,8 @@ def _record_results(
 ) -> list[Signal]:
     """Update job health, and return alert events for failures, delays and recoveries."""
     trouble = find_any_trouble(conn)
+    if trouble.parents:
+        note_job_results(conn, results, now)
     failed_periods = load_failed_periods(conn, results) if trouble.failing else {}
     streaks = _Streaks(results, dict(failed_periods))
     last, failures = streaks.last, streaks.failures

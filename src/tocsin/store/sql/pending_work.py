@@ -20,6 +20,7 @@ from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.maintenance import PendingWork
 from tocsin.store.sql.backfill_tables import RUNNING, backfills
 from tocsin.store.sql.deferred_tables import OPEN_ATTEMPT, deferred_attempts
+from tocsin.store.sql.dependency_tables import STALE, job_parents, parent_waits
 from tocsin.store.sql.monitoring_tables import (
     CHECK_SCHEDULED,
     HAS_WORK,
@@ -59,6 +60,8 @@ _ALL = NEXT_ALARM.add_columns(
     _select_minimum(deferred_attempts.c.check_at, OPEN_ATTEMPT).scalar_subquery().label("deferred"),
     select(facts.c.value).where(facts.c.name == FULL_SWEEP_AT).scalar_subquery().label("sweep"),
     _select_minimum(jobs.c.paused_until, TIMED_PAUSE).scalar_subquery().label("resume"),
+    select(func.min(parent_waits.c.check_at)).scalar_subquery().label("wait"),
+    _select_minimum(job_parents.c.stale_since, STALE).scalar_subquery().label("stale"),
     _select_minimum(backfills.c.check_at, RUNNING).scalar_subquery().label("backfill"),
 )
 
@@ -84,6 +87,7 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         outbox_at=outbox_at,
         sweep_at=None if found.sweep is None else int(found.sweep),
         deferred_at=found.deferred,
+        dependencies_at=found.wait if found.stale is None else now,
         resume_at=found.resume,
         backfill_at=found.backfill,
         lease_end_at=lease_end_at,

@@ -23,6 +23,7 @@ class MonitorStateRow(Struct, frozen=True, gc=False):
     spec: str
     reports: int
     data: str
+    has_children: bool
 
 
 class ReportStatements(Protocol):

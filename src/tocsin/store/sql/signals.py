@@ -15,6 +15,7 @@ from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
+from tocsin.store.sql.dependency_tables import job_parents
 from tocsin.store.sql.ids import CHUNK, sorted_chunks
 from tocsin.store.sql.metadata_keys import lock_metadata
 from tocsin.store.sql.monitoring_rows import SIGNAL, Codec
@@ -42,10 +43,14 @@ _FIRST_FAILING = (
     .order_by(health.c.job_id)
     .limit(literal_column("1"))
 )
+_FIRST_PARENT = (
+    select(job_parents.c.parent_id).order_by(job_parents.c.parent_id).limit(literal_column("1"))
+)
 _ANY = select(
     exists(select(signals.c.at)) | exists(_DOWN),
     exists(select(job_deadlines.c.due)),
     _FIRST_FAILING.scalar_subquery().is_not(None),
+    _FIRST_PARENT.scalar_subquery().is_not(None),
 )
 _WAITS = signals.c.sign != _PAUSING
 _TAKE = (
@@ -72,11 +77,12 @@ class AlertWork:
 
 
 class AnyTrouble(NamedTuple):
-    """Whether any subject is down, any job has a deadline row, and any job is failing."""
+    """Whether any subject is down, and any job has a deadline row, is failing, or has parents."""
 
     down: bool
     deadlines: bool
     failing: bool
+    parents: bool
 
 
 def lock_incidents(conn: Connection) -> int:

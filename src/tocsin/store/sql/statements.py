@@ -7,7 +7,8 @@ To avoid deadlocks, transactions take locks in this order:
 3. ``timers``, then ``jobs``,
 4. ``executions`` by id, then ``requests`` of triggers,
 5. ``tallies`` by minute, ``health`` by job,
-6. ``counters`` by name.
+6. ``counters`` by name,
+7. the lock of dependencies, then that of incidents.
 
 The audit log is append-only and never blocks. Claims lock out of order, but skip locked rows
 instead of waiting. If a deadlock still occurs, such as between a cancellation and a repeated
@@ -251,7 +252,10 @@ class Statements(ReportStatements, Protocol):
         """Lock the jobs' unfinished executions in the same order as ``store_results``."""
 
     def count_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
-        """Count each job's running and queued executions, omitting jobs with none."""
+        """Count each job's running and queued executions, omitting jobs with none.
+
+        Those that wait for their parents are not counted.
+        """
 
     def planned_fires(
         self, conn: Connection, since: Mapping[str, Millis], *, until: Millis

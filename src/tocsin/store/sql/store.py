@@ -5,6 +5,7 @@ from collections.abc import Callable
 from typing_extensions import override
 
 from tocsin.store.port import Store
+from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.sql.access import SqlAccess
 from tocsin.store.sql.alert_transactions import AlertingDatabase
 from tocsin.store.sql.alerts import SqlAlerts
@@ -14,6 +15,7 @@ from tocsin.store.sql.calendars import SqlCalendars
 from tocsin.store.sql.claims import SqlClaims
 from tocsin.store.sql.components import SqlComponents
 from tocsin.store.sql.deferred import SqlDeferred
+from tocsin.store.sql.dependencies import SqlDependencies
 from tocsin.store.sql.documents import SqlDocuments
 from tocsin.store.sql.executions import SqlExecutions
 from tocsin.store.sql.hooks import SqlHooks
@@ -35,6 +37,7 @@ CACHED_JOBS = 20_000
 
 
 class SqlStore(
+    SqlDependencies,
     SqlJobs,
     SqlExecutions,
     SqlHooks,
@@ -61,12 +64,16 @@ class SqlStore(
 
     def __init__(self, database: Database, statements: Statements) -> None:
         cache = JobCache(CACHED_JOBS)
-        self._alerting = AlertingDatabase(database, statements, cache)
+        self._alerting = AlertingDatabase(database, statements, cache, self._finish_dependency_work)
         super().__init__(self._alerting, statements, cache)
 
     @override
     def set_alert_listener(self, listener: Callable[[], None]) -> None:
         self._alerting.on_work = listener
+
+    @override
+    def set_dependency_listener(self, listener: Callable[[DependencyChanges], None]) -> None:
+        self._alerting.on_dependency_changes = listener
 
     @override
     async def open(self) -> None:

@@ -30,6 +30,7 @@ from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.deferred_rows import decode_attempt
 from tocsin.store.sql.deferred_tables import OPEN_ATTEMPT, deferred_attempts
+from tocsin.store.sql.dependency_tables import parent_waits
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.incidents import request_review
 from tocsin.store.sql.job_activity import load_activities, load_recent_executions
@@ -61,7 +62,7 @@ from tocsin.store.sql.signals import (
     request_full_sweep,
 )
 from tocsin.store.sql.statements import Statements
-from tocsin.store.sql.tables import FAILING, LIVE, executions, health, jobs, timers
+from tocsin.store.sql.tables import FAILING, LIVE, PAST_PARENTS, executions, health, jobs, timers
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -92,7 +93,10 @@ def _select_unchecked_work(*conditions: Any) -> Any:
     late = union_all(
         *(late_timers.where(timers.c.exact == exact) for exact in (False, True)),
         select(executions.c.job_id, executions.c.due).where(
-            text(LIVE), executions.c.due <= bindparam("by"), *conditions
+            text(LIVE), text(PAST_PARENTS), executions.c.due <= bindparam("by"), *conditions
+        ),
+        select(parent_waits.c.job_id, parent_waits.c.check_at).where(
+            parent_waits.c.check_at <= bindparam("by")
         ),
     ).subquery("late")
     checked = exists().where(

@@ -60,7 +60,7 @@ def revise_waiting_executions(
     if not waiting:
         return ()
     live = statements.count_unfinished(conn, [job.id]).get(job.id, LiveCounts())
-    running = live.running + live.queued - len(waiting)
+    running = live.running + live.queued - sum(not one.awaits_parents for one in waiting.values())
     changed = revise_waiting(old, job, list(waiting.values()), running=running, now=now)
     write_execution_states(conn, changed)
     for ids in sorted_chunks(one.id for one in changed if one.live and one.exact):

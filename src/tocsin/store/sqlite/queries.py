@@ -13,7 +13,7 @@ from tocsin.store.sql.rows import (
     JOB_COLUMNS,
     READ_JOB_SQL,
 )
-from tocsin.store.sql.tables import CLAIMED, LIVE, QUEUED, WAITING, audit, timers
+from tocsin.store.sql.tables import CLAIMED, LIVE, PAST_PARENTS, QUEUED, WAITING, audit, timers
 
 LOOK_AHEAD = 1_000
 """Maximum timers in busy lanes to skip when searching for the next due timer."""
@@ -102,7 +102,7 @@ def due_queued_sql(*, lanes: bool, jobs: bool) -> str:
         WHERE e.available_at <= ?
           AND NOT EXISTS (
             SELECT 1 FROM executions o INDEXED BY executions_live
-            WHERE o.job_id = waiting.job_id AND o.{LIVE} AND NOT o.queued)
+            WHERE o.job_id = waiting.job_id AND o.{LIVE} AND NOT o.queued AND {PAST_PARENTS})
           {_claim_filter_sql("e", lanes=lanes, jobs=jobs)}
         ORDER BY e.available_at, e.id LIMIT ?"""  # noqa: S608  # put together from constants
 
@@ -142,7 +142,8 @@ NEXT_DUE_PAST_BUSY = tuple(
 LIVE_COUNTS = f"""
     SELECT job_id, sum(NOT queued), sum(queued), max(trigger = '{TriggerKind.BACKFILL.value}')
     FROM executions INDEXED BY executions_live
-    WHERE job_id IN {_LIST} AND {LIVE} GROUP BY job_id"""  # noqa: S608  # put together from constants
+    WHERE job_id IN {_LIST} AND {LIVE} AND {PAST_PARENTS}
+    GROUP BY job_id"""  # noqa: S608  # put together from constants
 
 PLANNED_FIRES = f"""
     SELECT e.job_id, e.fire_time

@@ -12,7 +12,8 @@ from tocsin.store.sqlite.batches import BatchStatement
 
 # Aggregate into one row, because the driver releases the GIL for each row.
 _READ = f"""
-    SELECT json_group_array(json_array({", ".join(MonitorStateRow.__struct_fields__)}))
+    SELECT json_group_array(json_array({", ".join(MonitorStateRow.__struct_fields__[:-1])},
+        EXISTS (SELECT 1 FROM job_parents WHERE parent_id = monitor_id)))
     FROM monitors CROSS JOIN watches ON monitor_id = id
     WHERE id IN (SELECT value FROM json_each(?))"""  # noqa: S608
 _SIZES = range(256, 0, -16)

@@ -1,0 +1,77 @@
+"""The route that lists a job's parents and children."""
+
+from typing import Annotated, Literal
+
+from fastapi import FastAPI, Request, Response
+from pydantic import Field
+from typing_extensions import TypedDict
+
+from tocsin.api.auth.authenticator import get_caller_scope
+from tocsin.api.auth.permissions import requires
+from tocsin.api.context import ApiContext
+from tocsin.api.http.openapi import response_docs
+from tocsin.api.http.parameters import JobRef
+from tocsin.api.http.responses import json_response
+from tocsin.domain.access import Action
+from tocsin.domain.dependencies.model import Parent
+from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.monitors.model import Monitor
+
+
+class ParentOut(TypedDict):
+    """A job or monitor that a job waits for."""
+
+    kind: Literal["job", "monitor"]
+    id: Annotated[str | None, Field(description="null: this key cannot see it.")]
+    name: str
+    on: Literal["succeeded", "missed"]
+    schedule: Annotated[str | None, Field(description="Its schedule in words, if it has one.")]
+
+
+class ChildOut(TypedDict):
+    """A job that waits for another."""
+
+    id: str
+    name: str
+    status: JobStatus
+
+
+class DependenciesOut(TypedDict):
+    """A job's parents, in the order of `after`, and its children."""
+
+    parents: list[ParentOut]
+    children: list[ChildOut]
+    more_children: Annotated[bool, Field(description="Whether it has more than 200 children.")]
+
+
+def add_routes(app: FastAPI, context: ApiContext) -> None:
+    """Add the route that lists a job's parents and children."""
+
+    @app.get(
+        "/api/v1/jobs/{ref}/dependencies",
+        summary="List a job's parents and children",
+        responses=response_docs(200, DependenciesOut, "The parents and children", 404),
+    )
+    @requires(Action.READ)
+    async def get_job_dependencies(ref: JobRef, request: Request) -> Response:
+        jobs = context.services.jobs.with_scope(get_caller_scope(request))
+        found = await jobs.list_relatives(ref)
+        body: DependenciesOut = {
+            "parents": [_parent_json(entry, parent) for entry, parent in found.parents],
+            "children": [
+                {"id": one.id, "name": one.name, "status": one.status} for one in found.children
+            ],
+            "more_children": found.more_children,
+        }
+        return json_response(body)
+
+
+def _parent_json(entry: Parent, parent: Job | Monitor | None) -> ParentOut:
+    schedule = None if parent is None else parent.spec.schedule
+    return {
+        "kind": "job" if entry.kind == "job" else "monitor",
+        "id": None if parent is None else parent.id,
+        "name": entry.name,
+        "on": "missed" if entry.standby else "succeeded",
+        "schedule": None if schedule is None or schedule.is_on_demand else schedule.describe(),
+    }

@@ -1,0 +1,54 @@
+"""A job's parents on the command line: ``load``, ``monitor:feed`` and ``missed:nightly``."""
+
+from collections.abc import Sequence
+from typing import Any
+
+from rich.text import Text
+
+from tocsin.cli.common.failure import usage_error
+from tocsin.cli.display.output import DetailView, Item, format_timestamp
+from tocsin.domain.instant import Millis
+
+_CONDITIONS = {"monitor": "succeeded", "missed": "missed"}
+
+
+def parse_parents(option: str, values: Sequence[str]) -> list[Any]:
+    """Parse a repeated ``--after``, whose values may be lists with commas."""
+    parents: list[Any] = []
+    for word in filter(None, (word.strip() for value in values for word in value.split(","))):
+        prefix, _, name = word.rpartition(":")
+        if prefix not in {"", "job", *_CONDITIONS}:
+            raise usage_error(f"{option} {word!r}: write JOB, monitor:NAME or missed:NAME")
+        condition = _CONDITIONS.get(prefix)
+        parents.append({"monitor": name, "on": condition} if condition else name)
+    return parents
+
+
+def add_parent_rows(table: DetailView, job: Item) -> None:
+    """Add a job's parents, and how long it waits for them, to a detail view."""
+    for index, parent in enumerate(job.get("after") or ()):
+        if isinstance(parent, dict):
+            verb = "misses a run" if parent["on"] == "missed" else "succeeds"
+            parent = f"the monitor {parent['monitor']} {verb}"  # noqa: PLW2901
+        table.add("" if index else "After", Text(parent))
+    if wait := job.get("wait"):
+        table.add("Waits", f"up to {wait}")
+    if children := job.get("children"):
+        table.add("Parent of", Text(", ".join(children)))
+
+
+def add_wait_rows(table: DetailView, execution: Item, now: Millis) -> None:
+    """Add what a run needs from each parent, and until when it waits, to a detail view."""
+    for index, need in enumerate(execution.get("parents") or ()):
+        text = Text(need["name"] if need["kind"] == "job" else f"the monitor {need['name']}")
+        if period := need["fire_time"] or need["since"]:
+            text.append(f" {'for' if need['fire_time'] else 'since'} {period}")
+        if need["met"]:
+            text.append(f": {need['on']}", style="green")
+        elif execution.get("reason") == "not_needed" and need["on"] == "missed":
+            text.append(": not missed", style="green")
+        else:
+            text.append(f": {'no report' if need['on'] == 'missed' else 'no success'}", "yellow")
+        table.add("" if index else "Parents", text)
+    if until := execution.get("wait_until"):
+        table.add("Waits until", format_timestamp(until, now))

@@ -1,0 +1,49 @@
+"""Alert signals about runs that their parents hold up. They share the incident of the cause."""
+
+from collections.abc import Sequence
+
+from tocsin.domain.alerts.incident import SubjectKind, Trouble
+from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.dependencies.waits import describe_unmet
+from tocsin.domain.execution import Execution
+from tocsin.domain.instant import Millis
+
+MAX_NAMES = 400
+"""Characters of parents' names in an error."""
+
+
+def upstream_key(parent_id: str) -> str:
+    """Return the key that groups the jobs which a parent holds up, and later the parent itself."""
+    return f"upstream:{parent_id}"
+
+
+def blocked_signal(run: Execution, at: Millis) -> Signal:
+    """Build the signal for a run that has missed its period because of its parents."""
+    wait = run.parent_wait
+    causes = (wait.causes or [one.id for one in wait.unmet]) if wait else ()
+    names = describe_unmet(wait)[:MAX_NAMES]
+    error = f"still waiting for {names}" if run.live else f"skipped after waiting for {names}"
+    return _signal(run, Trouble.MISSED, at, error, causes)
+
+
+def held_up_signal(run: Execution, parent_id: str, at: Millis) -> Signal:
+    """Build the signal with which a waiting run joins its parent's incident. It opens none."""
+    error = f"waiting for {describe_unmet(run.parent_wait)[:MAX_NAMES]}"
+    return _signal(run, Trouble.LATE, at, error, [parent_id])
+
+
+def _signal(
+    run: Execution, trouble: Trouble, at: Millis, error: str, causes: Sequence[str]
+) -> Signal:
+    return Signal(
+        kind=SubjectKind.JOB,
+        id=run.job_id,
+        sign=SignalKind.DOWN,
+        at=at,
+        trouble=trouble,
+        since=run.due,
+        error=error,
+        execution_id=run.id,
+        cause=upstream_key(causes[-1]) if causes else trouble.value,
+        blocked_by=tuple(causes),
+    )

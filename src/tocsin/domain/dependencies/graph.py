@@ -1,0 +1,102 @@
+"""What follows from the links between jobs: inherited schedules, and cycles."""
+
+from collections.abc import Collection, Mapping, Sequence
+
+from msgspec.structs import replace
+
+from tocsin.domain.dependencies.model import Parent
+from tocsin.domain.errors import Conflict, InvalidInput
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job, JobSpec, JobStatus
+from tocsin.domain.lifecycle import JobChange, JobDefinition, JobView, plan_edit
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.kinds import OnDemand
+
+MAX_NAMED = 5
+"""An error names at most this many jobs."""
+
+
+def follow_parents(spec: JobSpec, parents: Sequence[Job | Monitor | None]) -> JobSpec:
+    """Return a definition with its parents' present names, and the schedule that it inherits.
+
+    An unreadable parent is ``None``, and changes nothing.
+    """
+    after = tuple(
+        entry if parent is None else replace(entry, name=parent.name)
+        for entry, parent in zip(spec.after, parents, strict=True)
+    )
+    schedule = spec.schedule
+    if spec.inherits_schedule and (first := parents[0]) is not None:
+        if first.spec.schedule is not None:
+            schedule = replace(first.spec.schedule, jitter=0)
+        elif not after[0].standby:  # A standby keeps its times, and so reports what it cannot tell.
+            schedule = Schedule(kind=OnDemand())
+    return replace(spec, after=after, schedule=schedule)
+
+
+def plan_follow(
+    view: JobView,
+    parents: Sequence[Job | Monitor | None],
+    *,
+    now: Millis,
+    last_planned: Millis | None,
+) -> JobChange | None:
+    """Plan the edit of a job whose parent was renamed or rescheduled; ``None`` if it needs none."""
+    job = view.job
+    spec = follow_parents(job.spec, parents)
+    definition = JobDefinition(name=None, spec=spec)
+    try:
+        change = plan_edit(view, definition, now=now, last_planned=last_planned, wake=False)
+    except InvalidInput:  # No scheduled time is left.
+        status = JobStatus.COMPLETED if job.status is JobStatus.ACTIVE else job.status
+        ended = replace(job, spec=spec, status=status, version=job.version + 1, updated_at=now)
+        return JobChange(job=ended, timer=None, event="updated")
+    if change is not None and job.status is JobStatus.CANCELLED:  # Only its own edit restarts it.
+        return JobChange(job=replace(change.job, status=job.status), timer=None, event="updated")
+    return change
+
+
+def find_cycle(start: str, parents: Mapping[str, Collection[str]]) -> list[str] | None:
+    """Return a shortest path from a job through ``parents`` back to it, if there is one."""
+    reached_from: dict[str, str] = {}
+    level = [start]
+    while level and start not in reached_from:
+        links = [(child, one) for child in level for one in parents.get(child, ())]
+        level = []
+        for child, one in links:
+            if one not in reached_from:
+                reached_from[one] = child
+                level.append(one)
+    if start not in reached_from:
+        return None
+    path = [start, reached_from[start]]
+    while path[-1] != start:
+        path.append(reached_from[path[-1]])
+    return path[::-1]
+
+
+def cycle_error(names: Sequence[str] = ()) -> InvalidInput:
+    """Build the error for an ``after`` that leads back to its job, along ``names`` if known."""
+    shown = [*names[:MAX_NAMED], "…", names[-1]] if len(names) > MAX_NAMED + 2 else names
+    path = f" ({' after '.join(shown)})" if shown else ""
+    message = f"would make the job wait for itself{path}; remove one of the links"
+    return InvalidInput.of("after", message, "cycle")
+
+
+def unknown_parent_error(position: int, parent: Parent) -> InvalidInput:
+    """Build the error for an entry of ``after`` that names nothing."""
+    message = f"there is no {parent.kind} {parent.name!r}; create it first"
+    if parent.kind == "job":
+        message += f", or write {{monitor: {parent.name}}} for a monitor"
+    return InvalidInput.of(f"after.{position}", message, "not_found")
+
+
+def used_parent_error(name: str, children: Sequence[str] = ()) -> Conflict:
+    """Build the error for deleting a parent. ``children`` are those that the caller may see."""
+    more = " and others" if len(children) > MAX_NAMED else ""
+    users = ", ".join(children[:MAX_NAMED]) + more or "another job"
+    return Conflict(
+        f"{name} cannot be deleted: it is a parent of {users}; remove it from `after` there first",
+        code="in_use",
+    )

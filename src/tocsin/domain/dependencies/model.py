@@ -1,0 +1,71 @@
+"""The parents that a job names, and what one of its runs waits for."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.value import Json, Value
+
+MAX_PARENTS = 20
+
+MAX_WAIT: Millis = 31 * DAY
+
+ON_SUCCESS, ON_MISS = "succeeded", "missed"
+"""The values of a monitor's ``on``."""
+
+
+class Parent(Value, frozen=True, kw_only=True):
+    """An entry of a job's ``after``. The store links it by id, and keeps the name up to date."""
+
+    kind: SubjectKind = SubjectKind.JOB
+    name: str
+    standby: bool = False
+    """Whether the job runs when this monitor misses a run, instead of when it succeeds."""
+
+    def to_json(self) -> Json:
+        """Encode a job as its name, and a monitor as an object."""
+        if self.kind is SubjectKind.JOB:
+            return self.name
+        return {"monitor": self.name, "on": ON_MISS if self.standby else ON_SUCCESS}
+
+
+def parent_from_json(data: str | Mapping[str, Any]) -> Parent:
+    """Decode the output of ``Parent.to_json``."""
+    if isinstance(data, str):
+        return Parent(name=data)
+    return Parent(kind=SubjectKind.MONITOR, name=data["monitor"], standby=data["on"] == ON_MISS)
+
+
+class Need(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """The result that one run needs from one parent."""
+
+    kind: SubjectKind
+    id: str
+    name: str
+    standby: bool = False
+    period: Millis | None = None
+    """The parent's scheduled time whose result counts."""
+    since: Millis | None = None
+    """If set, a result for this time or any later one counts too."""
+    met: bool = False
+
+    def accepts(self, period: Millis) -> bool:
+        """Whether the parent's result for a period counts."""
+        return period == self.period or (self.since is not None and period >= self.since)
+
+
+class ParentWait(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """A run's wait for its parents. It stays with the execution as a record."""
+
+    since: Millis
+    until: Millis = 0
+    """When the run is skipped, or a standby starts."""
+    needs: tuple[Need, ...] = ()
+    causes: tuple[str, ...] = ()
+    """Once the run is skipped: the ids of its unmet parents, then of those that they waited for."""
+
+    @property
+    def unmet(self) -> list[Need]:
+        """The needs that keep the run waiting."""
+        return [one for one in self.needs if not one.met]

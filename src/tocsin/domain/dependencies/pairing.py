@@ -1,0 +1,151 @@
+"""Which result of a parent a run needs: that for its newest scheduled time at or before the run's.
+
+A fixed offset fails when two zones change their clocks on different days, and the latest success
+may be yesterday's.
+"""
+
+from functools import lru_cache
+
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.dependencies.model import Need
+from tocsin.domain.instant import DAY, SECOND, Millis
+from tocsin.domain.job import Job
+from tocsin.domain.monitors.due_times import earliest_report_time
+from tocsin.domain.monitors.model import Monitor, MonitorSpec
+from tocsin.domain.monitors.state import MonitorState
+from tocsin.domain.schedule import Schedule
+from tocsin.domain.value import Value
+
+LOOK_BACK: Millis = 9 * 366 * DAY
+"""How far back a scheduled time is searched. 29 February can be eight years ago."""
+
+
+class LinkedParent(Value, frozen=True, kw_only=True):
+    """The present state of one of a job's parents."""
+
+    kind: SubjectKind
+    id: str
+    subject: Job | Monitor | None
+    """``None`` if this node cannot read it."""
+    state: MonitorState | None = None
+    rescheduled_at: Millis | None = None
+    last_period: Millis | None = None
+    """When its schedule last changed, and the last scheduled time before that."""
+
+
+class ParentResult(Value, frozen=True, kw_only=True):
+    """A parent's success for a period, or a monitor's sign that the period's run took place."""
+
+    parent_id: str
+    period: Millis
+    succeeded: bool = True
+
+
+@lru_cache(maxsize=4_096)  # Children of one parent ask alike.
+def newest_at_or_before(schedule: Schedule, instant: Millis) -> Millis | None:
+    """Return a schedule's newest fire time at or before an instant, in under 100 searches."""
+
+    def first_from(start: Millis) -> Millis | None:
+        found = schedule.next_after(max(start, 0) - 1)
+        return found if found is not None and found <= instant else None
+
+    distance, end = SECOND, instant + 1
+    while (newest := first_from(instant - distance)) is None:
+        if distance >= LOOK_BACK:
+            return None
+        end, distance = instant - distance, distance * 8
+    # No fire time lies between `end` and the instant.
+    while (following := first_from(newest + 1)) is not None:
+        middle = (following + end) // 2
+        later = first_from(middle)
+        newest, end = (following, middle) if later is None else (later, end)
+    return newest
+
+
+def period_schedule(subject: Job | Monitor) -> Schedule | None:
+    """Return the schedule of a parent's periods; ``None`` if its runs have no fixed times.
+
+    A monitor's interval counts from its last report.
+    """
+    schedule = subject.spec.schedule
+    if schedule is None or schedule.is_on_demand:
+        return None
+    return None if isinstance(subject, Monitor) and schedule.interval else schedule
+
+
+def find_need(child: Job, position: int, parent: LinkedParent, fire_time: Millis) -> Need:
+    """Return what a job's run for a fire time needs from the parent at a position of ``after``."""
+    entry = child.spec.after[position]
+    try:
+        period, since = _find_periods(child, parent, fire_time, standby=entry.standby)
+    except ValueError:  # An unknown time zone. Nothing counts, so the run is reported as missed.
+        period = since = None
+    return Need(
+        kind=parent.kind,
+        id=parent.id,
+        name=entry.name if parent.subject is None else parent.subject.name,
+        standby=entry.standby,
+        period=period,
+        since=since,
+    )
+
+
+def _find_periods(
+    child: Job, parent: LinkedParent, fire_time: Millis, *, standby: bool
+) -> tuple[Millis | None, Millis | None]:
+    if (subject := parent.subject) is None:
+        return None, None
+    own = child.spec.schedule
+    if (schedule := period_schedule(subject)) is None:
+        if standby or own.is_on_demand:
+            return None, fire_time
+        return None, (newest_at_or_before(own, fire_time - 1) or child.created_at) + 1
+    period = newest_at_or_before(schedule, fire_time)
+    valid_from = parent.rescheduled_at or subject.created_at
+    if period is not None and period >= valid_from:
+        return period, None
+    # The parent was not scheduled at that time. Its last run before the edit counts, or its first.
+    first = valid_from if parent.last_period is None else parent.last_period
+    is_history = period is not None and fire_time < first
+    return period, None if is_history else first
+
+
+def find_monitor_results(monitor: Monitor, state: MonitorState) -> list[ParentResult]:
+    """Return the periods of a monitor's newest run and newest success."""
+    found: dict[Millis | None, bool] = {}
+    try:
+        schedule = period_schedule(monitor)
+        ended_at = max(state.succeeded_at or 0, state.failed_at or 0)
+        if schedule is None:
+            found = {max(state.began_at or 0, ended_at): False, state.succeeded_at: True}
+        elif state.began_at is not None:
+            # A run also stands for a due time that it outlasts.
+            found[newest_at_or_before(schedule, ended_at)] = False
+            found[_period_of_run(monitor.spec, schedule, state.began_at)] = False
+            if (began := _start_of_last_success(state)) is not None:
+                found[_period_of_run(monitor.spec, schedule, began)] = True
+    except ValueError:  # An unknown time zone must not fail a report.
+        return []
+    return [
+        ParentResult(parent_id=monitor.id, period=period, succeeded=succeeded)
+        for period, succeeded in found.items()
+        if period
+    ]
+
+
+def _start_of_last_success(state: MonitorState) -> Millis | None:
+    began, ended = state.began_at, state.succeeded_at
+    if began is None or ended is None:
+        return None
+    is_newest = began <= ended and all(run.last_start != began for run in state.runs)
+    if is_newest:
+        return began
+    # `duration` is that of the last run that ended.
+    return ended - (state.duration or 0) if ended > (state.failed_at or 0) else None
+
+
+def _period_of_run(spec: MonitorSpec, schedule: Schedule, began: Millis) -> Millis | None:
+    following = schedule.next_after(began)
+    if following is not None and began >= earliest_report_time(spec, following):
+        return following
+    return newest_at_or_before(schedule, began)

@@ -1,0 +1,53 @@
+"""End the waits for parents that are over, and announce what the store did to children."""
+
+from collections.abc import Callable
+
+from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
+from tocsin.domain.instant import Millis
+from tocsin.engine.clock import Clock
+from tocsin.engine.metrics import EngineMetrics
+from tocsin.engine.outcomes import log_outcomes
+from tocsin.store.port import Store
+from tocsin.store.port.dependencies import DependencyChanges
+from tocsin.store.port.maintenance import PendingWork
+
+
+class DependencyChecker:
+    """Skips runs whose parents did not succeed in time, and starts standbys."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        clock: Clock,
+        bus: Bus,
+        meter: EngineMetrics,
+        wake: Callable[[], None],
+    ) -> None:
+        self._store = store
+        self._clock = clock
+        self._bus = bus
+        self._meter = meter
+        self._wake = wake
+        store.set_dependency_listener(self._announce)
+
+    def has_work(self, pending: PendingWork, now: Millis) -> bool:
+        """Return whether a wait is due for a check, or a child has to follow an edit."""
+        return pending.dependencies_at is not None and pending.dependencies_at <= now
+
+    async def step(self, now: Millis) -> None:
+        """Do all checks that are due."""
+        while self._clock.ready and await self._store.check_dependencies(now=now):
+            now = self._clock.now()
+
+    def _announce(self, changes: DependencyChanges) -> None:
+        for change in changes.jobs:
+            due_at = None if change.timer is None else change.timer.due_at
+            self._bus.publish(JobsChanged(change=change.event, jobs=[change.job], due_at=due_at))
+        if changes.executions:
+            self._bus.publish(ExecutionsChanged(executions=changes.executions))
+        if ended := [one for one in changes.executions if not one.live]:
+            self._meter.count_ended_without_call(ended)
+            log_outcomes(ended)
+        if changes.more:
+            self._wake()

@@ -1,0 +1,239 @@
+"""Validation of a job's ``after`` and ``wait``, and the order in which related jobs are saved."""
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from graphlib import CycleError, TopologicalSorter
+from typing import Any
+
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.dependencies.graph import (
+    MAX_NAMED,
+    cycle_error,
+    find_cycle,
+    follow_parents,
+    unknown_parent_error,
+    used_parent_error,
+)
+from tocsin.domain.dependencies.model import MAX_WAIT, ON_MISS, ON_SUCCESS, Parent
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.job import Job, JobSpec
+from tocsin.domain.monitors.model import Monitor
+from tocsin.services.common.durations import read_duration
+from tocsin.services.common.ids import looks_like_uuid
+from tocsin.services.common.scope import CallerScope
+from tocsin.services.common.validation import add_problem
+from tocsin.services.jobs.frequency import require_min_interval
+from tocsin.services.jobs.schemas import NAME_PATTERN
+from tocsin.services.jobs.targets.base import Problems
+from tocsin.store.port import Store
+
+MAX_LISTED_CHILDREN = 200
+
+MAX_CYCLE_SEARCHES = 100
+"""Jobs whose cycle is named. Others fail when they are saved."""
+
+_NAME = re.compile(NAME_PATTERN)
+_FORMS = "must be a job's name, {monitor: NAME} or {monitor: NAME, on: missed}"
+
+
+def read_after(entries: Sequence[object] | None, problems: Problems) -> tuple[Parent, ...]:
+    """Validate the entries of ``after``."""
+    parents: dict[tuple[SubjectKind, str], Parent] = {}
+    for index, entry in enumerate(entries or ()):
+        try:
+            parent = _read_parent(entry)
+        except InvalidInput as error:
+            problems.extend(error.with_prefix(f"after.{index}").problems)
+            continue
+        if parents.setdefault((parent.kind, parent.name), parent) is not parent:
+            add_problem(problems, f"after.{index}", f"{parent.name} is given twice", "duplicate")
+    return tuple(parents.values())
+
+
+def _read_parent(entry: object) -> Parent:
+    fields = {"job": entry} if isinstance(entry, str) else entry
+    if not isinstance(fields, dict):
+        raise InvalidInput.of("", _FORMS, "type")
+    fields = {key: value for key, value in fields.items() if value is not None}
+    if unknown := sorted(fields.keys() - {"job", "monitor", "on"}):
+        message = "is an unknown field; valid fields are job, monitor, on"
+        if unknown[0].lower() == "true":
+            message = 'is how YAML 1.1 reads the key on; write "on" in quotes'
+        raise InvalidInput.of(unknown[0][:100], message, "unknown_field")
+    kinds = fields.keys() - {"on"}
+    if len(kinds) != 1:
+        raise InvalidInput.of("", _FORMS)
+    kind = SubjectKind(kinds.pop())
+    name, condition = fields[kind], fields.get("on", ON_SUCCESS)
+    if not isinstance(name, str) or not _NAME.fullmatch(name):
+        message = f"must be the name of a {kind}: lowercase letters, digits, '.', '_' and '-'"
+        raise InvalidInput.of("" if isinstance(entry, str) else kind, message, "pattern")
+    if condition not in (ON_SUCCESS, ON_MISS):
+        raise InvalidInput.of("on", f"must be {ON_SUCCESS} or {ON_MISS}", "not_one_of")
+    if condition == ON_MISS and kind is SubjectKind.JOB:
+        raise InvalidInput.of("on", f"{ON_MISS} applies only to a monitor", "conflict")
+    return Parent(kind=kind, name=name, standby=condition == ON_MISS)
+
+
+def read_wait(job: Mapping[str, Any], problems: Problems) -> Millis | None:
+    """Validate ``wait``."""
+    if job.get("wait") is None:
+        return None
+    if not job.get("after"):
+        add_problem(problems, "wait", "applies only to a job with `after`; remove it", "conflict")
+    return read_duration(job["wait"], "wait", SECOND, MAX_WAIT, problems)
+
+
+def require_inherited_interval(spec: JobSpec, minimum: Millis, before: Job | None = None) -> None:
+    """Raise ``InvalidInput`` if a job inherits a schedule that is too frequent for jobs."""
+    try:
+        require_min_interval(spec.schedule, minimum, before.spec.schedule if before else None)
+    except InvalidInput as error:
+        raise error.with_prefix("schedule") from None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Relatives:
+    """The parents and children of a job that a caller can see."""
+
+    parents: Sequence[tuple[Parent, Job | Monitor | None]]
+    children: Sequence[Job]
+    more_children: bool
+
+
+class ParentFinder:
+    """Finds the parents that definitions name, for one caller and request."""
+
+    def __init__(self, store: Store, scope: CallerScope, new: Iterable[Job] = ()) -> None:
+        self._store = store
+        self._scope = scope
+        self._found: dict[tuple[SubjectKind, str], Job | Monitor | None] = {}
+        for job in new:
+            self.add(job)
+
+    def add(self, job: Job) -> None:
+        """Make a job known that is saved together with its children."""
+        self._found[SubjectKind.JOB, job.name] = job
+
+    async def resolve(self, spec: JobSpec, previous: Job | None = None) -> JobSpec:
+        """Return a definition with the schedule that it inherits.
+
+        Raises ``InvalidInput`` for an unknown parent or a cycle. A job keeps the parents of its
+        ``previous`` version even if the caller cannot see them.
+        """
+        kept = () if previous is None else previous.spec.after
+        parents = []
+        for position, entry in enumerate(spec.after):
+            parent = await self._find(entry)
+            if parent is None or not (entry in kept or self._can_see(parent)):
+                raise unknown_parent_error(position, entry)
+            if entry.standby and entry not in kept and parent.spec.schedule is None:
+                message = f"the monitor {entry.name} has no schedule, so it misses no run; add one"
+                raise InvalidInput.of(f"after.{position}.on", message, "conflict")
+            parents.append(parent)
+        resolved = follow_parents(spec, parents)
+        if resolved.schedule.is_on_demand and any(entry.standby for entry in spec.after):
+            raise InvalidInput.of("schedule", "is required: the first parent has none", "required")
+        if previous is not None and not set(spec.after).issubset(kept):
+            await self._reject_cycle(previous.name, resolved)
+        return resolved
+
+    async def list_relatives(self, job: Job) -> Relatives:
+        """Return a job's parents and children."""
+        parents = [(entry, await self._find(entry)) for entry in job.spec.after]
+        children = await self._store.list_children(job.id, limit=MAX_LISTED_CHILDREN + 1)
+        visible = [one for one in children[:MAX_LISTED_CHILDREN] if self._can_see(one)]
+        return Relatives(
+            parents=[
+                (entry, one if one and self._can_see(one) else None) for entry, one in parents
+            ],
+            children=sorted(visible, key=lambda one: one.name),
+            more_children=len(children) > MAX_LISTED_CHILDREN,
+        )
+
+    async def require_no_children(self, parent: Job | Monitor) -> None:
+        """Raise ``Conflict`` if a job or monitor that is to be deleted has children."""
+        if children := await self._store.list_children(parent.id, limit=MAX_NAMED + 1):
+            names = sorted(one.name for one in children if self._can_see(one))
+            raise used_parent_error(parent.name, names)
+
+    def _can_see(self, subject: Job | Monitor) -> bool:
+        return self._scope.grant.allows_tags(subject.spec.tags)
+
+    async def _find(self, entry: Parent) -> Job | Monitor | None:
+        key, namespace = (entry.kind, entry.name), self._scope.namespace
+        if key not in self._found:
+            found: Job | Monitor | None
+            if entry.kind is SubjectKind.MONITOR:
+                monitor = await self._store.find_monitor(namespace, entry.name)
+                found = None if monitor is None else monitor.monitor
+            else:
+                found = (await self._store.find_jobs(namespace, [entry.name])).get(entry.name)
+                if found is None and looks_like_uuid(entry.name):
+                    view = await self._store.get_job(namespace, entry.name, now=0)
+                    found = view.job if view and view.job.status != "deleted" else None
+            self._found[key] = found
+        return self._found[key]
+
+    async def _reject_cycle(self, name: str, spec: JobSpec) -> None:
+        parents = {name: parent_job_names(spec)}
+        level = set(parents[name]) - {name}
+        while level:
+            found = await self._store.find_jobs(self._scope.namespace, sorted(level))
+            parents.update({one: parent_job_names(job.spec) for one, job in found.items()})
+            level = {one for key in found for one in parents[key]} - parents.keys()
+        if cycle := find_cycle(name, parents):
+            raise cycle_error(cycle if self._scope.sees_all_jobs else ())
+
+
+def parent_job_names(spec: JobSpec) -> list[str]:
+    """Return the names of a definition's parents that are jobs."""
+    return [one.name for one in spec.after if one.kind is SubjectKind.JOB]
+
+
+def parents_first(items: Sequence[object]) -> tuple[list[list[int]], dict[int, InvalidInput]]:
+    """Group the indexes of unvalidated definitions so that each job follows its parents' groups.
+
+    Also returns an error for each job that is part of a cycle. Their children are the last group.
+    """
+    named = {
+        index: list(_parent_names(item))
+        for index, item in enumerate(items)
+        if isinstance(item, dict) and "after" in item
+    }
+    if not named:
+        return [list(range(len(items)))], {}
+    names = [item.get("name") if isinstance(item, dict) else None for item in items]
+    indexes = {name: index for index, name in enumerate(names) if isinstance(name, str)}
+    sorter = TopologicalSorter(
+        {
+            index: [indexes[one] for one in named.get(index, ()) if one in indexes]
+            for index in range(len(items))
+        }
+    )
+    with suppress(CycleError):  # The jobs that no cycle blocks are sorted all the same.
+        sorter.prepare()
+    groups = []
+    while ready := sorter.get_ready():
+        groups.append(sorted(ready))
+        sorter.done(*ready)
+    blocked = named.keys() - {index for group in groups for index in group}
+    graph = {str(names[index]): named[index] for index in blocked}
+    errors = {
+        index: cycle_error(cycle)
+        for index in sorted(blocked)[:MAX_CYCLE_SEARCHES]
+        if (cycle := find_cycle(str(names[index]), graph))
+    }
+    if rest := sorted(blocked - errors.keys()):
+        groups.append(rest)
+    return groups, errors
+
+
+def _parent_names(item: Mapping[str, Any]) -> Iterator[str]:
+    for entry in item["after"] if isinstance(item["after"], list) else ():
+        name = entry.get("job") if isinstance(entry, dict) else entry
+        if isinstance(name, str):
+            yield name

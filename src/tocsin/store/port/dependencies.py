@@ -1,0 +1,47 @@
+"""The store's interface for jobs that wait for other jobs or monitors.
+
+The other methods of the store keep dependencies up to date in their own transactions:
+
+- Saving a job links its ``after`` by id. It raises ``InvalidInput`` for an unknown parent or a
+  cycle, and deleting a parent raises ``Conflict``.
+- Renaming or rescheduling a parent updates the definitions of its children.
+- A parent's result releases the runs that waited only for it.
+
+What such a transaction cannot do at once is due for ``check_dependencies`` immediately.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from typing import Protocol
+
+from tocsin.domain.execution import Execution
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job
+from tocsin.domain.lifecycle import JobChange
+
+
+@dataclass(kw_only=True, slots=True)
+class DependencyChanges:
+    """What a transaction did to the children of the jobs and monitors that it wrote."""
+
+    executions: list[Execution] = field(default_factory=list)
+    """The runs that were released or ended, or whose wait has changed."""
+    jobs: list[JobChange] = field(default_factory=list)
+    more: bool = False
+    """Whether it left work for ``check_dependencies``."""
+
+
+class DependencyStore(Protocol):
+    """Store methods for dependencies."""
+
+    def set_dependency_listener(self, listener: Callable[[DependencyChanges], None]) -> None:
+        """Set the function that is called after each commit that has affected children."""
+
+    async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
+        """List the jobs whose ``after`` names a job or monitor, oldest first."""
+
+    async def check_dependencies(self, *, now: Millis) -> bool:
+        """Handle a batch of waits that are due, and of children whose parent was edited.
+
+        Returns whether more may be due.
+        """

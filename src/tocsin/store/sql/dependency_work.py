@@ -1,0 +1,151 @@
+"""What a transaction has done that concerns dependencies. ``dependencies`` acts on it at the end.
+
+A transaction that concerns none notes nothing, and so takes no lock and runs no statement.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from msgspec.structs import replace
+from sqlalchemy import Connection, bindparam, exists, select
+
+from tocsin.domain.codec import spec_from_json
+from tocsin.domain.dependencies.pairing import ParentResult, find_monitor_results
+from tocsin.domain.execution import Execution, State
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.monitors.model import Health, Monitor
+from tocsin.domain.monitors.state import MonitorState
+from tocsin.domain.schedule.kinds import OnDemand
+from tocsin.store.port.monitors import MonitorWithState
+from tocsin.store.sql.dependency_tables import job_parents
+from tocsin.store.sql.ids import sorted_chunks
+from tocsin.store.sql.metadata_keys import lock_metadata
+from tocsin.store.sql.rows import UNREADABLE, load_json
+from tocsin.store.sql.tables import jobs
+
+_PARENTS = select(jobs.c.id, jobs.c.kind).where(
+    jobs.c.id.in_(bindparam("ids", expanding=True)),
+    select(job_parents.c.job_id)
+    .where(job_parents.c.parent_id == jobs.c.id)
+    .limit(1)
+    .scalar_subquery()
+    .is_not(None),
+)
+_HAS_CHILDREN = select(exists().where(job_parents.c.parent_id == bindparam("of")))
+
+
+@dataclass(slots=True)
+class DependencyWork:
+    """The changes of one transaction that links, results and waits must follow."""
+
+    now: Millis = 0
+    new_runs: list[Execution] = field(default_factory=list)
+    results: list[ParentResult] = field(default_factory=list)
+    unscheduled_successes: list[ParentResult] = field(default_factory=list)
+    """The results of parents without a schedule, each of which starts a run of their followers."""
+    children: dict[str, Job] = field(default_factory=dict)
+    """The jobs whose ``after``, ``wait`` or schedule may have changed, by id."""
+    edited: dict[str, Job | Monitor] = field(default_factory=dict)
+    """Renamed, rescheduled or paused jobs and monitors as they were before, by id."""
+    deleted: dict[str, str] = field(default_factory=dict)
+    """The names of deleted jobs and monitors, by id."""
+    due: list[str] = field(default_factory=list)
+    """The ids of waiting executions whose check is due."""
+    stale: list[str] = field(default_factory=list)
+    """The ids of jobs that must follow an earlier edit of a parent."""
+
+
+def dependency_work(conn: Connection, now: Millis) -> DependencyWork:
+    """Return the transaction's notes, which are created on first use."""
+    info: dict[Any, Any] = conn.info
+    work: DependencyWork = info.get(DependencyWork) or info.setdefault(
+        DependencyWork, DependencyWork()
+    )
+    work.now = max(work.now, now)
+    return work
+
+
+def lock_dependencies(conn: Connection) -> None:
+    """Take the lock for all links, results and waits.
+
+    Of two transactions that could each miss the other's write, the second then sees the first.
+    To avoid deadlocks, the caller must then wait for no other lock than that of the incidents.
+    """
+    lock_metadata(conn, "dependencies", "")
+
+
+def has_children(conn: Connection, parent_id: str) -> bool:
+    """Whether any job names a job or monitor in ``after``."""
+    return bool(conn.scalar(_HAS_CHILDREN, {"of": parent_id}))
+
+
+def note_waiting_run(conn: Connection, execution: Execution, now: Millis) -> None:
+    """Note an execution from ``await_parents`` that this transaction has inserted."""
+    dependency_work(conn, now).new_runs.append(execution)
+
+
+def note_job_results(conn: Connection, results: Sequence[Execution], now: Millis) -> None:
+    """Note the successes of jobs that have children."""
+    successes = [one for one in results if one.state is State.SUCCEEDED]
+    kinds = {
+        row.id: row.kind
+        for part in sorted_chunks(one.job_id for one in successes)
+        for row in conn.execute(_PARENTS, {"ids": part})
+    }
+    for one in successes:
+        if one.job_id in kinds:
+            work = dependency_work(conn, max(now, one.finished_at or 0))
+            result = ParentResult(parent_id=one.job_id, period=one.logical_time)
+            work.results.append(result)
+            if kinds[one.job_id] == OnDemand.name:
+                work.unscheduled_successes.append(result)
+
+
+def note_report(
+    conn: Connection, monitor: Monitor, before: MonitorState, after: MonitorState, now: Millis
+) -> None:
+    """Note the start or result that a report has brought a monitor with children."""
+    succeeded = after.succeeded_at != before.succeeded_at
+    if not succeeded and (after.began_at, after.failed_at) == (before.began_at, before.failed_at):
+        return
+    work = dependency_work(conn, now)
+    results = [one for one in find_monitor_results(monitor, after) if succeeded >= one.succeeded]
+    work.results += results
+    if monitor.spec.schedule is None:
+        work.unscheduled_successes += [one for one in results if one.succeeded]
+    if before.health is Health.PAUSED:
+        work.edited.setdefault(monitor.id, monitor)
+
+
+def note_new_jobs(conn: Connection, new: Sequence[Job]) -> None:
+    """Note the new jobs that have parents."""
+    for job in new:
+        if job.spec.after:
+            dependency_work(conn, job.created_at).children[job.id] = job
+
+
+def note_job_change(conn: Connection, job: Job, old_name: str, old_spec: str, now: Millis) -> None:
+    """Note what an edit or a deletion means for a job as a child, and as a parent."""
+    try:
+        old = spec_from_json(load_json(old_spec))
+    except UNREADABLE:
+        old = None
+    if job.spec.after or old is None or old.after:
+        dependency_work(conn, now).children[job.id] = job
+    if job.status is JobStatus.DELETED:
+        dependency_work(conn, now).deleted[job.id] = job.name
+    elif old is None or (old_name, old.schedule) != (job.name, job.spec.schedule):
+        before = replace(job, name=old_name, spec=old or job.spec)
+        dependency_work(conn, now).edited.setdefault(job.id, before)
+
+
+def note_monitor_change(
+    conn: Connection, before: MonitorWithState, monitor: Monitor, state: MonitorState
+) -> None:
+    """Note an edit, a pause or the end of a pause of a monitor."""
+    paused = {before.state.health is Health.PAUSED, state.health is Health.PAUSED}
+    if monitor != before.monitor or len(paused) > 1:
+        now = max(monitor.updated_at, state.since)
+        dependency_work(conn, now).edited.setdefault(monitor.id, before.monitor)

@@ -1,0 +1,88 @@
+"""A standby runs once, with the missed time, when a monitor's run does not take place."""
+
+import pytest
+
+from tests.api.dependencies import MONITORS, instant, site
+from tests.api.harness import JOBS
+from tests.support.build import HOUR, MINUTE
+
+__all__ = ["site"]
+
+STANDBY = [{"monitor": "nightly", "on": "missed"}]
+NOT_NEEDED = ("skipped", "not_needed")
+
+
+@pytest.fixture
+async def nightly(site):
+    await site.monitor("nightly", schedule={"cron": "0 2 * * *"}, grace="10m")
+    await site.job("backup", after=STANDBY)
+    return site
+
+
+async def test_it_runs_for_each_missed_time_and_for_no_other(nightly):
+    site = nightly
+    for day in (12, 13, 14, 15):
+        assert await site.go(f"{day}T02:00") == []
+        assert await site.go(f"{day}T02:09:59") == []
+        if day in (12, 15):
+            assert await site.report("nightly") == []
+        assert await site.go(f"{day}T02:10") == ["backup"] * (day in (13, 14))
+    assert site.started == [("backup", instant("13T02:00")), ("backup", instant("14T02:00"))]
+    outcomes = await site.outcomes("backup")
+    assert outcomes[0] == outcomes[3] == NOT_NEEDED
+
+
+@pytest.mark.parametrize("status", ["started", "succeeded", "failed"])
+@pytest.mark.parametrize("time", ["12T01:58", "12T02:05"])
+async def test_any_sign_of_the_original_is_enough_and_counts_against_nobody(nightly, status, time):
+    site = nightly
+    if time > "12T02:00":
+        await site.go("12T02:00")
+    await site.go(time)
+    await site.report("nightly", status)
+    await site.go("12T02:05")
+    assert await site.go("12T02:30") == []
+    assert await site.outcomes("backup") == [NOT_NEEDED]
+    await site.go("12T03:00")
+    assert all("backup" not in one for one in await site.incidents())
+    assert (await site.api.get(f"{JOBS}/backup/stats"))["missed"] == 0
+
+
+async def test_an_original_that_starts_very_late_runs_too(nightly):
+    await nightly.go("12T02:00")
+    assert await nightly.go("12T02:10") == ["backup"]
+    await nightly.report("nightly", "started")
+    assert await nightly.outcomes("backup") == [("claimed", None)]
+
+
+async def test_a_paused_monitor_cannot_tell_so_the_run_is_reported_as_missed(nightly):
+    site = nightly
+    await site.go("12T02:00")
+    await site.api.ask("POST", f"{MONITORS}/nightly/pause")
+    assert await site.go("12T02:10") == []
+    await site.go("13T02:00")
+    assert await site.incidents() == [{"backup": "missed"}]
+    await site.go("13T02:01")
+    await site.api.ask("POST", f"{MONITORS}/nightly/resume")
+    assert await site.go("13T02:10") == ["backup"]
+
+
+async def test_after_an_outage_it_waits_for_reports_that_were_held_back(nightly):
+    site = nightly
+    await site.go("12T01:00")
+    await site.api.store.record_availability(instant("12T03:00"), gap=MINUTE)
+    assert await site.go("12T03:00") == []
+    assert await site.go("12T03:04") == []
+    assert await site.go("12T03:06") == ["backup"]
+
+
+async def test_an_interval_counts_from_the_last_report(site):
+    await site.monitor("nightly", schedule={"every": "1h"}, grace="5m")
+    await site.job("backup", after=STANDBY)
+    starts = []
+    for minute in range(20, 4 * 60 + 30, 5):
+        now = instant("11T12:00") + minute * MINUTE
+        starts += [now] * len(await site.go(now))
+        if minute in (20, 80, 140):
+            await site.report("nightly")
+    assert starts == [instant("11T15:25"), instant("11T15:25") + HOUR]

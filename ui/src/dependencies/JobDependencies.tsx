@@ -1,0 +1,84 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router";
+import { api, unwrap } from "../api/client";
+import { executionPageQuery, queryKeys } from "../api/queries";
+import type { JobOut } from "../api/schema";
+import { Panel } from "../components/Panel";
+import { ClockTime } from "../components/Time";
+import { statusDisplay } from "../lib/labels";
+import { ParentResults, WaitDeadline } from "./ParentWait";
+import { awaitsParents, parentPage } from "./parents";
+
+const WAITING_RUNS = 3;
+
+/** A job's parents and children, and its newest runs that wait. Nothing if it has neither. */
+export function JobDependencies({ job }: { job: JobOut }) {
+  const { data } = useQuery({
+    queryKey: [queryKeys.job, job.id, "dependencies", job.version],
+    queryFn: ({ signal }) =>
+      unwrap(
+        api.GET("/api/v1/jobs/{ref}/dependencies", { params: { path: { ref: job.id } }, signal }),
+      ),
+  });
+  const history = useQuery(executionPageQuery({ job: job.id, limit: 100 }));
+  if (!data || data.parents.length + data.children.length === 0) return null;
+  const waiting = history.data?.items.filter(awaitsParents).slice(0, WAITING_RUNS) ?? [];
+  return (
+    <>
+      {waiting.map((execution) => (
+        <Panel
+          key={execution.id}
+          flush
+          title="Waiting run"
+          aside={
+            <Link className="link" to={`/executions/${execution.id}`}>
+              <ClockTime at={execution.fire_time} />
+            </Link>
+          }
+        >
+          <ParentResults execution={execution} />
+          <div className="dim" style={{ padding: "8px 14px" }}>
+            <WaitDeadline execution={execution} />
+          </div>
+        </Panel>
+      ))}
+      <div className={data.parents.length && data.children.length ? "grid cols-2" : "grid"}>
+        {data.parents.length > 0 && (
+          <Panel title="Parents" flush aside={job.wait && `waits up to ${job.wait}`}>
+            <ul className="rows">
+              {data.parents.map((parent) => (
+                <li key={`${parent.kind}/${parent.name}`} style={{ flexWrap: "wrap" }}>
+                  {parent.id ? (
+                    <Link className="name cut" to={parentPage(parent)}>
+                      {parent.name}
+                    </Link>
+                  ) : (
+                    parent.name
+                  )}
+                  {parent.kind === "monitor" && (
+                    <span className="tag">{parent.on === "missed" ? "if missed" : "monitor"}</span>
+                  )}
+                  <span className="dim cut">{parent.schedule}</span>
+                </li>
+              ))}
+            </ul>
+          </Panel>
+        )}
+        {data.children.length > 0 && (
+          <Panel title="Children" flush aside={data.more_children && "the first 200"}>
+            <ul className="rows" style={{ maxHeight: 280, overflowY: "auto" }}>
+              {data.children.map((child) => (
+                <li key={child.id}>
+                  <Link className="name cut" to={parentPage({ kind: "job", name: child.name })}>
+                    {child.name}
+                  </Link>
+                  <span className="end">{statusDisplay(child.status).label}</span>
+                </li>
+              ))}
+            </ul>
+          </Panel>
+        )}
+      </div>
+    </>
+  );
+}

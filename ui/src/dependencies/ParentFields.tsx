@@ -1,0 +1,63 @@
+import { TagsInput, TextInput } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { api, unwrap } from "../api/client";
+import type { JobOut } from "../api/schema";
+import type { Editor } from "../forms";
+import type { JobForm } from "../lib/form";
+
+const SUGGESTIONS = 6;
+
+/** The editor's inputs for `after` and `wait`. */
+export function ParentFields({ editor }: { editor: Editor<JobForm, JobOut> }) {
+  const [search, setSearch] = useState<string | null>(null);
+  const [text] = useDebouncedValue(search?.replace(/^\w+:/, "").trim() ?? null, 150);
+  const found = useQuery({
+    queryKey: ["possible-parents", text],
+    queryFn: async ({ signal }) => {
+      const options = { params: { query: { q: text || undefined, limit: SUGGESTIONS } }, signal };
+      const [jobs, monitors] = await Promise.all([
+        unwrap(api.GET("/api/v1/jobs", options)),
+        unwrap(api.GET("/api/v1/monitors", options)),
+      ]);
+      return { jobs: jobs.items, monitors: monitors.items };
+    },
+    enabled: text !== null,
+    placeholderData: keepPreviousData,
+    retry: false,
+  });
+  const { jobs = [], monitors = [] } = found.data ?? {};
+  const scheduled = monitors.filter((monitor) => monitor.schedule);
+  return (
+    <>
+      <TagsInput
+        label="Run after"
+        description="Jobs, or monitor:NAME. With missed:NAME, the job runs only when that monitor misses a run. A job without a schedule has that of the first."
+        data={[
+          {
+            group: "When a job has succeeded",
+            items: jobs.map((job) => job.name).filter((name) => name !== editor.stored?.name),
+          },
+          {
+            group: "When a monitor has succeeded",
+            items: monitors.map((monitor) => `monitor:${monitor.name}`),
+          },
+          {
+            group: "As a standby, when a monitor misses a run",
+            items: scheduled.map((monitor) => `missed:${monitor.name}`),
+          },
+        ]}
+        onFocus={() => setSearch((current) => current ?? "")}
+        onSearchChange={(typed) => setSearch((current) => (current === null ? null : typed))}
+        {...editor.list("after", 12)}
+      />
+      <TextInput
+        label="Maximum wait"
+        description="The run is then skipped, and reported as missed."
+        placeholder="Until the next run"
+        {...editor.input("wait")}
+      />
+    </>
+  );
+}

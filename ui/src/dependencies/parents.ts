@@ -1,0 +1,29 @@
+import type { AwaitedParentOut, ExecutionOut, JobOut } from "../api/schema";
+
+type Parent = NonNullable<JobOut["after"]>[number];
+
+/** A parent as the editor and the command line write it: `load`, `monitor:feed`, `missed:feed`. */
+export function parentToText(parent: Parent): string {
+  if (typeof parent === "string") return parent;
+  return `${parent.on === "missed" ? "missed" : "monitor"}:${parent.monitor}`;
+}
+
+export function parentFromText(text: string): Parent {
+  const [, prefix, monitor = ""] = /^(monitor|missed):\s*(.*)$/.exec(text.trim()) ?? [];
+  if (!prefix) return text.trim();
+  return { monitor, on: prefix === "missed" ? "missed" : "succeeded" };
+}
+
+export function parentPage({ kind, name }: Pick<AwaitedParentOut, "kind" | "name">): string {
+  return `/${kind}s/${encodeURIComponent(name)}`;
+}
+
+export function awaitsParents(execution: Pick<ExecutionOut, "state" | "reason">): boolean {
+  return execution.state === "pending" && execution.reason === "upstream";
+}
+
+/** The names of the parents that a run still needs, such as `load-eu, load-us`. */
+export function unmetNames(execution: Pick<ExecutionOut, "parents">): string {
+  const unmet = execution.parents?.filter((parent) => !parent.met) ?? [];
+  return unmet.map((parent) => parent.name).join(", ") || "its parents";
+}
