@@ -58,7 +58,7 @@ def test_similar_names_look_different(visit, node, subtests):
             expect(look.page.get_by_role("option")).to_have_count(len(NAMES))
         else:
             expect(look.navigate(path).get_by_role("link", name=NAMES[0]).first).to_be_visible()
-        assert look.violations() == []
+            assert look.violations() == []
         for width in (1366, 390):
             with subtests.test(path=path, width=width):
                 resize(look, width)

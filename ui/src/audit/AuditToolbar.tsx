@@ -42,7 +42,7 @@ export function AuditToolbar({ entries }: { entries: readonly AuditEntryOut[] })
         className="search"
         data-page-search
         aria-label="Resource"
-        placeholder="Resource name or ID"
+        placeholder="Resource"
         leftSection={<IconSearch size={14} aria-hidden="true" />}
         {...input("subject")}
       />

@@ -16,7 +16,7 @@ import { type MenuTarget, RowMenu } from "./RowMenu";
 import { useRecent } from "./useRecent";
 
 const ROW_HEIGHT = 50;
-const PHONE_ROW_HEIGHT = 64;
+const PHONE_ROW_HEIGHT = 72;
 
 /** The virtualized table of jobs. */
 export function JobRows({

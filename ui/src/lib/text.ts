@@ -30,7 +30,11 @@ export function splitName(name: string): [string, string] {
   const characters = [...name];
   if (characters.length <= SHORT_NAME) return [name, ""];
   const middle = Math.ceil(characters.length / 2);
-  const nearby = [0, 1, -1, 2, -2, 3, -3, 4, -4, 5, -5, 6, -6].map((offset) => middle + offset);
+  const reach = Math.min(8, Math.floor(middle / 3));
+  const nearby = Array.from({ length: reach + 1 }, (_, offset) => [
+    middle + offset,
+    middle - offset,
+  ]).flat();
   const at = nearby.find((index) => /[-_. ]/.test(characters[index - 1] ?? "")) ?? middle;
   return [characters.slice(0, at).join(""), characters.slice(at).join("")];
 }

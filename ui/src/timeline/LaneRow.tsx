@@ -43,7 +43,7 @@ export function LaneRow({
       <Link
         className={`name lane-name${failed ? " tone-bad" : ""}`}
         to={`/jobs/${encodeURIComponent(name)}`}
-        aria-label={name}
+        aria-label={fitsFully ? name : undefined}
         data-tip={fitsFully ? undefined : name}
       >
         {lines.map((line) => (
