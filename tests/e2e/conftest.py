@@ -176,14 +176,15 @@ class Visit:
         if self.page.url == "about:blank":
             self.open("/no-such-page")
         # By way of a known page, so that the previous page is not taken for the next.
-        self._push("/no-such-page")
+        self.push("/no-such-page")
         heading = self.page.locator("h1").first
         expect(heading).to_have_text("Page not found")
-        self._push(path)
+        self.push(path)
         expect(heading).not_to_have_text("Page not found")
         return self.page
 
-    def _push(self, path: str) -> None:
+    def push(self, path: str) -> None:
+        """Change the URL within the default namespace, without waiting for the page."""
         self.page.evaluate(
             """path => { history.pushState({idx: history.state.idx + 1}, '', path);
               dispatchEvent(new PopStateEvent('popstate', {state: history.state})); }""",

@@ -228,7 +228,7 @@ def test_the_overview_requests_each_url_once(visit: VisitFactory, node: Tocsin) 
     look.stop_time()
     page = look.open("/")
     expect(page.get_by_test_id("verdict")).to_have_text("All systems operational")
-    expect(page.get_by_text("No missed runs")).to_be_visible()
+    expect(page.get_by_text("No runs were skipped or cancelled")).to_be_visible()
     urls = page.evaluate("performance.getEntriesByType('resource').map(one => one.name)")
     requests = Counter(url.removeprefix(look.base) for url in urls)
     # A URL of `early.js` that differed from the page's would remain in `responses`.
