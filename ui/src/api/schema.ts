@@ -5497,7 +5497,7 @@ export interface components {
             success?: string[] | null;
             /**
              * Success Retention
-             * @description A shorter time for successful executions; at least 1 day. Retries and the 50 newest executions are exempt.
+             * @description A shorter time for successful executions; at least 1 day. Retries, backfills and the 50 newest executions are exempt.
              */
             success_retention?: string | number | null;
             /** Tags */
@@ -5739,7 +5739,7 @@ export interface components {
             success?: string[] | null;
             /**
              * Success Retention
-             * @description A shorter time for successful executions; at least 1 day. Retries and the 50 newest executions are exempt.
+             * @description A shorter time for successful executions; at least 1 day. Retries, backfills and the 50 newest executions are exempt.
              */
             success_retention?: string | number | null;
             /** Tags */
@@ -5850,7 +5850,7 @@ export interface components {
             success?: string[] | null;
             /**
              * Success Retention
-             * @description A shorter time for successful executions; at least 1 day. Retries and the 50 newest executions are exempt.
+             * @description A shorter time for successful executions; at least 1 day. Retries, backfills and the 50 newest executions are exempt.
              */
             success_retention?: string | number | null;
             /** Tags */

@@ -308,8 +308,8 @@ class JobIn(TypedDict, total=False):
     success_retention: Annotated[
         Duration,
         Field(
-            description="A shorter time for successful executions; at least 1 day. Retries and "
-            "the 50 newest executions are exempt."
+            description="A shorter time for successful executions; at least 1 day. Retries, "
+            "backfills and the 50 newest executions are exempt."
         ),
     ]
 
