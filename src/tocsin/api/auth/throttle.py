@@ -25,8 +25,8 @@ from tocsin.api.http.problems import RequestRejected, problem_response
 from tocsin.domain.errors import StoreError
 from tocsin.services.access.sign_in import SignInService
 
-_READING_POSTS = frozenset(
-    {"/api/v1/plan", "/api/v1/schedules:preview", "/api/v1/jobs:compare", "/api/v1/jobs:rehearse"}
+_READING_POSTS = re.compile(
+    r"/api/v1/(plan|schedules:preview|jobs:compare|jobs:rehearse|calendars/[^/]+/rehearse)"
 )
 _EXEMPT_PATHS = ("/healthz", "/readyz", "/metrics", "/api/v1/demo/", "/api/v1/runner/")
 """Probes, metrics, demo endpoints and the runners' own requests are not rate limited."""
@@ -105,7 +105,7 @@ class RateLimitMiddleware:
         if scope["type"] != "http" or scope["path"].startswith(_EXEMPT_PATHS):
             await self._app(scope, receive, send)
             return
-        reads = scope["method"] in SAFE_METHODS or scope["path"] in _READING_POSTS
+        reads = scope["method"] in SAFE_METHODS or bool(_READING_POSTS.fullmatch(scope["path"]))
         is_report = not reads and _REPORTS.fullmatch(scope["path"])
         result = None if is_report else await self._count_request(scope, reads=reads)
         if result is None:
