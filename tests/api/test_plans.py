@@ -83,19 +83,23 @@ def random_file(rng):
 
     lists = [[name] for name in "abc"]
 
+    def yearly():
+        return YEARLY | maybe(0.2, calendar="ab")
+
     def any_job():
         call = {"url": rng.choice(ORIGINS)} | maybe(credential="ab")
         return (
-            {"schedule": rng.choice([YEARLY, {"every": "30d"}])}
+            {"schedule": rng.choice([yearly(), {"every": "30d"}])}
             | {"target": rng.choice([call, {"log": "x" * rng.choice([1, 900])}])}
             | maybe(0.2, pool="ab", notify_output=lists, status=["paused"], tags=lists)
         )
 
     definitions = {
         "secrets": lambda: {"source": "file:/not/allowed"},
+        "calendars": lambda: maybe(0.5, closed=[["2027-01-01"], ["2028-01-01"]]),
         "channels": lambda: rng.choice([WEBHOOK, SLACK, PAGER]) | maybe(default=[True, False]),
         "rules": lambda: maybe(channels=lists, failures=[2, 3]),
-        "silences": lambda: {"recurring": YEARLY, "duration": rng.choice(["1h", "2h"])},
+        "silences": lambda: {"recurring": yearly(), "duration": rng.choice(["1h", "2h"])},
         "boards": lambda: {"channel": rng.choice("abc")},
         "digests": lambda: {"channel": rng.choice("abc")} | maybe(every=["month"]),
         "credentials": lambda: OAUTH | {"origins": rng.sample(ORIGINS, rng.randint(1, 2))},
@@ -109,6 +113,10 @@ def random_file(rng):
         for section in SECTIONS
         if rng.random() < rare.get(section, 0.8)
     }
+
+
+def calendar_of(item):
+    return value_at(item, "schedule.calendar") or value_at(item, "recurring.calendar")
 
 
 def value_at(item, path):
@@ -163,7 +171,11 @@ async def apply_random_files(store, seed):
                             assert value_at(before[key], one["field"]) == one["before"]
                             assert value_at(after[key], one["field"]) == one["after"]
             changed = {key for key in before | after if before.get(key) != after.get(key)}
-            assert {key for key in changed if not key.startswith("owner/")} == expected
+            # An edit of a calendar moves the next runs of its users.
+            users = {
+                key for key in changed if f"calendar/{calendar_of(after.get(key))}" in expected
+            }
+            assert {key for key in changed if not key.startswith("owner/")} == expected | users
             assert plan["changes"] or not changed
             if not refused:
                 again = await send(api.client, "plan", **request, **file)

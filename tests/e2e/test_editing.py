@@ -100,7 +100,7 @@ JOBS: Mapping[str, Mapping[str, Any]] = {
         "target": {"function": "shop/report", "path": "/report", "method": "PUT", "body": [BIG]},
     },
     "to-sqs": {
-        "schedule": {"at": "2199-01-01T00:00:00Z"},
+        "schedule": {"on_demand": True},
         "target": {
             "sqs": "http://127.0.0.1:1/1/q.fifo",
             "credential": "aws",

@@ -74,6 +74,7 @@ def planted(value, receiver, source):
     resources = {
         "secret": [{"name": "EXTERNAL", "source": f"file:{source}"}],
         "channel": list(channels(f"{value}Chan", receiver)),
+        "calendar": [{"name": "a", "description": text}],
         "rule": [{"name": "a", "when": {"names": [f"token={value}"]}}],
         "silence": [{"name": "a", "when": {"tags": ["none"]}, "reason": text}],
         "board": [{"name": "a", "channel": "slack", "title": text, "enabled": False}],

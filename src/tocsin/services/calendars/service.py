@@ -113,8 +113,7 @@ class CalendarService(DocumentService):
 
     @override
     def audit_fields(self, document: Document) -> dict[str, Any]:
-        calendar = calendar_from_json(document.data)
-        if (holidays := calendar.holidays) is None:
-            return calendar_definition(calendar)
-        stored = {"known_until": format_day(holidays.until), "library": holidays.library}
-        return calendar_definition(calendar) | stored
+        fields = super().audit_fields(document)
+        if holidays := calendar_from_json(document.data).holidays:
+            fields |= {"known_until": format_day(holidays.until), "library": holidays.library}
+        return fields
