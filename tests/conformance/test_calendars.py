@@ -108,6 +108,17 @@ async def test_a_waiting_run_of_a_skipped_day_does_not_start(api):
     assert (execution["state"], execution["reason"]) == ("cancelled", "changed")
 
 
+async def test_a_child_without_a_schedule_follows_its_parents_calendar(api):
+    await api.create(name="load", schedule=PAYDAY | {"when_closed": "previous"})
+    await api.create(name="pay", schedule=None, after=["load"])
+    await close(api, "02-25")
+    assert await next_run(api) == "02-24 07:00"
+    assert await run(api, "02-24 07:00") == ["02-24 07:00"]
+    await close(api, at="02-24 07:01")
+    assert await run(api, "02-24 07:01") == ["02-24 07:00"]
+    assert await next_run(api) == "03-25 07:00"
+
+
 async def test_a_skip_follows_the_run_that_moves(api):
     await api.create(name="pay", schedule=PAYDAY | {"when_closed": "next"})
     await api.ask("POST", f"{JOBS}/pay/skip")

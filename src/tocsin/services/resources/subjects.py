@@ -88,7 +88,6 @@ class JobHandler(Handler[Job]):
     @override
     async def save(self, steps: Sequence[Step[Job]]) -> None:
         pending = to_save(steps)
-        await self._follow_calendar_edits([step for step, _ in pending])
         groups, cycles = parents_first([definition for _, definition in pending])
         for index, error in cycles.items():
             pending[index][0].fail(error)
@@ -114,26 +113,25 @@ class JobHandler(Handler[Job]):
         for step, job in saved:
             step.warning = step.warning or warnings.get(job.id)
 
-    async def _follow_calendar_edits(self, steps: Sequence[Step[Job]]) -> None:
-        """Accept the new version of each planned job that only its calendar has changed."""
-        planned = {
-            step.before.id: (step, step.before.stored)
-            for step in steps
-            if step.planned_version and step.before and step.before.stored.spec.schedule.calendar
-        }
-        for job_id, now in (await self.find(planned) if planned else {}).items():
-            step, before = planned[job_id]
-            if self.compared(now.stored) == self.compared(before):
-                step.before = now
-
     async def _expected_versions(self, steps: Sequence[Step[Job]]) -> dict[str, int]:
-        """Return the versions that updates require. An earlier step may have changed a child's."""
+        """Return the versions that updates require.
+
+        The edit of a parent or calendar in an earlier step gives a job a new version.
+        """
         planned = {
             one.name: one.before.stored for one in steps if one.planned_version and one.before
         }
-        followers = [name for name, job in planned.items() if job.spec.inherits_schedule]
+        followers = [
+            name
+            for name, job in planned.items()
+            if job.spec.inherits_schedule or job.spec.schedule.calendar
+        ]
         for name, job in (await self._jobs.find_by_refs(followers) if followers else {}).items():
-            if replace(job.spec, schedule=planned[name].spec.schedule) == planned[name].spec:
+            old = planned[name].spec
+            same_times = (
+                old.inherits_schedule or job.spec.schedule.to_json() == old.schedule.to_json()
+            )
+            if same_times and replace(job.spec, schedule=old.schedule) == old:
                 planned[name] = job
         return {name: job.version for name, job in planned.items()}
 
