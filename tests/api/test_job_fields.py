@@ -34,7 +34,7 @@ DEFAULTS = spec_to_json(JobSpec(schedule=cron("* * * * *"), target=HttpTarget(ur
 DECLARED = [
     path
     for field in fields(JobSpec)
-    if field.name != "managed_by"  # No request sets it.
+    if field.name not in {"managed_by", "inherits_schedule"}  # No request sets them.
     for path in (
         [f"{field.name}.{name}" for name in DEFAULTS[field.name] | FULL.get(field.name, {})]
         if hasattr(field.type, "__struct_fields__")
@@ -59,7 +59,7 @@ def test_a_field_is_in_the_example_the_response_schema_and_the_editor(path):
     for name in path.split("."):
         schema = schema.__annotations__[name]
     editor = [UI / "pages/Editor.tsx", *UI.glob("editor/*.tsx"), *UI.glob("targets/*.tsx")]
-    editor.append(UI / "alerts/ContactFields.tsx")
+    editor += [UI / "alerts/ContactFields.tsx", UI / "dependencies/ParentFields.tsx"]
     source = "".join(file.read_text() for file in editor)
     # Each input names its field, to display the server's errors.
     pattern = (
@@ -78,6 +78,7 @@ async def test_every_field_survives_creation_in_bulk_storage_and_edits(api):
     await api.ask("PUT", "/api/v1/pools/db", status=201, json={"concurrency": 1})
     hook = {"kind": "webhook", "settings": {"url": "https://example.com/hook"}}
     await api.ask("PUT", "/api/v1/channels/mail", status=201, json=hook)
+    await api.create(name="load")
     batch = [{**FULL, "name": name} for name in "abc"]
     jobs = (await api.ask("POST", f"{JOBS}:batch", status=201, json={"jobs": batch})).json()[
         "items"

@@ -55,7 +55,9 @@ def test_the_backup_still_runs_after_cron_has_stopped(tmp_path):
         ) as cron:
             try:
                 wait_until(
-                    lambda: node.get("/monitors/nightly")["succeeded_at"],
+                    lambda: (
+                        backups.read_text() and node.get("/monitors/nightly")["last_success_at"]
+                    ),
                     "cron runs",
                     timeout=120,
                     poll=0.5,

@@ -107,7 +107,9 @@ def _check_definition(history, job, run, call, require):
     schedule = definition["schedule"]
     if run.scheduled and "at" in schedule and "at" in job.definition.at(run.created)["schedule"]:
         require("moved run is called", is_fire_time(schedule, run.period), at, job, run)
-    elif run.scheduled and number == 1:
+    elif (
+        run.scheduled and number == 1 and not ("on_demand" in schedule and definition.get("after"))
+    ):
         recent = job.definition.during(run.created - history.claim_horizon, at)
         kept = [one["schedule"] for one in recent if keeps_due_runs(one["schedule"], schedule)]
         is_scheduled = any(is_fire_time(one, run.period) for one in [schedule, *kept])

@@ -209,7 +209,7 @@ def is_healthy(history, job, time):
 def _is_flawless(run, rules, time):
     if run.ended <= time and run.state != "succeeded":
         return (run.state, run.reason) == ("skipped", "requested")
-    if run.listed.get("parents") and min(run.started, time) - run.created > 4:
+    if run.listed.get("parents") and min(run.started, time) - run.created > INSTANT:
         return False  # It may have joined the incident of a parent.
     longest = min(seconds(rule.get("longest_run"), MINUTE) for rule in rules)
     return (

@@ -59,6 +59,8 @@ VALUES = {
     "success": [["200-204"], ["2xx", "404"]],
     "pool": ["db", "db", "api"],
     "delivery": ["at_least_once", "at_least_once", "at_most_once"],
+    "after": [["job-1"], ["job-1"], ["job-2"], ["job-2", "job-1"]],
+    "wait": [20, 150],
     "RetryIn.max_attempts": [1, 2, 3],
     "RetryIn.initial": [1, 25, 70],
     "RetryIn.factor": [1, 2],
@@ -137,6 +139,7 @@ NEEDS = {
         for schedule in ("CronIn", "OnCalendarIn")
         for field in ("when_closed", "business_day")
     },
+    "JobIn.wait": ["after"],
     "PoolIn.burst": ["rate"],
     "TargetIn.user": ["shell"],
     "TargetIn.directory": ["shell"],

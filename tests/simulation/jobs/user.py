@@ -2,6 +2,7 @@
 
 import asyncio
 import random
+import re
 from itertools import count
 
 from tests.simulation.alerts.clock import MINUTE, now
@@ -42,6 +43,7 @@ THEMES = (
     {"TargetIn.deferred", "DeferredIn.deadline"},
     {"TargetIn.command", "JobPatch.target"},
     {"AtIn", "JobPatch.schedule"},
+    {"JobIn.after", "JobPatch.after", "JobPatch.wait"},
     {"CronIn.calendar", "CalendarIn.closed"},
     {"OnDemandIn", "JobIn.params", "TriggerIn.params", "TriggerIn.fire_time"},
 )
@@ -236,7 +238,10 @@ def _remove_fields(body, errors):
     """Remove the fields that errors name; return whether there were any."""
     removed = False
     for error in errors:
-        holder, (*parents, field) = body, error["field"].split(".")
+        holder, (*parents, field) = (
+            body,
+            re.sub(r"after\.\d+.*", "after", error["field"]).split("."),
+        )
         for parent in parents:
             holder = holder[int(parent)] if isinstance(holder, list) else holder.get(parent) or {}
         if field == "schedule" and field in holder:

@@ -148,6 +148,7 @@ class World:
                 job.state.set(instant(until), "active")
         elif path in {"/jobs", "/jobs/{ref}"}:
             self._record_definition(action.response)
+            await self._record_followers()
         elif path == "/jobs:batch":
             for listed in (await self.get("/jobs"))["items"]:
                 self._record_definition(listed)
@@ -166,7 +167,15 @@ class World:
             return listed
         return listed | {"schedule": schedule | {"days": self._calendars[schedule["calendar"]]}}
 
+    async def _record_followers(self):
+        """An edit of a job changes the schedule of those that inherit it."""
+        for listed in (await self.get("/jobs"))["items"]:
+            known = self.history.jobs[listed["id"]].definition.at(now())
+            if listed.get("inherited_schedule") != known.get("inherited_schedule"):
+                self._record_definition(listed)
+
     def _record_definition(self, listed):
+        listed = listed | {"schedule": listed.get("inherited_schedule", listed["schedule"])}
         job = self.history.jobs.setdefault(listed["id"], Job(listed))
         job.definition.set(now(), self._with_calendar(listed))
         if job.state.at(now()) in {None, "cancelled"} and listed["status"] != "cancelled":
