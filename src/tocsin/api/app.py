@@ -9,6 +9,7 @@ from tocsin.api.alerts import channels, incidents, pauses, quick_silences
 from tocsin.api.alerts import settings as alert_settings
 from tocsin.api.auth.default_key import DefaultKeyMiddleware
 from tocsin.api.auth.throttle import RateLimitMiddleware
+from tocsin.api.backfills import routes as backfills
 from tocsin.api.calendars import routes as calendars
 from tocsin.api.compat import routes as compat
 from tocsin.api.compat.error_format import DialectErrorMiddleware
@@ -72,6 +73,7 @@ RESOURCES = {
     jobs: "jobs",
     schedules: "schedules",
     calendars: "schedules",
+    backfills: "executions",
     executions: "executions",
     run_reports: "executions",
     hooks: "jobs",

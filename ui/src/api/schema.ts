@@ -3048,6 +3048,11 @@ export interface components {
              */
             all?: boolean | null;
             /**
+             * Downstream
+             * @description Also run the jobs that wait for these periods, and theirs in turn.
+             */
+            downstream?: boolean | null;
+            /**
              * From
              * @description Included: a date (2026-12-01), a local time (2026-12-01T08:30) or an RFC 3339 instant, in the job's time zone.
              * @example 2026-12-01
@@ -3084,6 +3089,11 @@ export interface components {
             /** All */
             all: boolean;
             /**
+             * Blocked
+             * @description Not run, for lack of a parent's success.
+             */
+            blocked: number;
+            /**
              * Created At
              * Format: date-time
              * @example 2026-12-24T18:00:00Z
@@ -3096,6 +3106,11 @@ export interface components {
              * @description Cancelled, so its failures raise no alert.
              */
             dismissed: boolean;
+            /**
+             * Downstream
+             * @description The jobs whose backfills follow this one.
+             */
+            downstream: string[];
             /**
              * Execution Id
              * @description Its unfinished run.
@@ -3143,7 +3158,7 @@ export interface components {
             };
             /** Remaining */
             remaining: number;
-            /** @description `failed` if it has ended and any run has failed. */
+            /** @description `failed` if it has ended with failed or blocked periods. */
             state: components["schemas"]["BackfillState"];
             /** Succeeded */
             succeeded: number;
@@ -3154,7 +3169,7 @@ export interface components {
             timezone: string;
             /**
              * Total
-             * @description The sum of `succeeded`, `failed` and `remaining`.
+             * @description The sum of the next four numbers.
              */
             total: number;
             /**
@@ -3168,6 +3183,13 @@ export interface components {
          * @description What a backfill would run.
          */
         BackfillPreviewOut: {
+            /**
+             * Downstream
+             * @description The periods of each further job.
+             */
+            downstream: {
+                [key: string]: number;
+            };
             /**
              * Periods
              * @description The first 100 that would run, in the job's time zone.

@@ -88,6 +88,11 @@ export function BackfillForm({ job, onDone }: { job: Job; onDone: () => void }) 
         checked={request.all ?? false}
         onChange={(event) => change({ all: event.currentTarget.checked })}
       />
+      <Checkbox
+        label="Also run the jobs that wait for these periods"
+        checked={request.downstream ?? false}
+        onChange={(event) => change({ downstream: event.currentTarget.checked })}
+      />
       {preview.isLoading && <SkeletonLines count={3} />}
       {preview.data && <Preview preview={preview.data} />}
       {error && <ErrorNote error={fieldError ? `${capitalize(fieldError)}.` : error} />}
@@ -111,6 +116,9 @@ function Preview({ preview }: { preview: BackfillPreviewOut }) {
           {total.toLocaleString("en")} of {count(scheduled, "period")} will run.
         </strong>
         {leftOut.length > 0 && ` Left out: ${leftOut.join(", ")}.`}
+        {Object.entries(preview.downstream).map(
+          ([name, periods]) => ` Then ${count(periods, "period")} of ${name}.`,
+        )}
       </div>
       {total > 0 && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it

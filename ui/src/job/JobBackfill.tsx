@@ -47,6 +47,7 @@ export function JobBackfill({ jobId }: { jobId: string }) {
             <strong>
               {succeeded.toLocaleString("en")} of {count(total, "period")} succeeded
               {failed > 0 && `, ${failed} failed`}
+              {backfill.blocked > 0 && `, ${backfill.blocked} blocked by a parent`}
             </strong>
             {next && backfill.execution_id && (
               <Link className="link" to={`/executions/${backfill.execution_id}`}>

@@ -53,8 +53,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.READ)
     async def preview_backfill(ref: JobRef, request: Request) -> Response:
         data = await read_json(request, context.body_limits.body)
-        selection, job = await scoped(request).preview(ref, data)
-        return json_response(preview_json(selection, job.spec.schedule.timezone))
+        return json_response(preview_json(*await scoped(request).preview(ref, data)))
 
     @app.get(
         _PATH,

@@ -6,10 +6,10 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import Instant
-from tocsin.domain.backfill.model import Backfill, BackfillState
-from tocsin.domain.backfill.selection import Selection
+from tocsin.domain.backfill.model import Backfill, BackfillState, count_periods
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.schedule.zones import format_local_time
+from tocsin.services.backfills.downstream import JobPeriods
 
 MAX_PREVIEWED = 100
 
@@ -26,6 +26,7 @@ class BackfillPreviewOut(TypedDict):
         list[str],
         Field(description=f"The first {MAX_PREVIEWED} that would run, in the job's time zone."),
     ]
+    downstream: Annotated[dict[str, int], Field(description="The periods of each further job.")]
 
 
 class BackfillFailureOut(TypedDict):
@@ -42,16 +43,18 @@ class BackfillOut(TypedDict):
     id: str
     job_id: str
     state: Annotated[
-        BackfillState, Field(description="`failed` if it has ended and any run has failed.")
+        BackfillState, Field(description="`failed` if it has ended with failed or blocked periods.")
     ]
     first: Annotated[Instant, Field(description="The first scheduled time in the range.")]
     last: Instant
     timezone: Annotated[str, Field(description="That of the job at the start.")]
     all: bool
     params: dict[str, str]
-    total: Annotated[int, Field(description="The sum of `succeeded`, `failed` and `remaining`.")]
+    downstream: Annotated[list[str], Field(description="The jobs whose backfills follow this one.")]
+    total: Annotated[int, Field(description="The sum of the next four numbers.")]
     succeeded: int
     failed: int
+    blocked: Annotated[int, Field(description="Not run, for lack of a parent's success.")]
     remaining: int
     left_out: Annotated[int, Field(description="Further periods, which other runs cover.")]
     next_period: Annotated[Instant | None, Field(description="The oldest one that remains.")]
@@ -73,8 +76,9 @@ class BackfillList(TypedDict):
     next_cursor: None
 
 
-def preview_json(selection: Selection, timezone: str) -> BackfillPreviewOut:
+def preview_json(own: JobPeriods, *downstream: JobPeriods) -> BackfillPreviewOut:
     """Render the periods that a backfill would run."""
+    selection, timezone = own.selection, own.job.spec.schedule.timezone
     scheduled, total = len(selection.scheduled), len(selection.wanted)
     return {
         "scheduled": scheduled,
@@ -83,11 +87,13 @@ def preview_json(selection: Selection, timezone: str) -> BackfillPreviewOut:
         "unfinished": selection.unfinished,
         "timezone": timezone,
         "periods": [format_local_time(one, timezone) for one in selection.wanted[:MAX_PREVIEWED]],
+        "downstream": {one.job.name: len(one.selection.wanted) for one in downstream},
     }
 
 
 def backfill_json(backfill: Backfill) -> BackfillOut:
     """Render a backfill."""
+    blocked = count_periods(backfill.blocked)
     return {
         "id": backfill.id,
         "job_id": backfill.job_id,
@@ -97,9 +103,11 @@ def backfill_json(backfill: Backfill) -> BackfillOut:
         "timezone": backfill.timezone,
         "all": backfill.all,
         "params": backfill.params or {},
-        "total": backfill.succeeded + backfill.failed + backfill.remaining,
+        "downstream": list(backfill.downstream),
+        "total": backfill.succeeded + backfill.failed + blocked + backfill.remaining,
         "succeeded": backfill.succeeded,
         "failed": backfill.failed,
+        "blocked": blocked,
         "remaining": backfill.remaining,
         "left_out": backfill.left_out,
         "next_period": format_optional(backfill.next_period),

@@ -8,7 +8,6 @@ from fastapi import FastAPI, Query, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
 from tocsin.api.auth.permissions import requires
-from tocsin.api.backfills import routes as backfills
 from tocsin.api.context import ApiContext
 from tocsin.api.executions.render import execution_json, open_attempt_json, output_json
 from tocsin.api.executions.schemas import ExecutionOut, ExecutionPage, OutputOut, RetriesOut
@@ -51,11 +50,10 @@ _Force = Annotated[
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
-    """Add the routes that trigger, list, cancel, retry and backfill executions."""
+    """Add the routes that trigger, list, cancel and retry executions."""
     limits = context.body_limits
     scoped = scoped_to_caller(context.services.executions)
     scoped_jobs = scoped_to_caller(context.services.jobs)
-    backfills.add_routes(app, context)
 
     async def page_response(
         parameters: HistoryFilter, job_id: str | None, request: Request, tags: Sequence[str] = ()

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 MAX_FAILURES_SHOWN = 5
 
-_OPTIONS = {"from": "--from", "to": "--to", "params": "--param"}
+_OPTIONS = {"from": "--from", "to": "--to", "params": "--param", "downstream": "--downstream"}
 
 
 def backfill(
@@ -54,6 +54,9 @@ def backfill(
         list[str] | None,
         typer.Option("--param", "-p", metavar="NAME=VALUE", help="Set a parameter; repeatable."),
     ] = None,
+    downstream: Annotated[
+        bool, typer.Option("--downstream", help="Also run the jobs that wait for these periods.")
+    ] = False,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only list the periods.")] = False,
     wait: Annotated[
         bool, typer.Option("--wait", "-w", help="Wait for the end, and fail unless it succeeds.")
@@ -66,14 +69,21 @@ def backfill(
     as_json: AsJson = False,
 ) -> None:
     """Run past periods that have no success. Without --from, show the progress."""
-    if start is None and (end is not None or everything or param or dry_run):
+    if start is None and (end is not None or everything or param or downstream or dry_run):
         raise usage_error("--from: is required to start or preview a backfill")
     if cancel and (start is not None or wait):
         raise usage_error("--cancel: cannot be combined with --from or --wait")
     if note is not None and not cancel:
         raise usage_error("--note: goes with --cancel")
     path, params = resource_path("jobs", job, "backfills"), parse_pairs("--param", param, "=")
-    request = {"from": start, "to": end, "all": everything, "params": params}
+    request = {
+        "from": start,
+        "to": end,
+        "all": everything,
+        "params": params,
+        "downstream": downstream,
+    }
+    followers: dict[str, Item] = {}
     with connect(server) as client, errors_with_option_names(_OPTIONS):
         if dry_run:
             (print_json if as_json else _print_preview)(
@@ -89,13 +99,18 @@ def backfill(
             return
         if wait:
             found = _wait_for_end(client, path, found)
+            for name in found["downstream"]:
+                path = resource_path("jobs", name, "backfills")
+                followers[name] = _wait_for_end(client, path, client.get(path)["items"][0])
     if as_json:
         print_json(found)
     else:
         _print_backfill(job, found)
+        for name, one in followers.items():
+            print_line(f"{name}: {_describe_progress(one)}")
         if start is not None and found["state"] == "running":
             print_note(f"'tocsin jobs backfill {job}' shows the progress")
-    if wait and found["state"] != "succeeded":
+    if wait and any(one["state"] != "succeeded" for one in (found, *followers.values())):
         raise typer.Exit(int(ExitCode.FAILED))
 
 
@@ -119,6 +134,8 @@ def _print_preview(preview: Item) -> None:
     left_out = ", ".join(f"{count:,} {word}" for word, count in reasons.items() if count)
     summary = f"would run {preview['total']:,} of {_count_periods(preview['scheduled'])}"
     print_line(f"{summary}; left out: {left_out}" if left_out else summary)
+    for name, count in preview["downstream"].items():
+        print_line(f"and then {_count_periods(count)} of {name}")
 
 
 def _print_backfill(job: str, found: Item) -> None:
@@ -130,6 +147,8 @@ def _print_backfill(job: str, found: Item) -> None:
     table.add("To", format_in_zone(found["last"], zone))
     if found["params"]:
         table.add("Parameters", ", ".join(map("=".join, found["params"].items())))
+    if found["downstream"]:
+        table.add("Downstream", ", ".join(found["downstream"]))
     table.add("Progress", _describe_progress(found))
     if found["left_out"]:
         table.add("Left out", f"{_count_periods(found['left_out'])} that other runs cover")
@@ -156,7 +175,8 @@ def _describe_progress(found: Item) -> str:
     if not found["total"]:
         return "nothing to run"
     text = f"{found['succeeded']:,} of {_count_periods(found['total'])} succeeded"
-    return f"{text}, {found['failed']:,} failed" if found["failed"] else text
+    others = {"failed": found["failed"], "blocked by a parent": found["blocked"]}
+    return ", ".join([text, *(f"{count:,} {words}" for words, count in others.items() if count)])
 
 
 def _count_periods(count: int) -> str:

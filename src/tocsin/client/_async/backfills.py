@@ -19,6 +19,8 @@ class BackfillOptions(TypedDict, total=False):
 
     all: bool
     """Also run the periods that have succeeded."""
+    downstream: bool
+    """Also run the jobs that wait for these periods."""
     params: Mapping[str, str | int | float | bool]
 
 

@@ -38,6 +38,7 @@ class Wait(StrEnum):
     OTHER_RUN = "other_run"
     SCHEDULED_RUN = "scheduled_run"
     POOL = "pool"
+    PARENT = "parent"
 
     @property
     def description(self) -> str:
@@ -47,6 +48,7 @@ class Wait(StrEnum):
             Wait.OTHER_RUN: "another run of the job to end",
             Wait.SCHEDULED_RUN: "a long enough gap between scheduled runs",
             Wait.POOL: "a slot in the pool that no scheduled run needs",
+            Wait.PARENT: "the backfill of a parent",
         }[self]
 
 
@@ -73,6 +75,10 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     all: bool = False
     """Whether periods that had succeeded run too."""
     params: dict[str, str] | None = None
+    upstream: tuple[str, ...] = ()
+    """The ids of the parents' backfills that this one follows."""
+    downstream: tuple[str, ...] = ()
+    """The names of the jobs whose backfills follow this one, directly or not."""
     created_at: Millis
     created_by: str
     state: BackfillState = BackfillState.RUNNING
@@ -82,6 +88,8 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     failed: int = 0
     left_out: int = 0
     """The periods of the range that another run covers."""
+    blocked: tuple[Series, ...] = ()
+    """The periods that did not run, because that of a parent's backfill had no success."""
     failed_in_a_row: int = 0
     failures: tuple[Failure, ...] = ()
     """The failed periods that have not succeeded since, oldest first."""
@@ -111,7 +119,7 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def remaining(self) -> int:
         """The number of periods without a result."""
-        return sum(count for _, _, count in self.periods)
+        return count_periods(self.periods)
 
     @property
     def next_period(self) -> Millis | None:
@@ -131,6 +139,11 @@ def pack_periods(fire_times: Iterable[Millis]) -> tuple[Series, ...]:
         else:
             packed.append((fire_time, 1, 1))
     return tuple(packed)
+
+
+def count_periods(periods: Iterable[Series]) -> int:
+    """Count compressed fire times."""
+    return sum(count for _, _, count in periods)
 
 
 def unpack_periods(periods: Iterable[Series]) -> Iterator[Millis]:
@@ -191,7 +204,8 @@ def end_if_done(backfill: Backfill, now: Millis) -> Backfill:
     hopeless = backfill.failed_in_a_row >= MAX_FAILURES_IN_A_ROW or backfill.failed >= MAX_FAILURES
     if backfill.periods and not hopeless:
         return backfill
-    return _end(backfill, BackfillState.FAILED if backfill.failed else BackfillState.SUCCEEDED, now)
+    incomplete = backfill.failed or backfill.blocked
+    return _end(backfill, BackfillState.FAILED if incomplete else BackfillState.SUCCEEDED, now)
 
 
 def cancel(backfill: Backfill, now: Millis) -> Backfill:

@@ -6,7 +6,9 @@ from dataclasses import dataclass
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.job_deadlines import Allowance
-from tocsin.domain.backfill.model import Backfill, Wait, cancel
+from tocsin.domain.backfill.downstream import Upstream, block_next_period, is_ahead, is_blocked
+from tocsin.domain.backfill.model import Backfill, BackfillState, Wait, cancel
+from tocsin.domain.dependencies.waits import await_parents
 from tocsin.domain.execution import Execution, State, TriggerKind, execution_id
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.job import Job, JobSpec, JobStatus, Overlap
@@ -38,6 +40,8 @@ class Surroundings:
     estimate: Millis
     """The result of ``estimate_duration``."""
     pool_has_room: bool
+    parents: Sequence[Upstream]
+    """Those of ``Backfill.upstream`` that still exist."""
 
 
 def estimate_duration(successes: Sequence[Execution]) -> Millis:
@@ -67,6 +71,9 @@ def advance(
     """
     if around is None or around.job.status in {JobStatus.DELETED, JobStatus.CANCELLED}:
         return cancel(backfill, now), None
+    followed = [one for one, _ in around.parents if one.state is not BackfillState.CANCELLED]
+    if len(followed) < len(backfill.upstream) and backfill.execution_id is None:
+        return cancel(backfill, now), None
     job, period = around.job, backfill.next_period
     backfill = replace(
         backfill,
@@ -78,9 +85,17 @@ def advance(
         return backfill, None
     if is_held(backfill, job):
         return replace(backfill, waiting_for=Wait.PAUSED, progress_at=now), None
+    if is_ahead(period, around.parents):  # A stall of that backfill has its own alert.
+        return replace(
+            backfill, waiting_for=Wait.PARENT, progress_at=now, check_at=now + RECHECK
+        ), None
+    if is_blocked(period, around.parents):
+        return block_next_period(backfill, now), None
     if (wait := _find_obstacle(period, around, now)) is not None:
         return replace(backfill, waiting_for=wait, check_at=now + RECHECK), None
     run = _build_run(backfill, job, period, now)
+    if backfill.upstream and job.spec.after:
+        run = await_parents(run, now)  # It may have other parents.
     return replace(backfill, execution_id=run.id, waiting_for=None, progress_at=now), run
 
 

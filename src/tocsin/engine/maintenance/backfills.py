@@ -32,7 +32,7 @@ class BackfillStarter:
             except (StoreCorrupt, ValueError) as error:
                 failure = error
                 continue
-            if run is not None:
+            if run is not None and not run.awaits_parents:  # The store announces those.
                 self._bus.publish(ExecutionsChanged(executions=[run]))
         if failure is not None:
             raise failure

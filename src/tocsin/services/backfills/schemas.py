@@ -21,6 +21,10 @@ BackfillIn = TypedDict(
         ],
         "to": Annotated[_Bound | None, Field(description="Included too; by default now.")],
         "all": Annotated[bool | None, Field(description="Also run the periods that succeeded.")],
+        "downstream": Annotated[
+            bool | None,
+            Field(description="Also run the jobs that wait for these periods, and theirs in turn."),
+        ],
         "params": Annotated[
             dict[str, ParamValue] | None,
             Field(max_length=100, description="Values of the job's parameters for each run."),

@@ -1,7 +1,9 @@
 """Previewing, starting, listing and cancelling backfills."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+
+from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.audit import AuditSubject
@@ -13,6 +15,7 @@ from tocsin.domain.formats import BACKFILL
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.redaction import mask_sensitive
+from tocsin.services.backfills.downstream import JobPeriods, select_downstream
 from tocsin.services.backfills.schemas import BackfillIn, read_range
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import AuditedService
@@ -50,10 +53,10 @@ class BackfillService(AuditedService):
         self._bus = bus
         self._executions = executions
 
-    async def preview(self, ref: str, data: object) -> tuple[Selection, Job]:
-        """Return the periods that ``start`` would run, or raise its error about the range."""
+    async def preview(self, ref: str, data: object) -> Sequence[JobPeriods]:
+        """Return what ``start`` would run for the job and for those downstream, or its error."""
         view = await self._get_job(ref)
-        return await self._select(view, validate_input(BackfillIn, data)), view.job
+        return await self._plan(view, validate_input(BackfillIn, data))
 
     async def start(self, ref: str, data: object, *, key: str | None = None) -> RequestedBackfill:
         """Store a backfill; ``key`` is an idempotency key.
@@ -67,25 +70,15 @@ class BackfillService(AuditedService):
         keyed = IdempotencyKey.for_request(namespace, operation, key, data)
         if earlier := await self._find_earlier(keyed):
             return RequestedBackfill(backfill=earlier, replayed=True)
-        selection = await self._select(view, fields)
+        plans = await self._plan(view, fields)
         (await UpgradeGuard.load(self._store, now)).require([BACKFILL])
-        backfill = Backfill(
-            id=self._new_id(),
-            job_id=job.id,
-            namespace=namespace,
-            job_version=job.version,
-            first=selection.scheduled[0],
-            last=selection.scheduled[-1],
-            timezone=job.spec.schedule.timezone,
+        ids = {one.job.id: self._new_id() for one in plans}
+        downstream = [self._build(one, ids, now) for one in plans[1:]]
+        backfill = replace(
+            self._build(plans[0], ids, now),
             all=bool(fields.get("all")),
             params=_read_params(job, fields) or None,
-            created_at=now,
-            created_by=self._scope.actor.name,
-            periods=pack_periods(selection.wanted),
-            left_out=len(selection.scheduled) - len(selection.wanted),
-            progress_at=now,
-            patience=STALL_AFTER,
-            check_at=now,
+            downstream=tuple(one.job.name for one in plans[1:]),
         )
         entry = self._new_audit_entry(
             "job.backfill",
@@ -96,18 +89,21 @@ class BackfillService(AuditedService):
                 "to": format_instant(backfill.last),
                 "all": backfill.all,
                 "periods": backfill.remaining,
+                **({"downstream": [*backfill.downstream]} if downstream else {}),
                 **({"params": mask_sensitive(backfill.params)} if backfill.params else {}),
             },
         )
         stored = await self._store.add_backfill(
-            end_if_done(backfill, now),
+            backfill,
+            downstream=downstream,
             read_at=now,
             request=None if keyed is None else keyed.to_record([backfill.id], now),
             audit=[entry],
         )
         if stored.id != backfill.id and await self._find_earlier(keyed) is None:
+            busy = next(one.job for one in plans if one.job.id == stored.job_id)
             raise Conflict(
-                f"job {job.name!r} has a running backfill; wait for its end, or cancel it",
+                f"job {busy.name!r} has a running backfill; wait for its end, or cancel it",
                 code="backfill_running",
             )
         return RequestedBackfill(backfill=stored, replayed=stored.id != backfill.id)
@@ -141,6 +137,34 @@ class BackfillService(AuditedService):
         if stored is None:
             return None
         return await self._store.get_backfill(keyed.created_ids(stored)[0])
+
+    def _build(self, plan: JobPeriods, ids: Mapping[str, str], now: Millis) -> Backfill:
+        job, selection = plan.job, plan.selection
+        backfill = Backfill(
+            id=ids[job.id],
+            job_id=job.id,
+            namespace=job.namespace,
+            job_version=0 if plan.parent_ids else job.version,  # Any pause holds a child.
+            first=selection.scheduled[0],
+            last=selection.scheduled[-1],
+            timezone=job.spec.schedule.timezone,
+            all=True,
+            upstream=tuple(ids[key] for key in plan.parent_ids),
+            created_at=now,
+            created_by=self._scope.actor.name,
+            periods=pack_periods(selection.wanted),
+            left_out=len(selection.scheduled) - len(selection.wanted),
+            progress_at=now,
+            patience=STALL_AFTER,
+            check_at=now,
+        )
+        return end_if_done(backfill, now)
+
+    async def _plan(self, view: JobView, fields: BackfillIn) -> list[JobPeriods]:
+        own = JobPeriods(job=view.job, selection=await self._select(view, fields))
+        if not fields.get("downstream"):
+            return [own]
+        return [own, *await select_downstream(self._store, self._scope, own, self._now())]
 
     async def _select(self, view: JobView, fields: BackfillIn) -> Selection:
         job, schedule, now = view.job, view.job.spec.schedule, self._now()

@@ -25,13 +25,14 @@ class BackfillStore(Protocol):
         backfill: Backfill,
         *,
         read_at: Millis,
+        downstream: Sequence[Backfill] = (),
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
     ) -> Backfill:
         """Store a backfill, without the periods that other runs have taken on since ``read_at``.
 
-        Returns the stored backfill. If the job has a running one, or the idempotency key was used,
-        returns that other backfill and changes nothing.
+        Returns the stored backfill. If its job or one of ``downstream`` has a running one, or the
+        idempotency key was used, returns that other backfill and changes nothing.
         """
 
     async def get_backfill(self, backfill_id: str) -> Backfill | None:

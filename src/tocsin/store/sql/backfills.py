@@ -6,6 +6,7 @@ from sqlalchemy import Connection, bindparam, func, or_, select, text, true, uni
 from typing_extensions import override
 
 from tocsin.domain.audit import AuditEntry
+from tocsin.domain.backfill.downstream import Upstream
 from tocsin.domain.backfill.model import Backfill, cancel, cover_periods
 from tocsin.domain.backfill.pacing import (
     RECENT_RUNS,
@@ -30,6 +31,7 @@ from tocsin.store.sql.backfill_rows import (
 )
 from tocsin.store.sql.backfill_tables import OPEN, RUNNING, backfills
 from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.dependency_work import note_waiting_run
 from tocsin.store.sql.executions import WITHOUT_BODIES
 from tocsin.store.sql.ids import is_id, min_id_at_time
 from tocsin.store.sql.live import READ_JOB, write_cancellations
@@ -137,30 +139,23 @@ class SqlBackfills(StoreBase, BackfillStore):
         backfill: Backfill,
         *,
         read_at: Millis,
+        downstream: Sequence[Backfill] = (),
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
     ) -> Backfill:
-        of_job = {"of": backfill.job_id}
-        conn.execute(_LOCK_JOB, of_job)  # Orders concurrent backfills and retries.
+        job_ids = sorted(one.job_id for one in (backfill, *downstream))
+        for job_id in job_ids:
+            conn.execute(_LOCK_JOB, {"of": job_id})  # Orders concurrent backfills and retries.
         taken = find_duplicate_request(conn, request)
-        if (
-            taken
-            and isinstance(taken.result, list)
-            and (found := _load(conn, str(taken.result[0])))
-        ):
+        earlier = taken.result if taken and isinstance(taken.result, list) else []
+        if earlier and (found := _load(conn, str(earlier[0]))):
             return found
-        for other in BACKFILL.load_readable(conn.scalars(_OPEN_OF_JOB, of_job)):
-            if other.running:
-                return other
-        since = min_id_at_time(read_at - MINUTE)  # Allows for another node's clock.
-        bounds = {**of_job, "since": since, "first": backfill.first, "last": backfill.last}
-        covered = {
-            row.period
-            for row in conn.execute(_COVERING, bounds)
-            if row.finished_at is None or row.finished_at > read_at
-        }
-        backfill = cover_periods(backfill, covered, backfill.created_at)
-        write_backfills(conn, [backfill])
+        for job_id in job_ids:
+            for other in BACKFILL.load_readable(conn.scalars(_OPEN_OF_JOB, {"of": job_id})):
+                if other.running:
+                    return other
+        backfill = _without_covered_periods(conn, backfill, read_at)
+        write_backfills(conn, [backfill, *downstream])
         store_request(conn, None if taken else request)
         write_audit(conn, self._statements, audit)
         conn.info[AlertWork].wake = True
@@ -196,16 +191,26 @@ class SqlBackfills(StoreBase, BackfillStore):
         if (data := conn.scalar(_TRY_LOCK, {"key": backfill_id})) is None:
             return None
         before = BACKFILL.load(data)
-        row = conn.execute(_JOB, {"of": before.job_id}).first()
-        job = None if row is None else self._cache.decode_row(row)
-        around = None if job is None else _load_surroundings(conn, job, now)
+        job = self._load_job(conn, before.job_id)
+        parents = [
+            Upstream(one, parent.spec.schedule)
+            for key in before.upstream
+            if (one := _load(conn, key)) and (parent := self._load_job(conn, one.job_id))
+        ]
+        around = None if job is None else _load_surroundings(conn, job, parents, now)
         after, run = advance(before, around, now)
         if job is not None and run is not None:
             if job.spec.overlap is not Overlap.ALLOW and not _reserve_job(conn, job):
                 return None
             self._statements.insert_executions(conn, [run])
+            if run.awaits_parents:
+                note_waiting_run(conn, run, now)
         write_backfills(conn, [after])
         return run
+
+    def _load_job(self, conn: Connection, job_id: str) -> Job | None:
+        row = conn.execute(_JOB, {"of": job_id}).first()
+        return None if row is None else self._cache.decode_row(row)
 
     @override
     @write_transaction
@@ -231,7 +236,17 @@ def _load(conn: Connection, backfill_id: str) -> Backfill | None:
     return None if data is None else BACKFILL.load(data)
 
 
-def _load_surroundings(conn: Connection, job: Job, now: Millis) -> Surroundings:
+def _without_covered_periods(conn: Connection, backfill: Backfill, read_at: Millis) -> Backfill:
+    since = min_id_at_time(read_at - MINUTE)  # Allows for another node's clock.
+    bounds = {"of": backfill.job_id, "since": since, "first": backfill.first, "last": backfill.last}
+    rows = conn.execute(_COVERING, bounds)
+    covered = {row.period for row in rows if row.finished_at is None or row.finished_at > read_at}
+    return cover_periods(backfill, covered, backfill.created_at)
+
+
+def _load_surroundings(
+    conn: Connection, job: Job, parents: Sequence[Upstream], now: Millis
+) -> Surroundings:
     of_job = {"of": job.id}
     succeeded = [row for row in conn.execute(_NEWEST, of_job) if row.state == State.SUCCEEDED]
     estimate = estimate_duration([execution_from_row(row) for row in succeeded[:RECENT_RUNS]])
@@ -240,6 +255,7 @@ def _load_surroundings(conn: Connection, job: Job, now: Millis) -> Surroundings:
         unfinished=[execution_from_row(row) for row in conn.execute(_UNFINISHED, of_job)],
         next_due=conn.scalar(_NEXT_DUE, of_job),
         estimate=estimate,
+        parents=parents,
         pool_has_room=_pool_has_room(conn, job, estimate, now),
     )
 
