@@ -182,7 +182,8 @@ async def test_every_operation_rejects_unknown_input_or_warns(operations):
             sent = with_unknown_field(body, at)
             response = await client.request(method, url, json=sent, params=query)
             warning = response.headers.get("tocsin-warning", "")
-            warned = response.is_success and f'"{".".join(map(str, at)) or UNKNOWN}' in warning
+            # A report's ignored schedule is named as a whole.
+            warned = response.is_success and f'"{".".join(map(str, at[:2])) or UNKNOWN}' in warning
             if not (warned or is_rejected(response)):
                 faults.append(f"{label}: {at}: {response.status_code} {response.text[:200]}")
         if not warned:
