@@ -52,6 +52,9 @@ export function LaneRow({
       </Link>
       <div style={{ position: "relative" }}>
         <svg width={width} height={HEIGHT} role="img" aria-label={describeLane(lane)}>
+          {lane.successes_since && (
+            <DeletedNote end={Math.min(width, x(Date.parse(lane.successes_since)))} />
+          )}
           {pauses.map((pause) => (
             <rect
               key={pause.since}
@@ -105,6 +108,22 @@ export function LaneRow({
         )}
       </div>
     </div>
+  );
+}
+
+/** Marks the part of a lane in which retention has deleted the successes. */
+function DeletedNote({ end }: { end: number }) {
+  const label = "successes deleted";
+  return (
+    <g data-band="deleted">
+      <title>{label}</title>
+      <line x1={0} x2={end} y1={12} y2={12} stroke="var(--quiet-fill)" strokeDasharray="2 3" />
+      {end > label.length * CHARACTER_WIDTH && (
+        <text x={2} y={9} fontSize={10.5} fill="var(--dim)">
+          {label}
+        </text>
+      )}
+    </g>
   );
 }
 
