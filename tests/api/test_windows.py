@@ -187,14 +187,14 @@ async def test_no_instant_is_left_out(api, seed):
         while receiver.running and rng.random() < 0.7:
             await receiver.finish(rng.randrange(len(receiver.running)), ok=rng.random() < 0.6)
             assert receiver.gaps() == []
-    await api.ask("PATCH", JOB, json={"schedule": None})
-    while await receiver.start() or receiver.running:
-        await receiver.finish()
-    await api.ask("PATCH", JOB, json={"overlap": "queue"})
+    await api.ask("PATCH", JOB, json={"schedule": None, "overlap": "queue"})
+    api.clock.now += MINUTE
     await receiver.trigger()
+    last = api.clock.now
+    api.clock.now += HOUR  # Past any backoff.
     while await receiver.start() or receiver.running:
         await receiver.finish()
-    assert (receiver.gaps(), max(end for _, end in receiver.processed)) == ([], api.clock.now)
-    assert len(receiver.processed) > 3
+    assert (receiver.gaps(), max(end for _, end in receiver.processed)) == ([], last)
+    assert len(receiver.processed) >= 3
     if exact:
-        assert sum(end - start for start, end in receiver.processed) == api.clock.now - NOW
+        assert sum(end - start for start, end in receiver.processed) == last - NOW

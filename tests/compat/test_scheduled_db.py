@@ -11,9 +11,10 @@ from tests.compat.client import NAMESPACE, SECRET, Client, served
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
-from tocsin.delivery.request import CompiledTarget, placeholder_values
+from tocsin.delivery.request import CompiledTarget
 from tocsin.domain.access import UNLIMITED
 from tocsin.domain.execution import ErrorKind
+from tocsin.domain.run_values import placeholder_values
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.stats.cluster import ClusterStatus
 from tocsin.store.port import Claim, StorageLimits
@@ -52,7 +53,7 @@ def sent(claim: Claim) -> Any:
     compiled = CompiledTarget(target)
     headers = compiled.headers({}, target.body_kind)
     assert headers == [("Content-Type", "application/json")]
-    return json.loads(compiled.body(placeholder_values(claim.execution, 1)))
+    return json.loads(compiled.body(placeholder_values(claim.job, claim.execution, 1)))
 
 
 async def test_a_job_that_runs_once(client: Client) -> None:

@@ -28,7 +28,8 @@ def bind_context(execution: Execution, job: Job, covered_until: Millis | None) -
     if since is None and covered_until is not None:
         since = _window_start(execution, job.spec.schedule, covered_until)
     differs = execution.input is not None or params != with_defaults(declared, None)
-    bound = update_context(context, params=params or None, since=since, partial=differs)
+    partial = since is not None and differs
+    bound = update_context(context, params=params or None, since=since, partial=partial)
     return execution if bound == execution.context else replace(execution, context=bound)
 
 
