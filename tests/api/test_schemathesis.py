@@ -226,8 +226,8 @@ def test_with_references_to_what_is_there(case: schemathesis.Case) -> None:
 def test_every_operation_succeeds_with_its_example() -> None:
     """A guard against a run in which everything was refused at the door."""
     operations = [found.ok() for found in FUZZED.get_all_operations()]
-    # Reports need the token of a call: tests/api/test_deferred.py
-    operations = [one for one in operations if "/runs/{token}" not in one.path]
+    # Reports and trigger URLs need a token: tests/api/test_deferred.py, test_hooks.py
+    operations = [one for one in operations if "{token}" not in one.path]
     examples = {(one.method, one.path): _example(one) for one in operations}
     for operation in operations:
         if "/session/oidc" in operation.path:
