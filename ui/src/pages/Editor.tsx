@@ -154,7 +154,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         />
         <TextInput
           label="Keep successes for"
-          description="A shorter time. Retries, backfills and the 50 newest runs stay."
+          description="Retries, backfills and the 50 newest runs stay."
           placeholder={form.retention || "Server default"}
           {...editor.input("success_retention")}
         />
