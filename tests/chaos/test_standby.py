@@ -45,6 +45,10 @@ def test_the_backup_still_runs_after_cron_has_stopped(tmp_path):
         standby = [{"monitor": "nightly", "on": "missed"}]
         node.post("/jobs", {"name": "backup", "after": standby, "target": target})
 
+        def has_succeeded():
+            reports = node.get("/monitors/nightly/reports")["items"]
+            return any(one["status"] == "succeeded" for one in reports)
+
         def outcomes():
             runs = node.get("/executions", job="backup", sort="fire_time")["items"]
             return [(one["state"], one["reason"]) for one in runs if one["finished_at"]]
@@ -54,14 +58,7 @@ def test_the_backup_still_runs_after_cron_has_stopped(tmp_path):
             [*die_together(), *command, "sh", "-c", CONFINED_CRON, "sh", table]
         ) as cron:
             try:
-                wait_until(
-                    lambda: (
-                        backups.read_text() and node.get("/monitors/nightly")["last_success_at"]
-                    ),
-                    "cron runs",
-                    timeout=120,
-                    poll=0.5,
-                )
+                wait_until(has_succeeded, "cron runs", timeout=120, poll=0.5)
             finally:
                 cron.kill()
         wait_until(lambda: len(outcomes()) == 2, "the standby runs", timeout=150, poll=0.5)

@@ -19,9 +19,10 @@ def test_from_the_editor_to_a_waiting_run_and_its_release(
     node.create([{"name": "mail", "after": ["report"], "target": target}])
     look = visit()
     page = look.open("/jobs/report/edit")
-    page.get_by_text("Dependencies", exact=True).click()
+    page.locator("summary", has_text="Dependencies").click()
     parents = page.get_by_label("Run after").and_(page.locator("input"))
     for typed, option in (("lo", "load"), ("vend", "monitor:vendor-feed")):
+        parents.evaluate("input => input.scrollIntoView({block: 'center'})")
         parents.click()
         parents.fill(typed)
         page.get_by_role("option", name=option, exact=True).click()
