@@ -219,6 +219,12 @@ class User:
             given["job"] = await self._pick_job("")
         return make(schema, **given)
 
+    def _pick_parents(self):
+        """Older jobs are more likely, so that few edits form a cycle."""
+        jobs = self.world.history.jobs.values()
+        names = [one.name for one in jobs if one.state.at(now()) != "deleted"]
+        return self.rng.sample(names[:2], min(len(names), self.rng.choice((0, 1, 1, 1, 2))))
+
     def _make_patch(self, ref):
         fields = list(self.declarations.fields("JobPatch"))
         favoured = [one for one in fields if self.generator.has_favourite(f"JobPatch.{one}")]
@@ -229,6 +235,8 @@ class User:
         job = self.world.history.jobs[ref]
         if "schedule" in patch and "at" in job.definition.at(now())["schedule"]:
             patch["schedule"] = self._pick([patch["schedule"], self.generator.object("AtIn")])
+        if patch.keys() & {"after", "wait"}:
+            patch["after"] = self._pick_parents()
         if "pool" in patch and self.rng.random() < 0.3:
             patch["pool"] = None
         return patch | ({"name": job.name} if "name" in patch else {})

@@ -16,7 +16,10 @@ export function ParentFields({ editor }: { editor: Editor<JobForm, JobOut> }) {
   const found = useQuery({
     queryKey: ["possible-parents", text],
     queryFn: async ({ signal }) => {
-      const options = { params: { query: { text: text || undefined, limit: SUGGESTIONS } }, signal };
+      const options = {
+        params: { query: { text: text || undefined, limit: SUGGESTIONS } },
+        signal,
+      };
       const [jobs, monitors] = await Promise.all([
         unwrap(api.GET("/api/v1/jobs", options)),
         unwrap(api.GET("/api/v1/monitors", options)),

@@ -42,7 +42,7 @@ export function WaitDeadline({ execution }: { execution: ExecutionOut }) {
   const standby = execution.parents?.every((parent) => parent.met || parent.on === "missed");
   return (
     <>
-      {standby ? "Waits for a report; deadline" : "Waiting; skipped"}{" "}
+      {standby ? "Waits for a report, which is due" : "Will be skipped"}{" "}
       <RelTime at={execution.wait_until} />
     </>
   );

@@ -137,7 +137,8 @@ export function ScheduleFields({
         {value.kind === "on_demand" && (
           <p className="dim" style={{ gridColumn: "span 7", margin: 0 }}>
             The job runs when it is triggered: here, through the API, or by its trigger URL. The
-            time zone applies to <code className="nowrap">{"{{ fire_date }}"}</code>.
+            time zone applies to <code className="nowrap">{"{{ fire_date }}"}</code>. A job with
+            dependencies has the schedule and time zone of its first parent.
           </p>
         )}
         <ZoneSelect

@@ -30,6 +30,7 @@ export function JobOverview({ job }: { job: JobOut }) {
   const stats = useQuery(jobStatsQuery(job.id, window));
   const data = stats.data;
   const last = job.last_execution;
+  const onDemand = (job.inherited_schedule ?? job.schedule).on_demand;
   return (
     <div className="grid">
       <section className="panel" aria-label="Statistics">
@@ -54,8 +55,12 @@ export function JobOverview({ job }: { job: JobOut }) {
             note={
               job.next_fire_at ? (
                 <ClockTime at={job.next_fire_at} />
-              ) : job.schedule.on_demand && job.status === "active" ? (
-                "Runs on demand"
+              ) : onDemand && job.status === "active" ? (
+                job.after ? (
+                  "Runs after its first parent"
+                ) : (
+                  "Runs on demand"
+                )
               ) : (
                 statusDisplay(job.status).label
               )
@@ -105,7 +110,7 @@ export function JobOverview({ job }: { job: JobOut }) {
       <JobDependencies job={job} />
       <Charts job={job} />
       <div className="grid cols-2">
-        {job.schedule.on_demand ? (
+        {onDemand ? (
           <div className="grid" style={{ alignContent: "start" }}>
             <TriggerUrl key={job.id} job={job} />
           </div>

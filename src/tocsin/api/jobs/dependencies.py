@@ -56,10 +56,17 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def get_job_dependencies(ref: JobRef, request: Request) -> Response:
         jobs = context.services.jobs.with_scope(get_caller_scope(request))
         found = await jobs.list_relatives(ref)
+        # A job is completed only when its last run has ended.
+        finishing = {
+            one.id: (await jobs.get(one.id)).status
+            for one in found.children
+            if one.status is JobStatus.COMPLETED
+        }
         body: DependenciesOut = {
             "parents": [_parent_json(entry, parent) for entry, parent in found.parents],
             "children": [
-                {"id": one.id, "name": one.name, "status": one.status} for one in found.children
+                {"id": one.id, "name": one.name, "status": finishing.get(one.id, one.status)}
+                for one in found.children
             ],
             "more_children": found.more_children,
         }
