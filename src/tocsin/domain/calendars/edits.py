@@ -17,7 +17,7 @@ from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
 from tocsin.domain.planning import Timer, build_timer
 from tocsin.domain.schedule import Schedule
-from tocsin.domain.schedule.day_filter import WHOLE_DAY, DayFilter, PinnedRuns, WhenClosed
+from tocsin.domain.schedule.day_filter import WHOLE_DAY, DayFilter, PinnedRuns
 from tocsin.domain.schedule.filtered_times import is_nominal_day, local_to_instant
 from tocsin.domain.schedule.open_days import MAX_CLOSED_RUN, OpenDays
 from tocsin.domain.schedule.zones import zone_offsets
@@ -40,8 +40,8 @@ def edit_schedule(schedule: Schedule, open_days: OpenDays, cutoff: Millis) -> Ed
     old = schedule.days
     assert old is not None  # noqa: S101  # it has a calendar
     new = replace(old, open_days=open_days)
-    if old.when_closed is WhenClosed.SKIP and old.business_day is None:
-        return EditedSchedule(replace(schedule, days=new), None)  # Nothing moves.
+    if not old.moves_runs:
+        return EditedSchedule(replace(schedule, days=new), None)
     today, second = _local_time_reached(cutoff, schedule.timezone)
 
     def is_recent(nominal: int, day: int) -> bool:
@@ -144,6 +144,15 @@ def edit_monitor(
     elif state.due_at is not None and state.due_at <= now and not _fires_at(old, state.due_at):
         due = state.due_at  # An earlier edit made it overdue.
     return edited, apply_moved_due_time(edited, state, due, now)
+
+
+def find_postponed_run(
+    monitor: Monitor, before: MonitorState, after: MonitorState, now: Millis
+) -> Millis | None:
+    """Return the due time of a monitor's outstanding run, if an edit moved that to the future."""
+    days = monitor.spec.schedule and monitor.spec.schedule.days
+    was, due = before.due_at, after.due_at
+    return was if days and days.moves_runs and was and due and was <= now < due else None
 
 
 def _fires_at(schedule: Schedule, instant: Millis) -> bool:

@@ -106,6 +106,9 @@ def _find_periods(
         return period, None
     # The parent was not scheduled at that time. Its last run before the edit counts, or its first.
     first = valid_from if parent.last_period is None else parent.last_period
+    moves_runs = isinstance(subject, Monitor) and schedule.days and schedule.days.moves_runs
+    if moves_runs and not standby and (period or 0) < (parent.last_period or 0) <= fire_time:
+        period = first  # Its calendar has postponed that run, so the one before is stale.
     is_history = period is not None and fire_time < first
     return period, None if is_history else first
 

@@ -69,6 +69,11 @@ class DayFilter(Value, frozen=True, kw_only=True, cache_hash=True):
     """A copy of the calendar's days, which the store keeps equal to the original."""
     pins: tuple[PinnedRuns, ...] = ()
 
+    @property
+    def moves_runs(self) -> bool:
+        """Whether closing a day gives its runs another one."""
+        return self.when_closed is not WhenClosed.SKIP or self.business_day is not None
+
     def day_of(self, nominal: int) -> int | None:
         """Return the day on which a nominal day's runs take place, ignoring pins."""
         if (nth := self.business_day) is not None:

@@ -7,12 +7,15 @@ from typing import Any
 from sqlalchemy import Connection, Select, bindparam, delete, select, text, update
 from typing_extensions import override
 
-from tocsin.domain.calendars.edits import edit_job, edit_monitor, edit_schedule
+from tocsin.domain.calendars.edits import edit_job, edit_monitor, edit_schedule, find_postponed_run
 from tocsin.domain.codec import spec_text
 from tocsin.domain.errors import Conflict, StoreCorrupt
+from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.monitors.codec import monitor_spec_text
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
 from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.domain.schedule.open_days import OpenDays, decode_open_days
 from tocsin.store.port.calendars import CalendarStore, CalendarUsers
@@ -20,16 +23,20 @@ from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql import counters
 from tocsin.store.sql.base import StoreBase, read_transaction
+from tocsin.store.sql.dependency_work import dependency_work, lock_dependencies
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.live import READ_JOB
 from tocsin.store.sql.monitoring_rows import try_decode_monitor
 from tocsin.store.sql.monitoring_tables import documents, monitors, watches
 from tocsin.store.sql.monitors import FIND_MONITORS, save_monitor_updates
+from tocsin.store.sql.outcomes import record_outcomes
+from tocsin.store.sql.parents import mark_rescheduled
 from tocsin.store.sql.policies import load_documents
 from tocsin.store.sql.rows import dump_json, job_from_row, timer_row
 from tocsin.store.sql.signals import request_subject_review
 from tocsin.store.sql.statements import Statements
-from tocsin.store.sql.tables import NOT_DELETED, jobs, timers
+from tocsin.store.sql.tables import LIVE, NOT_DELETED, executions, jobs, timers
+from tocsin.store.sql.waiting import revise_waiting_executions
 
 MAX_NAMED = 5
 
@@ -58,7 +65,7 @@ def require_unused_calendar(conn: Connection, namespace: str, name: str) -> None
 
 
 def update_calendar_users(conn: Connection, statements: Statements, calendar: Document) -> None:
-    """Give a calendar's days to its users, and move their timers and deadlines."""
+    """Give a calendar's days to its users, and revise their timers, deadlines and waiting runs."""
     namespace, name, now = calendar.namespace, calendar.name, calendar.updated_at
     days = decode_open_days(str(calendar.data["open_days"]))
     silences = {"kind": DocumentKind.SILENCE.value, "namespace": namespace}
@@ -67,17 +74,25 @@ def update_calendar_users(conn: Connection, statements: Statements, calendar: Do
         recurring = edit_schedule(schedule, days, now + 1).schedule.to_stored_json()
         data = dump_json({**document.data, "recurring": recurring})
         conn.execute(update(documents).filter_by(**silences, name=document.name).values(data=data))
-    _update_monitors(conn, namespace, name, days, now)
-    _update_jobs(conn, statements, calendar, days)
+    steps = _update_monitors(conn, namespace, name, days, now)
+    edited = _update_jobs(conn, statements, calendar, days)
+    lock_dependencies(conn)  # Now, because the caller goes on to lock the incidents.
+    for monitor, before, step in steps:
+        edited.append(monitor.id)
+        if due := find_postponed_run(monitor, before, step.state, now):
+            mark_rescheduled(conn, monitor.id, due, now)  # Or its previous success would count.
+    dependency_work(conn, now).with_new_days += edited
 
 
 def _update_jobs(
     conn: Connection, statements: Statements, calendar: Document, days: OpenDays
-) -> None:
+) -> list[str]:
     namespace, name, now = calendar.namespace, calendar.name, calendar.updated_at
     candidates = _select_jobs(namespace, name).with_only_columns(jobs.c.id)
     before: list[counters.CountedJob] = []
     after: list[counters.CountedJob] = []
+    edited: list[str] = []
+    ended: list[Execution] = []
     for ids in sorted_chunks(conn.scalars(candidates).all()):
         # Lock the timers before the jobs, in the same order as claims.
         lock_timers = select(timers.c.job_id, timers.c.fire_at).where(timers.c.job_id.in_(ids))
@@ -86,11 +101,15 @@ def _update_jobs(
         sizes = {row.id: row.size for row in conn.execute(lock_jobs)}
         # An edit that held a lock has replaced the timer's row, so read again.
         fires = {row.job_id: row.fire_at for row in conn.execute(lock_timers.with_for_update())}
+        live = select(executions.c.job_id).where(executions.c.job_id.in_(ids), text(LIVE))
+        unfinished = set(conn.scalars(live.distinct()))
         rows, new_timers = [], []
         for old in _load_jobs(conn, _select_jobs(namespace, name).where(jobs.c.id.in_(ids)), name):
             job, timer = edit_job(old, fires.get(old.id), days, now)
-            spec = spec_text(job.spec)
-            rows.append(_changed_columns(job, spec))
+            edited.append(job.id)
+            if job.id in unfinished:
+                ended += revise_waiting_executions(conn, statements, job, spec_text(old.spec), now)
+            rows.append(_changed_columns(job))
             new_timers += [] if timer is None else [timer_row(timer)]
             before.append((old.status, sizes[old.id], namespace))
             after.append((job.status, rows[-1]["size"], namespace))
@@ -99,11 +118,14 @@ def _update_jobs(
             conn.execute(delete(timers).where(timers.c.job_id.in_([row["key"] for row in rows])))
         if new_timers:
             statements.insert_timers(conn, new_timers)
-    if after:
+    if edited:
+        record_outcomes(conn, statements, ended)
         statements.add_to_counters(conn, counters.compute_deltas(before, after))
+    return edited
 
 
-def _changed_columns(job: Job, spec: str) -> dict[str, Any]:
+def _changed_columns(job: Job) -> dict[str, Any]:
+    spec = spec_text(job.spec)
     return {
         "key": job.id,
         "spec": spec,
@@ -116,7 +138,7 @@ def _changed_columns(job: Job, spec: str) -> dict[str, Any]:
 
 def _update_monitors(
     conn: Connection, namespace: str, name: str, days: OpenDays, now: Millis
-) -> None:
+) -> list[tuple[Monitor, MonitorState, MonitorUpdate]]:
     query = _select_monitors(namespace, name).order_by(monitors.c.id)
     # Read again after the lock: a concurrent edit changes the row that is not locked.
     conn.execute(query.with_for_update(of=watches))
@@ -130,6 +152,7 @@ def _update_monitors(
         rows = [{"key": one.id, "spec": monitor_spec_text(one.spec)} for one, _, _ in steps]
         conn.execute(_UPDATE_MONITOR, rows)
         save_monitor_updates(conn, steps, now)
+    return steps
 
 
 def _load_users(conn: Connection, namespace: str, name: str) -> CalendarUsers:

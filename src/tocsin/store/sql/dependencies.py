@@ -95,7 +95,8 @@ class SqlDependencies(SqlJobs, DependencyStore):
             links.mark_followed(followed)
         save_results(conn, work.results, now)
         needed = due.union(one.id for one in work.new_runs)
-        woken = sorted(find_affected_waits(conn, work.results, work.children, work.edited) - needed)
+        children, parents = ([*ids, *work.with_new_days] for ids in (work.children, work.edited))
+        woken = sorted(find_affected_waits(conn, work.results, children, parents) - needed)
         if needed or woken:
             waits.update([*needed, *woken[:WAITS_PER_TRANSACTION]])
             waits.postpone(woken[WAITS_PER_TRANSACTION:])

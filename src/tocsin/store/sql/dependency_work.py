@@ -49,6 +49,8 @@ class DependencyWork:
     """The jobs whose ``after``, ``wait`` or schedule may have changed, by id."""
     edited: dict[str, Job | Monitor] = field(default_factory=dict)
     """Renamed, rescheduled or paused jobs and monitors as they were before, by id."""
+    with_new_days: list[str] = field(default_factory=list)
+    """The ids of jobs and monitors whose calendar was edited."""
     deleted: dict[str, str] = field(default_factory=dict)
     """The names of deleted jobs and monitors, by id."""
     due: list[str] = field(default_factory=list)

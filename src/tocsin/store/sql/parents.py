@@ -195,10 +195,7 @@ class ParentLinks:
         (parent,) = (one for one in self.load(children[:1])[children[0]] if one.id == before.id)
         after, old = parent.subject or before, before.spec.schedule
         if old != after.spec.schedule:
-            last = _last_period(before, parent, now)
-            conn.execute(
-                _UPDATE_CHILDREN, {"of": before.id, "rescheduled_at": now, "last_period": last}
-            )
+            mark_rescheduled(conn, before.id, _last_period(before, parent, now), now)
         elif before.name == after.name:
             return False
         if set(children).issubset(followed):
@@ -216,6 +213,11 @@ class ParentLinks:
         ]
         for part in sorted_chunks(fresh):
             self._conn.execute(_MARK_FRESH, {"ids": part})
+
+
+def mark_rescheduled(conn: Connection, parent_id: str, last: Millis | None, now: Millis) -> None:
+    """Make children need a parent's result for the period ``last``, or for a later one."""
+    conn.execute(_UPDATE_CHILDREN, {"of": parent_id, "rescheduled_at": now, "last_period": last})
 
 
 def _follows(job: Job, parents: Sequence[LinkedParent]) -> bool:
