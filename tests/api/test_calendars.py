@@ -132,8 +132,8 @@ async def test_an_invalid_calendar_is_refused(api, definition, field, words):
     ("schedule", "field", "words"),
     [
         (DAILY | {"calendar": "nyse"}, "schedule.calendar", "available: office"),
-        (DAILY | {"cron": "0 9 * * SAT"}, "schedule", "no regular run"),
-        (DAILY | {"business_day": 24}, "schedule", "no regular run"),
+        (DAILY | {"cron": "0 9 * * SAT"}, "schedule.calendar", "no regular run"),
+        (DAILY | {"business_day": 24}, "schedule.calendar", "no regular run"),
         (DAILY | {"business_day": 0}, "schedule.business_day", "whole number"),
         (DAILY | {"business_day": 1, "cron": "0 9 1 * *"}, "schedule.business_day", "only times"),
         (DAILY | {"business_day": 1, "when_closed": "next"}, "schedule.business_day", "excludes"),
@@ -340,3 +340,32 @@ async def test_the_coming_year_counts_only_business_days(api, office):
     await api.create(schedule={"cron": DAILY["cron"]})
     year = await api.get("/api/v1/timeline/year")
     assert year["fires"]["after"] == 261 + 365
+
+
+async def test_a_program_that_names_no_calendar_agrees_with_a_monitor_that_has_one(api, office):
+    """``tocsin exec`` has no option for a calendar, and warns of each ignored field."""
+
+    async def ignored(**schedule):
+        body = {"status": "started", "monitor": {"schedule": schedule}}
+        answer = await api.ask("POST", "/api/v1/monitors/feed/reports", status=202, json=body)
+        return answer.json().get("ignored_fields", [])
+
+    assert await ignored(cron=DAILY["cron"]) == []
+    await api.ask("PATCH", "/api/v1/monitors/feed", json={"schedule": DAILY})
+    assert await ignored(cron=DAILY["cron"]) == await ignored(**DAILY) == []
+    for other in ({"cron": "0 8 * * *"}, {"every": "1d"}, DAILY | {"when_closed": "next"}):
+        assert await ignored(**other) == ["monitor.schedule"]
+    assert (await api.get("/api/v1/monitors/feed"))["schedule"]["calendar"] == "office"
+
+
+@pytest.mark.parametrize(("closed", "silenced"), [([], True), (["2026-01-01"], False)])
+async def test_a_timeline_shows_a_silence_only_on_its_business_days(api, closed, silenced):
+    await api.ask("PUT", OFFICE, status=201, json={"closed": closed})
+    await api.ask("PUT", "/api/v1/monitors/feed", status=201, json={})
+    await api.ask("POST", "/api/v1/monitors/feed/reports", status=202, json={"status": "failed"})
+    await api.store.process_alerts(now=api.clock.now)
+    api.clock.now += 9 * 3_600_000 + 60_000
+    silence = {"recurring": DAILY, "duration": "1h"}
+    await api.ask("PUT", "/api/v1/silences/window", status=201, json=silence)
+    events = (await api.get("/api/v1/incidents/1/timeline"))["items"]
+    assert any(one["kind"] == "silenced" for one in events) is silenced

@@ -228,3 +228,18 @@ async def test_files_neither_change_nor_prune_nor_export_a_maintained_job(quick)
     assert await plan("plan", []) == []
     export = await quick.api.get("/api/v1/export")
     assert (export["resources"], export["left_out"][0]["name"]) == ({}, "db-1.backup")
+
+
+async def test_a_schedule_follows_a_calendar_once_that_exists(lab):
+    runner, office = await allowed(lab), "/api/v1/calendars/office"
+    backup = {"schedule": NIGHTLY["schedule"] | {"calendar": "office"}}
+    (error,) = await errors(runner, backup=backup)
+    assert error.startswith("backup schedule.calendar: there is no calendar 'office'")
+    await lab.api.ask("PUT", office, status=201, json={})
+    assert await errors(runner, backup=backup) == []
+    first = (await lab.api.get(BACKUP))["next_fire_at"]
+    await lab.api.ask("PUT", office, json={"closed": [first[:10]]})
+    edited = await lab.api.get(BACKUP)
+    assert edited["next_fire_at"][:10] > first[:10]
+    assert await errors(runner, backup=backup) == []
+    assert await lab.api.get(BACKUP) == edited

@@ -3,7 +3,7 @@
 It is derived from the incident, its deliveries and the audit log, and is not stored.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from itertools import groupby
@@ -16,6 +16,7 @@ from tocsin.domain.audit import AuditEntry
 from tocsin.domain.execution import fire_time_from_id
 from tocsin.domain.instant import MINUTE, SECOND, Millis, parse_instant
 from tocsin.domain.job import Json
+from tocsin.domain.schedule.open_days import OpenDays
 
 MERGE_WITHIN: Millis = MINUTE
 """Consecutive events that differ only in their subject are one event if they are this close."""
@@ -124,17 +125,21 @@ def build_timeline(
     subjects: Sequence[Subject],
     entries: Iterable[AuditEntry],
     deliveries: Iterable[IncidentEvent],
+    calendars: Mapping[str, OpenDays],
 ) -> list[IncidentEvent]:
     """Return an incident's events, oldest first, from audit entries in any order.
 
     After the incident has closed, only what winds it up belongs to it: retries of its runs, and
-    the end of its silences.
+    the end of its silences. The audit log lacks the days of a silence, so ``calendars`` gives them.
     """
     closed_at = state.closed_at or FOREVER
     actions: list[IncidentEvent] = []
     silences: set[str] = set()
     for entry in sorted(entries, key=lambda one: one.id):
-        event = _action_event(entry, subjects)
+        if entry.action in SILENCE_ACTIONS:
+            event = _silence_event(entry, subjects, calendars)
+        else:
+            event = _action_event(entry)
         if event is None:
             continue
         if entry.at <= closed_at + CLOSING_DELAY:
@@ -176,9 +181,7 @@ def _recovery_events(subjects: Sequence[Subject]) -> Iterator[IncidentEvent]:
             )
 
 
-def _action_event(entry: AuditEntry, subjects: Sequence[Subject]) -> IncidentEvent | None:
-    if entry.action in SILENCE_ACTIONS:
-        return _silence_event(entry, subjects)
+def _action_event(entry: AuditEntry) -> IncidentEvent:
     kind, template = ACTIONS[entry.action]
     after = entry.after if kind is _Kind.PAUSED and isinstance(entry.after, dict) else {}
     until = after.get("paused_until")
@@ -193,10 +196,12 @@ def _action_event(entry: AuditEntry, subjects: Sequence[Subject]) -> IncidentEve
     )
 
 
-def _silence_event(entry: AuditEntry, subjects: Sequence[Subject]) -> IncidentEvent | None:
+def _silence_event(
+    entry: AuditEntry, subjects: Sequence[Subject], calendars: Mapping[str, OpenDays]
+) -> IncidentEvent | None:
     """Return the event for a change of a silence, if it began or ceased to cover a subject."""
     by = entry.actor.name
-    silence, names = _covered_names(entry, entry.after, subjects)
+    silence, names = _covered_names(entry, entry.after, subjects, calendars)
     if silence is not None and names:
         until = silence.active_until(entry.at)
         return IncidentEvent(
@@ -208,7 +213,7 @@ def _silence_event(entry: AuditEntry, subjects: Sequence[Subject]) -> IncidentEv
             note=None if silence.reason in {"", default_silence_reason(by)} else silence.reason,
             until=None if until == FOREVER else until,
         )
-    _, names = _covered_names(entry, entry.before, subjects)
+    _, names = _covered_names(entry, entry.before, subjects, calendars)
     if not names:
         return None
     template = "Ended the silence of {names}"
@@ -223,11 +228,14 @@ def default_silence_reason(by: str) -> str:
 
 
 def _covered_names(
-    entry: AuditEntry, stored: Json, subjects: Sequence[Subject]
+    entry: AuditEntry, stored: Json, subjects: Sequence[Subject], calendars: Mapping[str, OpenDays]
 ) -> tuple[Silence | None, tuple[str, ...]]:
     """Return a version of an audited silence, and the subjects that it covered at the time."""
     if not isinstance(stored, dict) or not stored["enabled"]:
         return None, ()
+    recurring = stored["recurring"]
+    if isinstance(recurring, dict) and (days := calendars.get(str(recurring.get("calendar")))):
+        stored = stored | {"recurring": recurring | {"open_days": days.encode()}}
     silence = silence_from_json(entry.subject.name, stored)
     if silence.active_until(entry.at) is None:
         return silence, ()

@@ -28,10 +28,10 @@ def bind_calendar(
         raise InvalidInput.of(f"{field}.calendar", message, "unknown_calendar")
     if not outlasts_dates(schedule, calendars[name].weekend, now // DAY):
         message = (
-            f"has no regular run on the business days of {name}; choose other days, "
+            f"{name} leaves the schedule no regular run; choose other days, "
             "or move the runs with when_closed"
         )
-        raise InvalidInput.of(field, message, "never_fires")
+        raise InvalidInput.of(f"{field}.calendar", message, "never_fires")
     return replace(schedule, days=replace(schedule.days, open_days=calendars[name]))
 
 

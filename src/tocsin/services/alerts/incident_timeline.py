@@ -18,6 +18,7 @@ from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.job import JobStatus
 from tocsin.services.alerts.incidents import IncidentService
+from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import Store
 from tocsin.store.port.access import ActionQuery
@@ -59,8 +60,9 @@ class IncidentTimelineService(ScopedService):
             if one.notification_type is not NotificationType.CHANGED
         )
         entries = (entry for found in audited for entry in found)
+        calendars = await load_calendars(self._store, state.namespace)
         return IncidentTimeline(
-            events=build_timeline(state, subjects, entries, messages),
+            events=build_timeline(state, subjects, entries, messages, calendars),
             truncated=any(len(found) >= MAX_ENTRIES for found in (*audited, deliveries)),
         )
 

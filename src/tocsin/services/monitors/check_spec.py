@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.monitors.model import MonitorSpec, UnmatchedPolicy
-from tocsin.domain.schedule.day_filter import DAY_FIELDS
+from tocsin.services.monitors.definitions import day_fields
 
 DEFAULT_TIMEOUT: Final = 86_400
 DEFAULT_GRACE: Final = 3_600
@@ -139,8 +139,7 @@ def _schedule_fields(spec: CheckSpec, before: MonitorSpec) -> dict[str, Any]:
     zone = spec.tz or current.get("timezone")
     if text := (spec.schedule or "").strip():
         words = text.split()
-        # That API cannot express them, so its clients must not remove them.
-        days = {name: current[name] for name in DAY_FIELDS if name in current}
+        days = day_fields(before.schedule)
         if text.startswith("@") or (len(words) >= 5 and "\n" not in text):
             return {"cron": text, "timezone": zone or "UTC", **days}
         names_zone = len(words) > 1 and (words[-1] == "UTC" or _ZONE.fullmatch(words[-1]))

@@ -13,6 +13,7 @@ from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE, Monitor, MonitorSpec, UnmatchedPolicy
 from tocsin.domain.schedule import Schedule, parse_schedule
+from tocsin.domain.schedule.day_filter import DAY_FIELDS
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.links import read_links
@@ -128,12 +129,19 @@ def apply_patch(before: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str
     return merged
 
 
+def day_fields(schedule: Schedule | None) -> dict[str, Any]:
+    """Return a schedule's calendar and ``repeat``, for programs that cannot express them."""
+    return {} if schedule is None or schedule.days is None else schedule.days.to_json()
+
+
 def find_differing_fields(monitor: Monitor, fields: Mapping[str, Any], now: Millis) -> list[str]:
     """Return the names of the definition's ``fields`` that are invalid or not the monitor's."""
     before = {"name": monitor.name, **monitor_spec_to_json(monitor.spec)}
 
     def differs(patch: Mapping[str, Any]) -> bool:
         data, schedule = apply_patch(before, patch), monitor.spec.schedule
+        if isinstance(sent := patch.get("schedule"), dict) and sent.keys().isdisjoint(DAY_FIELDS):
+            data["schedule"] = sent | day_fields(schedule)
         try:
             after = read_monitor(data, now=now, previous=schedule, own_id=monitor.id)
         except InvalidInput:
