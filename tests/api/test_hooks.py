@@ -7,9 +7,11 @@ import pytest
 from limits import RateLimitItemPerMinute
 from structlog.testing import capture_logs
 
-from tests.api.harness import EXECUTIONS, JOBS
+from tests.api.harness import EXECUTIONS, JOBS, serving
 from tests.api.test_waiting_runs import JOB, api, outcomes
 from tests.support.build import DAY
+from tests.support.stores import InMemory
+from tocsin.api.auth.rates import RateCounters
 
 __all__ = ["api"]
 
@@ -146,6 +148,15 @@ async def test_each_url_has_its_own_rate_limit(api, url, monkeypatch):
     assert int((await api.ask("POST", url, status=429)).headers["retry-after"]) > 0
     await api.create(name="other")
     await call(api, await new_url(api, f"{JOBS}/other"))
+
+
+async def test_the_limit_of_the_api_does_not_apply():
+    async with serving(InMemory(), rates=RateCounters(), rate=RateLimitItemPerMinute(2, 60)) as api:
+        await api.create(name="job", schedule=None)
+        url = await new_url(api)
+        for _ in range(3):
+            await call(api, url)
+        await api.ask("POST", f"{JOB}/trigger", status=429)
 
 
 async def test_the_token_is_shown_only_once(api, url):

@@ -32,11 +32,12 @@ _EXEMPT_PATHS = ("/healthz", "/readyz", "/metrics", "/api/v1/demo/", "/api/v1/ru
 """Probes, metrics, demo endpoints and the runners' own requests are not rate limited."""
 _REPORTS = re.compile(
     r"/api/v1/monitors/[^/]+/reports|(/api/v1)?/schedulers/(register|.+/(status|heartbeat))"
-    r"|/api/v1/runs/[^/]+/(heartbeat|output|result)"
+    r"|/api/v1/runs/[^/]+/(heartbeat|output|result)|/hooks/[^/]+"
 )
-"""Paths on which monitored programs and deferred work report; they are not limited here.
+"""Paths on which monitored programs, deferred work and webhooks report; not limited here.
 
-Many programs share a key or address and start at the same time. Monitors have their own limits.
+Many programs share a key or address and start at the same time. Monitors and trigger URLs have
+their own limits.
 """
 
 
