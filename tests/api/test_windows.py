@@ -79,12 +79,12 @@ class Receiver:
         return gaps
 
 
-async def test_a_window_begins_at_the_creation_and_then_at_the_last_success(api):
+async def test_a_window_begins_with_its_period_and_then_at_the_last_success(api):
     api.clock.now += 15 * MINUTE
     await api.create(name="job", **WINDOWED)
     receiver = Receiver(api)
-    assert await receiver.run_at(1, ok=False) == (0.25, 1)
-    assert await receiver.run_at(2) == (0.25, 2)
+    assert await receiver.run_at(1, ok=False) == (0, 1)
+    assert await receiver.run_at(2) == (0, 2)
     assert await receiver.run_at(3) == (2, 3)
     await api.store.delete_history(before=NOW + DAY, limit=100)
     assert (await api.get(EXECUTIONS))["items"] == []
@@ -92,6 +92,33 @@ async def test_a_window_begins_at_the_creation_and_then_at_the_last_success(api)
     assert (await api.get(EXECUTIONS, state="succeeded"))["items"][0]["since"] == format_instant(
         NOW + 3 * HOUR
     )
+
+
+@pytest.mark.parametrize("schedule", [None, {"every": "1h"}])
+async def test_without_an_earlier_scheduled_time_it_begins_at_the_creation(api, schedule):
+    api.clock.now += 15 * MINUTE
+    await api.create(name="job", **WINDOWED | {"schedule": schedule})
+    receiver = Receiver(api)
+    await receiver.trigger()
+    assert (await receiver.run_at(0.5))[0] == 0.25
+
+
+async def test_the_backfill_of_a_new_job_adjoins_its_first_window(api):
+    api.clock.now += 15 * MINUTE
+    await api.create(name="job", **WINDOWED)
+    await api.ask("POST", f"{JOB}/backfills", status=202, json={"from": format_instant(NOW - HOUR)})
+    receiver = Receiver(api)
+    assert [await receiver.run_at(at) for at in (0.3, 0.4, 1)] == [(-2, -1), (-1, 0), (0, 1)]
+
+
+async def test_a_backfill_with_other_values_processes_each_period_once(api):
+    await api.create(name="job", **WINDOWED)
+    receiver = Receiver(api)
+    for hour in (1, 2):
+        await receiver.run_at(hour, ok=False)
+    body = {"from": format_instant(NOW + HOUR), "params": {"who": "one"}}
+    await api.ask("POST", f"{JOB}/backfills", status=202, json=body)
+    assert [await receiver.run_at(at) for at in (2.1, 2.2, 3)] == [(0, 1), (1, 2), (0, 3)]
 
 
 async def test_an_existing_job_begins_at_its_last_scheduled_success(api):

@@ -7,7 +7,7 @@ from sqlalchemy import Connection, bindparam, select, update
 from tocsin.domain.execution import Execution, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.run_context import context_to_text
-from tocsin.domain.windows import bind_context, covered_window
+from tocsin.domain.windows import bind_context, covered_window, first_window_start
 from tocsin.store.port import Claim
 from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.tables import executions
@@ -61,7 +61,7 @@ def bind_claims(conn: Connection, claims: list[Claim]) -> list[Claim]:
 
 
 def _load_covered(conn: Connection, claims: dict[str, Claim]) -> dict[str, Millis]:
-    """Return how far each job is covered: at first, to its last scheduled success or creation."""
+    """Return how far each job is covered: at first, to its last scheduled success, if any."""
     covered: dict[str, Millis] = {
         row.job_id: row.covered_until
         for ids in sorted_chunks(claims)
@@ -72,7 +72,7 @@ def _load_covered(conn: Connection, claims: dict[str, Claim]) -> dict[str, Milli
         claim = claims[job_id]
         before = min_id_at_time(claim.execution.fire_time)
         last = conn.scalar(_LAST_SUCCESS, {"job": job_id, "before": before})
-        covered[job_id] = claim.job.created_at if last is None else last
+        covered[job_id] = first_window_start(claim.job) if last is None else last
     insert_new_rows(
         conn, job_windows, [{"job_id": one, "covered_until": covered[one]} for one in new]
     )
