@@ -1,5 +1,6 @@
 """Backfills through the command line and the library, and who may see them."""
 
+import json
 from datetime import UTC, date, datetime
 
 import pytest
@@ -75,3 +76,17 @@ def test_a_repeated_request_starts_one_backfill(server):
     first, second = (server.client.post("/api/v1/jobs/once/backfills", **request) for _ in "12")
     assert first.json()["id"] == second.json()["id"]
     assert len(server.get("/jobs/once/backfills")["items"]) == 1
+
+
+def test_parameters_and_downstream_jobs(shell):
+    cron = ("--cron", JOB["cron"])
+    shell.run("jobs", "create", "feed", *cron, "--param", "who=all", "--log", "{{ param.who }}")
+    shell.run("jobs", "create", "digest", "--after", "feed", "--log", "x")
+    command = ("jobs", "backfill", "feed", *RANGE, "--downstream", "--param")
+    assert "--param" in shell.run(*command, "whom=a", status=2)
+    assert "and then 2 periods of digest" in shell.run(*command, "who=a=b", "--dry-run")
+    done = shell.run(*command, "who=a=b", "--wait")
+    assert "who=a=b" in done
+    assert "digest: 2 of 2 periods succeeded" in done
+    runs = map(json.loads, shell.run("executions", "list", "--job", "feed", "--json").splitlines())
+    assert [one["params"] for one in runs] == [{"who": "a=b"}] * 2

@@ -85,7 +85,7 @@ class OverlapDecision(Value, frozen=True, kw_only=True):
 def apply_overlap_policy(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
     """Decide whether a new execution runs, queues, is skipped or replaces unfinished ones."""
     busy = live.running + live.queued > 0
-    if live.backfilling and overlap is not Overlap.ALLOW:
+    if live.backfilling and overlap is Overlap.SKIP:
         overlap = Overlap.QUEUE  # A backfill is for another period, and must cost no run.
     match overlap:
         case Overlap.ALLOW:
@@ -112,12 +112,17 @@ def queue_on_overlap(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
 
 
 def is_replaceable(execution: Execution) -> bool:
-    """Whether overlap ``replace`` cancels an unfinished execution; retries and backfills stay.
+    """Whether overlap ``replace`` cancels an unfinished execution.
 
-    So do runs that still wait for their parents.
+    Retries stay, and so do runs that still wait for their parents. A backfill repeats its period.
     """
-    is_repeat = execution.trigger in {TriggerKind.RETRY, TriggerKind.BACKFILL}
-    return not (is_repeat or execution.awaits_parents)
+    return not (execution.trigger is TriggerKind.RETRY or execution.awaits_parents)
+
+
+def is_droppable(execution: Execution) -> bool:
+    """Whether the overlap policy decides on a run. Others queue, and replace nothing."""
+    is_new = not execution.attempts and execution.trigger is not TriggerKind.BACKFILL
+    return is_new and is_replaceable(execution)
 
 
 def first_timer(job_id: str, spec: JobSpec, after: Millis) -> Timer | None:

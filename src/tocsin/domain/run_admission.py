@@ -11,10 +11,10 @@ from msgspec.structs import replace
 from tocsin.domain import command_runs, deferred
 from tocsin.domain.command_runs import ALL_RUNNERS, RunnerProgress, progress_by_runner
 from tocsin.domain.deferred import DeferredRun, Phase, WorkerResult, update_attempt
-from tocsin.domain.execution import Execution, Reason, TriggerKind
+from tocsin.domain.execution import Reason, TriggerKind
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.job import MisfirePolicy, Overlap
-from tocsin.domain.planning import MAX_QUEUED_PER_JOB, is_replaceable
+from tocsin.domain.planning import MAX_QUEUED_PER_JOB, is_droppable, is_replaceable
 from tocsin.domain.runners import Runner
 from tocsin.domain.settle import cancellation_reason
 
@@ -88,7 +88,7 @@ def replace_on_runner(old: DeferredRun, new: DeferredRun, name: str) -> Deferred
     runners = progress_by_runner(old)
     if not (
         overlap_per_runner(new) is Overlap.REPLACE
-        and _is_first_try(new.execution)
+        and is_droppable(new.execution)
         and is_replaceable(old.execution)
         and old.execution.job_id == new.execution.job_id
         and old.execution.id < new.execution.id
@@ -102,7 +102,7 @@ def replace_on_runner(old: DeferredRun, new: DeferredRun, name: str) -> Deferred
 def _skip_reason(
     run: DeferredRun, runner: Runner, others: Sequence[DeferredRun], now: Millis
 ) -> Reason | None:
-    if not _is_first_try(run.execution):
+    if not is_droppable(run.execution):
         return None
     if _is_superseded(run, now):
         return Reason.MISFIRE
@@ -168,8 +168,3 @@ def _queue(run: DeferredRun, name: str, now: Millis) -> DeferredRun:
 def _is_running_on(run: DeferredRun, name: str) -> bool:
     progress = command_runs.runner_progress(run, name)
     return run.attempt.phase is Phase.RUNNING and progress is not None and progress.running
-
-
-def _is_first_try(execution: Execution) -> bool:
-    """Whether a run is no retry. A retry is never skipped and replaces nothing; it queues."""
-    return is_replaceable(execution) and not execution.attempts

@@ -16,7 +16,7 @@ from tocsin.domain.execution import (
 )
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import DeliveryMode, Job, JobSpec, Overlap
-from tocsin.domain.planning import LiveCounts, apply_overlap_policy, is_replaceable
+from tocsin.domain.planning import LiveCounts, apply_overlap_policy, is_droppable
 from tocsin.domain.settle import cancellation_reason, mark_pending
 
 
@@ -66,7 +66,7 @@ def _apply_overlap(
     The edit aborts no call, and drops neither a manual retry nor a run that has made an attempt.
     These queue instead.
     """
-    droppable = [one.id for one in waiting if not one.attempts and is_replaceable(one)]
+    droppable = [one.id for one in waiting if is_droppable(one)]
     replaced = set(droppable[:-1] if overlap is Overlap.REPLACE else ())
     skippable = set(droppable)
     queued = 0

@@ -48,10 +48,9 @@ def test_a_run_that_could_time_out_after_the_scheduled_time_does_not_start():
 
 
 @pytest.mark.parametrize("store", EVERY_STORE)
-@pytest.mark.parametrize("overlap", ["skip", "replace"])
-def test_a_run_that_is_unexpectedly_long_costs_no_scheduled_run(overlap, store):
+def test_a_run_that_is_unexpectedly_long_costs_no_scheduled_run(store):
     async def story(site):
-        await site.add_job(schedule=MINUTELY, overlap=overlap, timeout=200)
+        await site.add_job(schedule=MINUTELY, overlap="skip", timeout=200)
         site.duration = lambda call: 150 if call.period == "2027-01-11T00:00:00Z" else 1
         await site.backfill(PAST)
         assert (await site.finish())["succeeded"] == 12
@@ -87,3 +86,46 @@ def test_the_scheduled_runs_of_other_jobs_keep_their_place_in_the_pool(limit, st
         assert overlapping(site.calls) == []
 
     simulate(story, store)
+
+
+@pytest.mark.parametrize("store", EVERY_STORE)
+@pytest.mark.parametrize(
+    ("delivery", "long_runs", "calls", "failed"),
+    [("at_least_once", 1, 2, 0), ("at_least_once", 9, 2, 1), ("at_most_once", 1, 1, 1)],
+)
+def test_with_replace_a_long_run_gives_way_and_its_period_runs_once_more(
+    delivery, long_runs, calls, failed, store
+):
+    async def story(site):
+        first = "2027-01-11T00:00:00Z"
+        await site.add_job(schedule=MINUTELY, overlap="replace", timeout=200, delivery=delivery)
+        site.duration = lambda call: (
+            150 if call.period == first and site.periods().count(first) <= long_runs else 1
+        )
+        await site.backfill(PAST)
+        done = await site.finish()
+        assert (done["succeeded"], done["failed"]) == (12 - failed, failed)
+        assert site.periods().count(first) == calls
+        assert {one.delay < 0.1 for one in scheduled(site)} == {True}
+        names = {one["name"] for each in await site.incidents() for one in each["subjects"]}
+        assert "load" not in names
+
+    simulate(story, store)
+
+
+@pytest.mark.parametrize("rival", ["load", "other"])
+def test_the_first_run_of_a_new_job_does_not_start_just_before_a_scheduled_run(rival):
+    async def story(site):
+        await site.api("PUT", "/pools/db", {"concurrency": 1})
+        if rival == "load":
+            await site.add_job(schedule=MINUTELY, overlap="skip")
+        else:
+            await site.add_job("other", MINUTELY, pool="db")
+            await site.add_job(pool="db")
+        site.duration = 11
+        await asyncio.sleep(55)
+        await site.backfill({"from": "2027-01-11T12:00", "to": "2027-01-11T12:00"})
+        assert (await site.finish())["succeeded"] == 1
+        assert [one.delay < 0.1 for one in scheduled(site, rival)] == [True]
+
+    simulate(story)

@@ -56,7 +56,7 @@ def _check_runs(history, job, action, runs, require):
         held = "paused" in states[-1] and "active" in states
         require("backfill run in a later pause", not held, at, job, run)
     for before, after in pairwise(runs):
-        in_order = before.period < after.period or before.reason == "paused"
+        in_order = before.period < after.period or before.reason in {"paused", "replaced"}
         met = in_order and before.ended <= after.created + INSTANT
         require("backfill out of order", met, after.created, job, before, after)
 
@@ -89,9 +89,10 @@ def _check_alert(history, job, listed, runs, require):
 def _check_scheduled_runs(job, require):
     for run in job.runs:
         if run.backfill:
-            require(
-                "backfill run is dropped", run.reason not in {"overlap", "replaced"}, run.ended, run
-            )
+            policies = {one.get("overlap") for one in job.definition.during(run.created, run.ended)}
+            gave_way = run.reason == "replaced" and "replace" in policies
+            met = gave_way or run.reason not in {"overlap", "replaced"}
+            require("backfill run is dropped", met, run.ended, run)
         elif run.reason == "overlap" and not job.definition.during(run.due - 1, run.ended)[1:]:
             live = [one for one in job.runs if one.created <= run.ended <= one.ended + 0.2]
             causes = [one for one in live if one is not run]

@@ -95,6 +95,8 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The failed periods that have not succeeded since, oldest first."""
     execution_id: str | None = None
     """The unfinished run."""
+    last_chance: Millis | None = None
+    """The period that fails, instead of getting a new run, if overlap ``replace`` cancels it."""
     waiting_for: Wait | None = None
     progress_at: Millis
     """When a run last started or ended, or the job was last seen paused."""
@@ -169,6 +171,8 @@ def apply_result(backfill: Backfill, run: Execution) -> Backfill:
     if run.reason in {Reason.PAUSED, Reason.DELETED} and not may_have_worked:
         return backfill  # After a pause, the period gets a new run.
     first, step, count = backfill.periods[0]
+    if run.reason is Reason.REPLACED and backfill.last_chance != first:
+        return replace(backfill, last_chance=first)
     rest = ((first + step, step, count - 1),) if count > 1 else ()
     backfill = replace(backfill, periods=(*rest, *backfill.periods[1:]))
     if run.state is State.SUCCEEDED:

@@ -11,7 +11,7 @@ from tocsin.domain.backfill.model import Backfill, BackfillState, Wait, cancel
 from tocsin.domain.dependencies.waits import await_parents
 from tocsin.domain.execution import Execution, State, TriggerKind, execution_id
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
-from tocsin.domain.job import Job, JobSpec, JobStatus, Overlap
+from tocsin.domain.job import DeliveryMode, Job, JobSpec, JobStatus, Overlap
 from tocsin.domain.pools import PoolLoad
 from tocsin.domain.run_context import update_context
 
@@ -26,6 +26,7 @@ RECENT_RUNS = 5
 """The number of successes from which a run's duration is estimated."""
 
 _START_MARGIN: Millis = 250
+_FIRST_GUESS: Millis = MINUTE
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -44,8 +45,13 @@ class Surroundings:
     """Those of ``Backfill.upstream`` that still exist."""
 
 
-def estimate_duration(successes: Sequence[Execution]) -> Millis:
-    """Return how long a run will take at most, judging by recent ones: twice the longest."""
+def estimate_duration(spec: JobSpec, successes: Sequence[Execution], waited: Millis) -> Millis:
+    """Return how long a run will take at most, judging by recent ones: twice the longest.
+
+    Without any, the guess shrinks while the backfill waits, so the run gets the start of a gap.
+    """
+    if not successes:
+        return max(_START_MARGIN, min(_FIRST_GUESS - waited, _longest_duration(spec, 0)))
     longest = max((one.attempts[-1].duration_ms for one in successes if one.attempts), default=0)
     return round(2 * longest) + _START_MARGIN
 
@@ -96,6 +102,8 @@ def advance(
     run = _build_run(backfill, job, period, now)
     if backfill.upstream and job.spec.after:
         run = await_parents(run, now)  # It may have other parents.
+    if job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
+        backfill = replace(backfill, last_chance=period)
     return replace(backfill, execution_id=run.id, waiting_for=None, progress_at=now), run
 
 

@@ -197,7 +197,7 @@ class SqlBackfills(StoreBase, BackfillStore):
             for key in before.upstream
             if (one := _load(conn, key)) and (parent := self._load_job(conn, one.job_id))
         ]
-        around = None if job is None else _load_surroundings(conn, job, parents, now)
+        around = None if job is None else _load_surroundings(conn, before, job, parents, now)
         after, run = advance(before, around, now)
         if job is not None and run is not None:
             if job.spec.overlap is not Overlap.ALLOW and not _reserve_job(conn, job):
@@ -245,11 +245,12 @@ def _without_covered_periods(conn: Connection, backfill: Backfill, read_at: Mill
 
 
 def _load_surroundings(
-    conn: Connection, job: Job, parents: Sequence[Upstream], now: Millis
+    conn: Connection, backfill: Backfill, job: Job, parents: Sequence[Upstream], now: Millis
 ) -> Surroundings:
     of_job = {"of": job.id}
     succeeded = [row for row in conn.execute(_NEWEST, of_job) if row.state == State.SUCCEEDED]
-    estimate = estimate_duration([execution_from_row(row) for row in succeeded[:RECENT_RUNS]])
+    recent = [execution_from_row(row) for row in succeeded[:RECENT_RUNS]]
+    estimate = estimate_duration(job.spec, recent, now - backfill.progress_at)
     return Surroundings(
         job=job,
         unfinished=[execution_from_row(row) for row in conn.execute(_UNFINISHED, of_job)],
