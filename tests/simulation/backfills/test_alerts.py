@@ -120,3 +120,67 @@ def test_reliability_counts_the_runs_today_and_keeps_what_was_missed_or_late():
         assert await site.down() == []
 
     simulate(story)
+
+
+@pytest.mark.parametrize(
+    "when", [{"names": ["load"]}, {"kinds": ["job"], "names": ["lo*"]}, {"names": ["backfill/l*"]}]
+)
+def test_a_failure_reaches_those_who_get_the_alerts_of_its_job(when):
+    async def story(site):
+        await site.add_channel("billing", default=False)
+        await site.api("PUT", "/rules/billing", {"when": when, "channels": ["billing"]})
+        site.fails = lambda call: True
+        for job in ("load", "other"):
+            await site.add_job(job)
+            await site.backfill(job=job)
+        await asyncio.sleep(ALERT_WITHIN)
+        assert await site.down() == [["backfill/load"], ["backfill/other"]]
+        assert (site.events("billing"), site.events()) == (["opened"], ["opened"])
+
+    simulate(story)
+
+
+def test_a_silence_of_the_job_covers_its_backfill_and_a_limited_key_ends_its_own():
+    async def story(site):
+        await site.add_job(tags=["billing"])
+        await site.api("POST", "/jobs/load/silence", {"duration": "1h"})
+        site.fails = lambda call: True
+        await site.backfill()
+        await asyncio.sleep(ALERT_WITHIN)
+        (incident,) = await site.incidents()
+        assert (site.events(), len(incident["silences"])) == ([], 1)
+        grant = {"name": "billing", "role": "operator", "tags": ["billing"]}
+        key = (await site.api("POST", "/keys", grant))["key"]
+        await site.api("POST", f"/incidents/{incident['id']}/silence", {"duration": "1h"}, key=key)
+        for silence in (await site.incidents())[0]["silences"]:
+            await site.api("POST", f"/silences/{silence['name']}/end", key=key)
+        await asyncio.sleep(ALERT_WITHIN)
+        assert site.events() == ["opened"]
+
+    simulate(story)
+
+
+@pytest.mark.parametrize("store", EVERY_STORE)
+@pytest.mark.parametrize("today", ["failed", "succeeded"])
+def test_the_last_result_of_a_job_is_not_that_of_an_older_period(today, store):
+    async def story(site):
+        async def last_result():
+            last = (await site.api("GET", "/jobs"))["items"][0]["last_execution"]
+            return last["state"], last["trigger"], last["id"]
+
+        await site.add_job(schedule=EARLY)
+        site.fails = lambda call: call.period.startswith("2027-01-12") == (today == "failed")
+        await asyncio.sleep(2 * MINUTE)
+        await site.backfill({"from": "2027-01-01", "to": "2027-01-02"})
+        await site.finish()
+        assert (await last_result())[:2] == (today, "schedule")
+        site.fails = lambda call: False
+        shown = []
+        for day in ("2027-01-12", "2027-01-03"):
+            await site.backfill({"from": day, "to": day, "all": True})
+            await site.finish()
+            shown.append(await last_result())
+        assert shown[0] == shown[1]
+        assert shown[0][:2] == ("succeeded", "backfill")
+
+    simulate(story, store)

@@ -7,6 +7,7 @@ from fnmatch import fnmatchcase
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.components.problem import job_of_component
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule
 
@@ -38,18 +39,32 @@ class SubjectSelector:
     """A job or monitor must have at least one of these tags."""
 
     def matches(self, subject: Subject) -> bool:
-        """Whether a job or monitor matches this filter."""
-        return (
-            (not self.kinds or subject.kind in self.kinds)
-            and (not self.names or any(fnmatchcase(subject.name, one) for one in self.names))
-            and (not self.tags or not set(self.tags).isdisjoint(subject.tags))
+        """Whether a subject matches this filter. A backfill also does if its job does."""
+        if self.tags and set(self.tags).isdisjoint(subject.tags):
+            return False
+        if self._accepts(subject.kind, subject.name):
+            return True
+        job = job_of_component(subject.name) if subject.kind is SubjectKind.COMPONENT else None
+        return job is not None and self._accepts(SubjectKind.JOB, job)
+
+    def _accepts(self, kind: SubjectKind, name: str) -> bool:
+        return (not self.kinds or kind in self.kinds) and (
+            not self.names or any(fnmatchcase(name, one) for one in self.names)
         )
 
     def select(self, subjects: Iterable[Subject]) -> list[Subject]:
         """Return the matching jobs and monitors; fast even for many, and many exact names."""
         if self.names and set("*?[").isdisjoint("".join(self.names)):
             exact, rest = set(self.names), SubjectSelector(kinds=self.kinds, tags=self.tags)
-            return [one for one in subjects if one.name in exact and rest.matches(one)]
+            return [
+                one
+                for one in subjects
+                if (
+                    self.matches(one)
+                    if one.kind is SubjectKind.COMPONENT
+                    else one.name in exact and rest.matches(one)
+                )
+            ]
         return [one for one in subjects if self.matches(one)]
 
 

@@ -76,6 +76,12 @@ PROBLEM_KINDS: dict[str, ProblemKind] = {}
 """All kinds by name."""
 
 
+def job_of_component(name: str) -> str | None:
+    """Return the name of the job that a component such as ``backfill/load`` belongs to, if any."""
+    component, _, job = name.partition("/")
+    return job if component == BACKFILL_FAILING.component else None
+
+
 def _register(name: str, component: str, *, critical: bool, after: Millis = 0) -> ProblemKind:
     kind = ProblemKind(name=name, component=component, critical=critical, after=after)
     PROBLEM_KINDS[name] = kind

@@ -12,6 +12,7 @@ from tocsin.domain.alerts.codec import silence_definition, silence_from_json
 from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.policy import Silence
 from tocsin.domain.alerts.timeline import default_silence_reason
+from tocsin.domain.components.problem import job_of_component
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.instant import DAY, MINUTE, Millis, format_instant
 from tocsin.services.alerts.rules import SilenceService
@@ -109,7 +110,8 @@ class QuickSilenceService(SilenceService):
             view = await self._store.get_job(scope.namespace, name, now=self._now())
             return view is not None and scope.can_see(view.job)
         if kind is SubjectKind.COMPONENT:
-            return False
+            job = job_of_component(name)
+            return job is not None and await self._is_visible(SubjectKind.JOB, job)
         found = await self._store.find_monitor(scope.namespace, name)
         return found is not None and scope.grant.allows_tags(found.monitor.spec.tags)
 
