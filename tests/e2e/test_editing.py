@@ -140,6 +140,8 @@ JOBS: Mapping[str, Mapping[str, Any]] = {
             "heartbeat_timeout": "10m",
         },
     },
+    "a-child": {"after": ["parent", {"monitor": "feed"}], "wait": "4h", "target": {"log": "x"}},
+    "a-standby": {"after": [{"monitor": "feed", "on": "missed"}], "target": {"log": "x"}},
     "into-the-log": {"schedule": {"every": "1d"}, "target": {"log": " {{ job_name }} "}},
 }
 
@@ -191,6 +193,9 @@ def jobs(node: Tocsin) -> Mapping[str, Fields]:
     }
     node.post("/credentials", {"name": "aws", "type": "aws", "origins": [origin], **keys})
     node.post("/calendars", {"name": "office"})
+    yearly = {"cron": "0 0 29 2 *"}
+    node.post("/jobs", {"name": "parent", "schedule": yearly, "target": {"log": "x"}})
+    node.post("/monitors", {"name": "feed", "schedule": yearly})
     node.post("/pools", {"name": "db", "concurrency": 1})
     hook = {"kind": "webhook", "default": False, "settings": {"url": origin}}
     node.post("/channels", {"name": "output", **hook})
