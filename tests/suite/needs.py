@@ -222,6 +222,16 @@ class Rotel(Program):
         return Path(find_spec("rotel").origin).with_name("rotel-agent")
 
 
+class RotelWheel(Feature):
+    """A Python version for which the collector is published."""
+
+    def is_present(self) -> bool:
+        return sys.version_info < (3, 14)
+
+    def remedy(self) -> str:
+        return "make clean test PYTHON=python3.13"
+
+
 class Cron(Program):
     """Debian's cron, and the library that spares a test the wait for the next minute."""
 
@@ -292,6 +302,7 @@ class Peers(Need):
 
 POSTGRES = Postgres("postgres", apt="postgresql", conda="postgresql=18", brew="postgresql@18")
 CHROMIUM = Chromium("chromium", apt="chromium", brew="--cask google-chrome")
+ROTEL_WHEEL = RotelWheel("rotel")
 ROTEL = Rotel("rotel", apt=f"libpython3.{sys.version_info.minor}")
 
 NEEDS: dict[str, Need] = {
@@ -305,7 +316,7 @@ NEEDS: dict[str, Need] = {
         Peers("peers"),
         POSTGRES,
         CHROMIUM,
-        ROTEL,
+        ROTEL if ROTEL_WHEEL.is_present() else ROTEL_WHEEL,
         History("git", apt="git", brew="git"),
         Promtool("promtool", apt="prometheus", conda="prometheus", brew="prometheus"),
         Pinned("kubernetes", "kube-apiserver", conda="kubernetes-server=1.34"),
