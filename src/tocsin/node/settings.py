@@ -495,8 +495,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     audit_retention: Duration = Field(
         400 * 86_400_000,
         ge=86_400_000,
-        description="How long audit entries are kept. They expire by whole days, and each expiry "
-        "is audited.",
+        description="How long audit entries are kept. A day's entries are deleted together, and "
+        "the deletion is audited.",
     )
     retention_interval: Duration = Field(
         60_000, ge=1_000, le=86_400_000, description="How often expired history is deleted."
