@@ -146,7 +146,7 @@ def test_the_command_line_trusts_an_authority_of_ones_own(https: Certified) -> N
         words, capture_output=True, text=True, env=strange, timeout=60, check=False
     )
     assert done.returncode == 3
-    assert "certificate" in done.stderr.lower()
+    assert "set SSL_CERT_FILE" in " ".join(done.stderr.split())
 
 
 @pytest.mark.parametrize("what", ["missing", "no key", "another key", "garbage"])

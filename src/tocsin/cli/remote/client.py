@@ -142,7 +142,13 @@ class Client(Transport):
     def network_error(self, error: Exception) -> CommandFailed:
         """Build the ``CommandFailed`` error for a request that got no response."""
         reason = str(error) or type(error).__name__
-        if "refused" in reason.lower():
+        hint = "Is `tocsin serve` running there? --server or TOCSIN_SERVER says where to look."
+        if "CERTIFICATE_VERIFY_FAILED" in reason:
+            hint = (
+                "The certificate must be valid for this host name. If a private authority "
+                "signed it, set SSL_CERT_FILE to that authority's certificate."
+            )
+        elif "refused" in reason.lower():
             reason = "connection refused"
         elif isinstance(error, httpx.ConnectTimeout):
             reason = "no response within 5s"
@@ -153,7 +159,7 @@ class Client(Transport):
         return CommandFailed(
             f"cannot reach the server at {self.server}: {reason}",
             exit_code=ExitCode.UNREACHABLE,
-            hint="Is `tocsin serve` running there? --server or TOCSIN_SERVER says where to look.",
+            hint=hint,
         )
 
     def response_error(self, response: httpx.Response) -> CommandFailed:
