@@ -71,7 +71,7 @@ def _build_resource_commands(kind: str, description: str) -> typer.Typer:
         if as_json:
             print_json(response.json())
         else:
-            print_line(f"{'made' if response.status_code == 201 else 'changed'} {name}")
+            print_line(f"{'created' if response.status_code == 201 else 'updated'} {name}")
 
     @app.command("delete", help=f"Delete a {kind}.")
     def delete(name: Name, server: Server = DEFAULT_SERVER) -> None:
