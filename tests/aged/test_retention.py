@@ -7,6 +7,7 @@ import pytest
 
 from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.support import build
+from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.drive import executions
 from tocsin.domain.execution import State, TriggerKind, execution_id
@@ -17,6 +18,16 @@ from tocsin.engine.maintenance.rollups import RollupUpdater
 
 NEWEST_KEPT = 50
 ONCE = {"retry": {"max_attempts": 1}}
+
+
+@pytest.fixture(
+    params=[
+        "sqlite",
+        *(pytest.param(kind, marks=pytest.mark.exhaustive) for kind in ("postgres", "replicated")),
+    ]
+)
+def store_kind(request):
+    return request.param
 
 
 @pytest.fixture(autouse=True)
@@ -156,6 +167,53 @@ async def test_the_success_of_a_backfill_stays_with_the_failure_that_it_repairs(
     assert len(await executions(api.store)) == NEWEST_KEPT + 2
     everything = {"since": format_instant(NOW), "dry_run": True}
     assert (await api.ask("POST", f"{EXECUTIONS}:retry", json=everything)).json()["found"] == 0
+
+
+async def test_a_backfill_does_not_count_among_the_newest_executions(api):
+    await api.create(name="pay", schedule={"every": "1h"}, success_retention="1d", **ONCE)
+    ran = await run(api, 3, HOUR)
+    api.clock.now += 2 * DAY
+    backfill = [
+        replace(
+            ran[0],
+            id=execution_id(ran[0].job_id, api.clock.now - number, "backfill"),
+            fire_time=api.clock.now - number,
+            original_fire_time=NOW - number * HOUR,
+            trigger=TriggerKind.BACKFILL,
+        )
+        for number in range(NEWEST_KEPT)
+    ]
+    await api.store._db.write(lambda conn: api.store._statements.insert_executions(conn, backfill))
+    await expire(api)
+    assert len(await executions(api.store)) == NEWEST_KEPT + 3
+
+
+@pytest.mark.parametrize("failures", [0, NEWEST_KEPT + 5], ids=["recovered", "failing"])
+async def test_alerts_and_health_do_not_change(api, failures):
+    await api.create(name="pay", schedule={"every": "1h"}, success_retention="1d", **ONCE)
+    desk = await AlertDesk(api.store).open()
+    await desk.rule(skipped_percent=10)
+
+    async def observe():
+        desk.clock.pass_by(api.clock.now - desk.clock.now())
+        await desk.step()
+        await desk.wait(10 * MINUTE)
+        return await api.get(f"{JOBS}/pay/status"), await desk.down()
+
+    await run(api, 2, HOUR)
+    await run(api, 1, HOUR, fails=lambda: True)
+    await observe()
+    await run(api, 3 if failures else NEWEST_KEPT + 3, HOUR)
+    await run(api, failures, HOUR, fails=lambda: True)
+    status, down = await observe()
+    assert list(down.values()) == [["pay"]] * bool(failures)
+    assert desk.news()
+    count = len(await executions(api.store))
+    await expire(api)
+    assert len(await executions(api.store)) < count
+    api.clock.now += 30 * MINUTE
+    assert await observe() == (status, down)
+    assert desk.news() == []
 
 
 async def test_a_deleted_job_keeps_its_own_retention_but_no_newest_successes(api):

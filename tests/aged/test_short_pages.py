@@ -79,3 +79,7 @@ async def test_audit_entries_and_incidents(installation, monkeypatch):
         for limit in (1, 9):
             pages = await read_pages(api, "/api/v1/incidents", limit=limit, **params)
             assert ids(*pages) == ids(closed), params
+    # Released clients read only the first page of open incidents.
+    monkeypatch.setattr(scans, "SCAN_LIMIT", 1)
+    (still_open,) = await read_pages(api, "/api/v1/incidents", open="true")
+    assert ids(still_open) == ids([one for one in incidents if one not in closed])

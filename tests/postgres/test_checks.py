@@ -26,7 +26,7 @@ from tocsin.engine.lease import Lease
 from tocsin.engine.recorder import Recorder
 from tocsin.node import databases
 from tocsin.store import migrations
-from tocsin.store.postgres import PostgresNotifications, PostgresStore, schema
+from tocsin.store.postgres import PostgresNotifications, PostgresStore, partitions, schema
 
 pytestmark = pytest.mark.needs("postgres")
 
@@ -184,7 +184,8 @@ async def test_a_role_that_owns_nothing_warns_starts_and_deletes_history(url, st
     other = PostgresStore(limited)
     await other.open()
     try:
-        assert not await other.reorganize()
+        # It does not try, which for a large day would begin with a scan.
+        assert not await other._database.write(partitions.merge_partitions)
         assert await other.delete_history(before=day + DAY, limit=10) == 1
     finally:
         await other.close()

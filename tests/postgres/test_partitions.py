@@ -2,7 +2,6 @@
 
 import asyncio
 import time
-from dataclasses import replace
 
 import psycopg
 import pytest
@@ -12,8 +11,9 @@ from tests.support.build import DAY, HOUR, NOW, current_node, execution, job, no
 from tests.support.drive import add, claim, executions, record
 from tests.support.process import WAIT_TIMEOUT
 from tocsin.domain.errors import Conflict
-from tocsin.domain.execution import Execution, State, close_execution
+from tocsin.domain.execution import Execution, State, TriggerKind, close_execution
 from tocsin.domain.job import Job
+from tocsin.domain.retention import Retention
 from tocsin.store.postgres import partitions
 from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.transfer.endpoints import PostgresEndpoint
@@ -37,6 +37,10 @@ def ended(of: Job, fire_time: int, salt: str = "") -> Execution:
     return close_execution(execution(of, fire_time, salt=salt), State.FAILED, None, fire_time + 1)
 
 
+def succeeded(of: Job, fire_time: int, **fields) -> Execution:
+    return close_execution(execution(of, fire_time, **fields), State.SUCCEEDED, None, fire_time + 1)
+
+
 async def write(store, *rows):
     await store._database.write(lambda conn: store._statements.insert_executions(conn, rows))
 
@@ -55,6 +59,19 @@ def patient(monkeypatch):
     monkeypatch.setattr(partitions, "LOCK_TIMEOUT", int(1_000 * WAIT_TIMEOUT))
 
 
+@pytest.fixture
+async def large_day(store, sql, monkeypatch):
+    """A job, and its successes on a past day that takes several batches."""
+    monkeypatch.setattr(partitions, "BATCH", 10)
+    await store.begin_rollups(now=OLD)
+    of = job("one")
+    await add(store, of)
+    sql(daily_partition(OLD))
+    rows = [succeeded(of, OLD + number) for number in range(25)]
+    await write(store, *rows)
+    return of, rows
+
+
 def test_a_new_database_has_no_daily_partitions(sql):
     assert sql(TABLES) == MERGED
 
@@ -65,6 +82,7 @@ async def test_days_of_any_size_are_merged_while_nodes_work(stores, sql, monkeyp
     monkeypatch.setattr(partitions, "BATCH", 10)
     old, busy = job("old"), [job(f"job-{number}") for number in range(3)]
     await add(stores[0], *busy)
+    await stores[0].begin_rollups(now=NOW)
     for back in range(-2, days):
         sql(daily_partition(NOW - back * DAY))
     rows = [
@@ -90,29 +108,83 @@ async def test_days_of_any_size_are_merged_while_nodes_work(stores, sql, monkeyp
     )
 
 
-async def test_what_decides_about_runs_stays_in_sight_while_a_day_moves(
-    store, sql, url, monkeypatch
-):
-    monkeypatch.setattr(partitions, "BATCH", 10)
-    of = job("one")
-    sql(daily_partition(OLD))
-    rows = [ended(of, OLD + number) for number in range(25)]
-    needed = [replace(ended(of, OLD + 30), retry_of=rows[0].id), execution(of, OLD + 31)]
-    await write(store, *rows, *needed)
+async def test_what_decides_about_runs_stays_in_sight_while_a_day_moves(store, sql, url, large_day):
+    of, rows = large_day
+    failed = ended(of, OLD + 30)
+    needed = [
+        failed,
+        succeeded(of, OLD + 31, trigger=TriggerKind.MANUAL, retry_of=failed.id),
+        succeeded(of, OLD + 32, trigger=TriggerKind.BACKFILL, original_fire_time=OLD - DAY),
+        succeeded(of, OLD + 33, trigger=TriggerKind.MANUAL),
+        execution(of, OLD + 34),
+    ]
+    await write(store, *needed)
     assert await store.reorganize()
-    assert await everything(store) == needed
-    assert await store.successes_complete_since(of.id) > OLD + 31
+    assert await everything(store) == [rows[-1], *needed]
+    assert await store.successes_complete_since(of.id) > OLD + 34
     with pytest.raises(Conflict, match="being moved"), PostgresEndpoint(url).read_transaction():
         pass
+    with pytest.raises(Conflict, match="being moved"):
+        await store.get_period_history(of.id, OLD, OLD + 24)
     sql("ALTER TABLE executions ADD COLUMN of_a_later_version text")
     await merge(store)
     assert await everything(store) == rows + needed
+    assert len((await store.get_period_history(of.id, OLD, OLD + 24)).runs) == len(rows)
     assert await store.successes_complete_since(of.id) == 0
+
+
+async def test_neither_a_backup_nor_a_released_node_keeps_a_day_out_of_sight(
+    store, sql, url, large_day
+):
+    of, rows = large_day
+    assert await store.reorganize()
+    await store.register(node())
+    with psycopg.connect(url) as backup:
+        backup.execute(f"LOCK TABLE executions, {sql(TABLES)[1][0]} IN ACCESS SHARE MODE")
+        await merge(store)
+        assert await everything(store) == rows
+        assert await store.successes_complete_since(of.id) == 0
+    await merge(store)
+    assert sql(TABLES) == MERGED
+
+
+async def test_reports_count_the_history_before_a_day_moves(store, sql, monkeypatch):
+    monkeypatch.setattr(partitions, "BATCH", 10)
+    sql(daily_partition(OLD))
+    await write(store, *(succeeded(job("one"), OLD + number) for number in range(25)))
+    assert not await store.reorganize()
+    assert await store.begin_rollups(now=NOW)
+    assert not await store.reorganize()
+    while await store.backfill_rollups(limit=1_000):
+        pass
+    await merge(store)
+    assert sql(TABLES) == MERGED
+
+
+async def test_retention_does_not_pass_over_a_day_that_moves(store, sql, large_day):
+    of, _ = large_day
+    gone = job("gone")
+    await add(store, gone)
+    later = [succeeded(of, OLD + 2 * DAY + number) for number in range(60)]
+    await write(store, *later, succeeded(gone, OLD + 40))
+    sql("UPDATE jobs SET status = 'deleted' WHERE name = 'gone'")
+    assert await store.reorganize()
+    # As if more jobs had a last success than are put back at once.
+    sql(
+        f"WITH hidden AS (DELETE FROM executions WHERE job_name = 'gone' RETURNING *) "
+        f"INSERT INTO {sql(TABLES)[1][0]} SELECT * FROM hidden"
+    )
+    keep = Retention(executions=99 * DAY, successes=DAY)
+    await store.trim_job_histories(now=NOW, default=keep, start=None, limit=500)
+    await merge(store)
+    await store.trim_job_histories(now=NOW, default=keep, start=None, limit=500)
+    assert await everything(store) == later[10:]
 
 
 async def test_a_large_day_is_left_until_it_is_past(store, sql, monkeypatch):
     monkeypatch.setattr(partitions, "BATCH", 10)
     now = await store.time()
+    await store.begin_rollups(now=now)
     for at in (now, OLD):
         sql(daily_partition(at))
     await write(store, *(ended(job("one"), now, str(number)) for number in range(11)))

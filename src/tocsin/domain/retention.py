@@ -14,7 +14,7 @@ again if the clock is set back.
 LONGEST_RETENTION: Millis = 3_660 * DAY
 
 NEWEST_KEPT = 50
-"""How many of a job's newest executions the retention of successes spares.
+"""How many of a job's newest executions, besides backfills, the retention of successes spares.
 
 Alerts, the last result and the recent success rate read no further back, and so see no gaps.
 """

@@ -18,7 +18,10 @@ class BackfillStore(Protocol):
     """
 
     async def get_period_history(self, job_id: str, first: Millis, last: Millis) -> PeriodHistory:
-        """Return what is known about a job's periods in ``[first, last]``."""
+        """Return what is known about a job's periods in ``[first, last]``.
+
+        Raises ``Conflict`` while a migration has some of their executions out of sight.
+        """
 
     async def add_backfill(
         self,

@@ -133,8 +133,8 @@ class MaintenanceStore(Protocol):
         """Apply each job's retention to up to ``limit`` jobs and as many of their executions.
 
         Begins with the job id ``start``, and returns where to continue, or ``None`` at the end.
-        The retention of successes spares retries, backfills, and the ``NEWEST_KEPT`` executions of
-        a job that is not deleted.
+        The retention of successes spares retries and backfills. Of a job that is not deleted, it
+        also spares the ``NEWEST_KEPT`` other executions and the last success before its failures.
         """
 
     async def successes_complete_since(self, job_id: str) -> Millis:

@@ -4,7 +4,7 @@
 - ``statements``, ``queries``: per-fire and bulk statements, and their SQL
 - ``arrays``, ``copy_format``: batch encoding
 - ``database``: connections, threads and transactions
-- ``partitions``: daily partitions of ``executions``
+- ``partitions``: merging of the daily partitions of older releases
 - ``schema``: migration and schema checks
 - ``checks``, ``blockers``: whether a database is suitable, and who holds locks in it
 - ``notifications``: messages between nodes

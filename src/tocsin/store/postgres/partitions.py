@@ -4,7 +4,8 @@ Every statement locked and planned each of them. Now all rows belong in ``execut
 table stays partitioned only because nodes of those releases attach partitions to it.
 
 Detaching locks the whole table, so a step waits briefly for the lock and moves few rows under it.
-A day with more rows is detached as ``executions_moving``, and emptied in batches.
+A day with more rows is detached as ``executions_moving_DATE``, and emptied in batches. No name is
+used twice, or a ``pg_dump`` could read another table than the one in its snapshot.
 """
 
 from datetime import UTC, datetime
@@ -18,8 +19,10 @@ from tocsin.store.migrations import legacy
 from tocsin.store.postgres.arrays import array_literal
 from tocsin.store.postgres.errors import unwrap_driver_error
 from tocsin.store.postgres.statements import database_time, raw_connection
-from tocsin.store.sql.history import MOVING_UNTIL_KEY
-from tocsin.store.sql.metadata_keys import get_metadata, swap_metadata
+from tocsin.store.sql.history import MOVING_UNTIL_KEY, lock_position, moving_until
+from tocsin.store.sql.metadata_keys import swap_metadata
+from tocsin.store.sql.reliability.progress import load_progress
+from tocsin.store.sql.tables import UNSUCCESSFUL
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -32,14 +35,26 @@ DAYS_AT_ONCE = 20
 LOCK_TIMEOUT = 200
 """Milliseconds to wait for a lock on the table."""
 
-MOVING = "executions_moving"
+_MOVING_PREFIX = "executions_moving_"
 _PREFIX = "executions_p"
 _LOCK = 7_308_604_895_131_414  # "execs"; serializes partition changes across nodes.
 
 _DAYS = f"""
     SELECT c.relname FROM pg_inherits i JOIN pg_class c ON c.oid = i.inhrelid
     WHERE i.inhparent = 'executions'::regclass AND c.relname ~ '^{_PREFIX}[0-9]{{8}}$'
+        AND pg_has_role(c.relowner, 'USAGE')
     ORDER BY c.relname DESC"""  # noqa: S608  # a constant
+_MOVING = f"""
+    SELECT relname FROM pg_class
+    WHERE relname ~ '^{_MOVING_PREFIX}[0-9]{{8}}$' AND pg_table_is_visible(oid)"""  # noqa: S608
+
+_LAST_SUCCESSES = """
+    SELECT id FROM (
+        SELECT (
+            SELECT id FROM {day} WHERE job_id = jobs.id AND state = 'succeeded' AND {condition}
+            ORDER BY id DESC LIMIT 1)
+        FROM jobs) AS last
+    WHERE id IS NOT NULL"""
 
 
 def merge_partitions(conn: Connection) -> bool:
@@ -48,14 +63,15 @@ def merge_partitions(conn: Connection) -> bool:
     Newer days go first, because older ones may expire meanwhile.
     """
     driver = raw_connection(conn)
-    days = [str(row[0]) for row in driver.execute(_DAYS)]
-    if not (days or is_moving(conn)) or legacy.has_readers(conn):
+    if not (driver.execute(_DAYS).fetchone() or find_moving_table(conn)):
         return False
     if driver.execute("SELECT pg_try_advisory_xact_lock(%s)", (_LOCK,)).fetchone() != (True,):
         return False
-    if is_moving(conn):
-        _continue_moving(conn)
+    if moving := find_moving_table(conn):
+        _continue_moving(conn, moving)
         return True
+    if legacy.has_readers(conn):
+        return False
     # Another node may have been faster.
     days = [str(row[0]) for row in driver.execute(_DAYS)]
     driver.execute(f"SET LOCAL lock_timeout = {LOCK_TIMEOUT}")
@@ -69,7 +85,7 @@ def merge_partitions(conn: Connection) -> bool:
         elif small:
             break
         # Recent rows keep fire times from running twice, so they must never be out of sight.
-        elif _end_of_day(name) < closed_before:
+        elif _end_of_day(name) < closed_before and _is_history_counted(conn):
             _begin_moving(conn, name)
             return True
     for name in small:
@@ -81,31 +97,57 @@ def merge_partitions(conn: Connection) -> bool:
     return bool(small)
 
 
-def is_moving(conn: Connection) -> bool:
-    """Return whether some executions are in ``executions_moving``."""
-    return bool(get_metadata(conn, MOVING_UNTIL_KEY))
+def find_moving_table(conn: Connection) -> str | None:
+    """Return the name of the detached day that is being emptied."""
+    row = raw_connection(conn).execute(_MOVING).fetchone()
+    return None if row is None else str(row[0])
+
+
+def _is_history_counted(conn: Connection) -> bool:
+    """Whether the daily counts have read the history, which they do only once."""
+    progress = load_progress(conn)
+    return progress.journal_since is not None and progress.backfill_after is None
 
 
 def _begin_moving(conn: Connection, name: str) -> None:
-    """Detach a day, and at once put back the rows on which it depends what runs."""
-    driver = raw_connection(conn)
+    """Detach a day, and at once put back the rows that decide about runs and a job's health."""
+    driver, moving = raw_connection(conn), name.replace(_PREFIX, _MOVING_PREFIX)
     driver.execute("SET LOCAL statement_timeout = 0")
-    # A scan, so it precedes the lock. A past day gets no new retries.
-    retries = driver.execute(f"SELECT id FROM {name} WHERE retry_of IS NOT NULL").fetchall()  # noqa: S608
+    needed = _find_needed_rows(conn, name)  # A scan, so it precedes the locks.
+    lock_position(conn)  # Retention must not learn of the move halfway through a batch.
     driver.execute(f"ALTER TABLE executions DETACH PARTITION {name}")
-    driver.execute(f"ALTER TABLE {name} RENAME TO {MOVING}")
-    _move_rows(conn, MOVING, "finished_at IS NULL")
-    _move_rows(conn, MOVING, "id = ANY (%s::uuid[])", array_literal(row[0] for row in retries))
+    driver.execute(f"ALTER TABLE {name} RENAME TO {moving}")
+    _move_rows(conn, moving, "finished_at IS NULL")
+    _move_rows(conn, moving, "id = ANY (%s::uuid[])", array_literal(needed))
     swap_metadata(conn, MOVING_UNTIL_KEY, str(_end_of_day(name)))
     log.info("partitions.moving", partition=name)
 
 
-def _continue_moving(conn: Connection) -> None:
-    batch = f"id = ANY (ARRAY(SELECT id FROM {MOVING} ORDER BY id LIMIT {BATCH}))"  # noqa: S608
-    if _move_rows(conn, MOVING, batch) < BATCH:
-        raw_connection(conn).execute(f"SET LOCAL lock_timeout = {LOCK_TIMEOUT}")
-        raw_connection(conn).execute(f"DROP TABLE {MOVING}")
+def _find_needed_rows(conn: Connection, day: str) -> list[str]:
+    """Return all reruns of a past day, and a batch each of its failures and last successes."""
+    rows = f"SELECT id FROM {day} WHERE"  # noqa: S608
+    queries = [
+        f"{rows} retry_of IS NOT NULL OR original_fire_time IS NOT NULL",
+        f"{rows} {UNSUCCESSFUL} LIMIT {BATCH}",
+        *(
+            f"{_LAST_SUCCESSES.format(day=day, condition=condition)} LIMIT {BATCH}"
+            for condition in ("trigger = 'schedule'", "trigger <> 'schedule'")
+        ),
+    ]
+    driver = raw_connection(conn)
+    return [str(row[0]) for query in queries for row in driver.execute(query, prepare=False)]
+
+
+def _continue_moving(conn: Connection, table: str) -> None:
+    batch = f"id = ANY (ARRAY(SELECT id FROM {table} ORDER BY id LIMIT {BATCH}))"  # noqa: S608
+    if _move_rows(conn, table, batch):
+        return
+    if moving_until(conn):
         swap_metadata(conn, MOVING_UNTIL_KEY, "")
+        return
+    # A step of its own, because a backup can hold it up for hours.
+    raw_connection(conn).execute(f"SET LOCAL lock_timeout = {LOCK_TIMEOUT}")
+    raw_connection(conn).execute(f"DROP TABLE {table}")
 
 
 def _move_rows(conn: Connection, table: str, condition: str, *parameters: str) -> int:

@@ -17,6 +17,7 @@ from tocsin.domain.backfill.pacing import (
     pool_horizon,
 )
 from tocsin.domain.backfill.selection import Coverage, PeriodHistory
+from tocsin.domain.errors import Conflict
 from tocsin.domain.execution import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job, Overlap
@@ -33,6 +34,7 @@ from tocsin.store.sql.backfill_tables import OPEN, RUNNING, backfills
 from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.dependency_work import note_waiting_run
 from tocsin.store.sql.executions import WITHOUT_BODIES
+from tocsin.store.sql.history import moving_until
 from tocsin.store.sql.ids import is_id, min_id_at_time
 from tocsin.store.sql.live import READ_JOB, write_cancellations
 from tocsin.store.sql.outcomes import record_outcomes
@@ -115,6 +117,11 @@ class SqlBackfills(StoreBase, BackfillStore):
     def get_period_history(
         self, conn: Connection, job_id: str, first: Millis, last: Millis
     ) -> PeriodHistory:
+        if first < moving_until(conn):
+            raise Conflict(
+                "after an upgrade, a day of history is being moved, so Tocsin cannot tell yet "
+                "which periods have succeeded; try again later"
+            )
         bounds = {"of": job_id, "since": min_id_at_time(first), "first": first, "last": last}
         rows = conn.execute(_COVERING, bounds).all()
         reported = BACKFILL.load_readable(conn.scalars(_OPEN_OF_JOB, {"of": job_id}))

@@ -100,8 +100,13 @@ def find_deleted_successes(
     found = dict.fromkeys(job_ids, complete_since(get_metadata(conn, POSITION_KEY) or FIRST_ID))
     for ids in sorted_chunks(job_ids):
         found.update((row[0], row[1]) for row in conn.execute(_SUCCESSES_SINCE, {"ids": ids}))
-    moving = int(get_metadata(conn, MOVING_UNTIL_KEY) or 0)
+    moving = moving_until(conn)
     return {key: max(at, moving) for key, at in found.items() if max(at, moving) > since}
+
+
+def moving_until(conn: Connection) -> Millis:
+    """Return the value of ``MOVING_UNTIL_KEY``, or 0. No move begins after ``lock_position``."""
+    return int(get_metadata(conn, MOVING_UNTIL_KEY) or 0)
 
 
 def complete_since(position: str) -> Millis:
@@ -217,6 +222,8 @@ def rewind_positions(conn: Connection, now: Millis) -> None:
 
 def delete_tombstones(conn: Connection, job_ids: Sequence[str]) -> None:
     """Purge those of the jobs that are deleted and have no executions left."""
+    if not job_ids or moving_until(conn):
+        return
     for ids in sorted_chunks(job_ids):
         if rows := conn.execute(_UNUSED_TOMBSTONES, {"ids": ids}).all():
             _purge_jobs(conn, {row.id: parse_stored_tags(row.spec) or set() for row in rows})

@@ -6,12 +6,13 @@ A job without anything to delete costs a few index lookups, whatever the size of
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from sqlalchemy import Connection, Row, bindparam, func, literal, select
+from sqlalchemy import Connection, Row, bindparam, func, literal, select, text
 
 from tocsin.domain.execution import State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import JobStatus
 from tocsin.domain.retention import NEWEST_KEPT, Retention
+from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.columns import Id
 from tocsin.store.sql.history import (
     EXAMINED_ID,
@@ -20,12 +21,13 @@ from tocsin.store.sql.history import (
     delete_executions,
     delete_tombstones,
     lock_position,
+    moving_until,
     next_mark,
     own_retention,
 )
 from tocsin.store.sql.history_tables import history_marks
 from tocsin.store.sql.ids import FIRST_ID, min_id_at_time, sorted_chunks
-from tocsin.store.sql.tables import executions, jobs
+from tocsin.store.sql.tables import FAILING, executions, health, jobs
 from tocsin.store.sql.upsert import upsert_rows
 
 _row = executions.c
@@ -38,7 +40,7 @@ _JOBS = (
 _first_unexamined = OLDEST_OF_JOB.where(_row.id > func.coalesce(EXAMINED_ID, literal(FIRST_ID, Id)))
 _oldest_spared = (
     select(_row.id)
-    .where(_row.job_id == jobs.c.id, _row.id < bindparam("present"))
+    .where(_row.job_id == jobs.c.id, _row.id < bindparam("present"), text(NO_BACKFILL))
     .order_by(_row.id.desc())
     .offset(NEWEST_KEPT - 1)
     .limit(1)
@@ -47,7 +49,19 @@ _SUCCESS_RANGES = select(
     jobs.c.id,
     _first_unexamined.scalar_subquery().label("first"),
     _oldest_spared.scalar_subquery().label("spared"),
+    select(health.c.since).where(health.c.job_id == jobs.c.id, text(FAILING)).scalar_subquery(),
 ).where(jobs.c.id.in_(bindparam("ids", expanding=True)))
+_LAST_SUCCESS = (
+    select(_row.id)
+    .where(
+        _row.job_id == bindparam("of"),
+        _row.id.between(bindparam("first"), bindparam("last")),
+        _row.state == State.SUCCEEDED.value,
+        text(NO_BACKFILL),
+    )
+    .order_by(_row.id.desc())
+    .limit(1)
+)
 _RANGE = (
     select(_row.id, _row.state, _row.retry_of, _row.trigger)
     .where(
@@ -129,12 +143,19 @@ def _expired_ranges(
             ranges.append(_Range(job, job.oldest_id, horizon, only_successes=False))
         if keep.successes and job.oldest_id < (end := min_id_at_time(now - keep.successes)):
             windows[job.id] = _Range(job, horizon, end, only_successes=True)
+    if windows and moving_until(conn):
+        windows.clear()  # Each success is examined once, so none may be out of sight.
     for ids in sorted_chunks(windows):
         parameters = {"ids": ids, "present": min_id_at_time(now + 1)}
-        for job_id, first, spared in conn.execute(_SUCCESS_RANGES, parameters):
+        for job_id, first, spared, failing_since in conn.execute(_SUCCESS_RANGES, parameters):
             window = windows[job_id]
             is_deleted = window.job.status == JobStatus.DELETED.value
             end = window.end if is_deleted else min(window.end, spared or FIRST_ID)
-            if first is not None and (first := max(first, window.first)) < end:
-                ranges.append(window._replace(first=first, end=end))
+            if first is None or (first := max(first, window.first)) >= end:
+                continue
+            if failing_since is not None and not is_deleted:
+                # Starting at the first failure avoids a scan of all later ones.
+                before = {"of": job_id, "first": first, "last": min_id_at_time(failing_since)}
+                end = min(end, conn.scalar(_LAST_SUCCESS, before) or end)
+            ranges.append(window._replace(first=first, end=end))
     return sorted(ranges, key=lambda one: (one.job.id, one.first))

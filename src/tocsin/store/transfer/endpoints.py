@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager, closing, contextmanager
 from pathlib import Path
 from typing import Any, TypeAlias
 
-from sqlalchemy import Connection, NullPool, Table, create_engine, inspect
+from sqlalchemy import Connection, NullPool, Table, create_engine
 
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.findings import Finding
@@ -103,10 +103,10 @@ class PostgresEndpoint:
     def read_transaction(self) -> Iterator[Connection]:
         """Open a read-only snapshot; raises ``Conflict`` if it would lack some executions."""
         with self._transaction("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY") as conn:
-            if inspect(conn).has_table(partitions.MOVING):
+            if moving := partitions.find_moving_table(conn):
                 raise Conflict(
                     f"in the database {self.name}, a day of history is being moved to another "
-                    f"table; let a node run until the table {partitions.MOVING} is gone"
+                    f"table; let a node run until the table {moving} is gone"
                 )
             yield conn
 
