@@ -35,6 +35,10 @@ def test_a_file_with_the_key_on_is_applied_exported_and_shown(shell):
     shown = words(shell.run("jobs", "show", "backup"))
     assert "After the monitor nightly misses a run Parent of mail" in shown
     assert "Standby for nightly" in shown
+    assert "0 2 29 2 *" in shown
+    listed = words(shell.run("jobs", "list"))
+    assert "backup active standby for nightly" in listed
+    assert "mail active after backup" in listed
     assert "a parent of backup" in shell.run("monitors", "delete", "nightly", status=5)
 
 

@@ -29,7 +29,6 @@ from tocsin.cli.display.output import (
     Item,
     ListTable,
     format_outcome,
-    format_schedule,
     format_state,
     format_target,
     print_json,
@@ -47,6 +46,7 @@ from tocsin.cli.jobs.definition import (
 from tocsin.cli.jobs.details import print_confirmation, print_execution, print_job
 from tocsin.cli.jobs.ndjson_import import import_jobs
 from tocsin.cli.jobs.parameters import JobRef, JobRefs
+from tocsin.cli.jobs.parents import format_job_schedule
 from tocsin.cli.jobs.preview import preview
 from tocsin.cli.jobs.trigger_url import trigger_url
 from tocsin.cli.jobs.update import update
@@ -127,7 +127,7 @@ def list_jobs(
         return (
             job["name"],
             format_state(job["status"]),
-            format_schedule(job["schedule"]),
+            format_job_schedule(job),
             format_target(job["target"]),
             format_relative_time(job.get("next_fire_at"), now),
             format_outcome(job["last_execution"], now) if job.get("last_execution") else "",

@@ -72,9 +72,9 @@ def print_job(job: Item) -> None:
     table.add_pause(job, now)
     schedule = job.get("schedule") or {}
     table.add("Schedule", schedule.get("description") or format_schedule(schedule))
+    schedule = job.get("inherited_schedule") or schedule
     if not schedule.get("on_demand"):
-        schedule = job.get("inherited_schedule") or schedule
-    table.add("", Text(_format_schedule_details(schedule), style="dim"))
+        table.add("", Text(_format_schedule_details(schedule), style="dim"))
     for label, field in _HOLDS:
         if at := job.get(field):
             table.add(label, format_timestamp(at, now))

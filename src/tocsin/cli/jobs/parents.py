@@ -6,7 +6,7 @@ from typing import Any
 from rich.text import Text
 
 from tocsin.cli.common.failure import usage_error
-from tocsin.cli.display.output import DetailView, Item, format_timestamp
+from tocsin.cli.display.output import DetailView, Item, format_schedule, format_timestamp
 from tocsin.domain.instant import Millis
 
 _CONDITIONS = {"monitor": "succeeded", "missed": "missed"}
@@ -22,6 +22,16 @@ def parse_parents(option: str, values: Sequence[str]) -> list[Any]:
         condition = _CONDITIONS.get(prefix)
         parents.append({"monitor": name, "on": condition} if condition else name)
     return parents
+
+
+def format_job_schedule(job: Item) -> str:
+    """Summarize a job's schedule, or name the parent whose schedule it follows."""
+    if "inherited_schedule" not in job:
+        return format_schedule(job["schedule"])
+    first = job["after"][0]
+    if isinstance(first, str):
+        return f"after {first}"
+    return f"{'standby for' if first['on'] == 'missed' else 'after'} {first['monitor']}"
 
 
 def add_parent_rows(table: DetailView, job: Item) -> None:
