@@ -64,7 +64,7 @@ def _check_listing(history, job, time, incident, require):
             if incident and critical and not any(rule.get("severity") for rule in rules):
                 met = incident["severity"] == "critical"
                 require("hidden by a warning", met, time, job, problem)
-        if is_healthy(history, job, time):
+        if is_healthy(history, job, time) and not _is_held_up(job, time, incident):
             require(
                 "alert for a healthy job",
                 not incident,
@@ -72,6 +72,14 @@ def _check_listing(history, job, time, incident, require):
                 job,
                 incident and incident["subject"]["error"],
             )
+
+
+def _is_held_up(job, time, incident):
+    """Whether a job is in an incident only because it has waited for a parent that is in it too."""
+    if not incident or not (incident["subject"]["error"] or "").startswith("waiting for job-"):
+        return False
+    parents = {name for one in job.definition.during(-inf, time) for name in one.get("after") or ()}
+    return any(one["name"] in parents for one in incident["subjects"])
 
 
 def _recoveries(history, job):

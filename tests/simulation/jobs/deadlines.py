@@ -203,16 +203,7 @@ def is_healthy(history, job, time):
     rules = history.rules_during(job, since, time)
     if any(rule.get("skipped_percent") for rule in rules):
         since = -inf
-    recent = [run for run in runs if run.ended >= since - 6]
-    if any(_has_waited_for_parents(job, run, time) for run in recent):
-        return False  # It may have joined the incident of a parent.
-    return all(_is_flawless(run, rules, time) for run in recent)
-
-
-def _has_waited_for_parents(job, run, time):
-    until = min(run.started, time)
-    definitions = job.definition.during(run.created, until)
-    return until - run.created > INSTANT and any(one.get("after") for one in definitions)
+    return all(_is_flawless(run, rules, time) for run in runs if run.ended >= since - 6)
 
 
 def _is_flawless(run, rules, time):
