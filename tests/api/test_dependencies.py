@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy import event
 
-from tests.api.dependencies import instant, site
+from tests.api.dependencies import instant, short, site
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.support.build import DAY, MINUTE
 from tocsin.store.sql import dependencies
@@ -136,6 +136,21 @@ async def test_a_long_wait_is_not_late_but_one_that_no_node_ends_is_reported(sit
     site.api.clock.now = instant("12T01:26")
     await site.api.store.record_availability(site.api.clock.now, gap=DAY)
     assert await site.incidents() == [{"report": "missed"}]
+
+
+async def test_a_run_that_is_released_after_a_long_wait_is_neither_late_nor_missed(site):
+    await site.api.ask(
+        "PUT", "/api/v1/rules/r", status=201, json={"when": {"names": ["report"]}, "late": "1m"}
+    )
+    await site.job("load", "0 1 * * *", target={"url": "https://example.com", "timeout": "1h"})
+    await site.job("report", after=["load"])
+    await site.go("12T01:00")
+    await site.go("12T01:50")
+    assert await site.end("load") == ["report"]
+    assert await site.incidents() == []
+    await site.end("report")
+    await site.go("12T02:30")
+    assert await site.incidents() == []
 
 
 async def test_an_outage_does_not_use_up_the_wait(site):
@@ -334,3 +349,100 @@ async def test_a_child_follows_the_calendar_of_its_parent(site):
     assert await site.end("load") == ["follower"]
     assert await site.go("14T09:00") == ["daily"], "the last open day counts"
     assert (await site.patch("follower", wait="1h"))["next_fire_at"] == "2027-01-15T01:00:00Z"
+
+
+@pytest.mark.parametrize("linked", ["before", "after"])
+@pytest.mark.parametrize("own", [{"params": {"customer": "42"}}, {"body": {"customer": 42}}])
+async def test_a_run_with_its_own_parameters_or_body_does_not_stand_for_the_period(
+    site, own, linked
+):
+    params = {"customer": {"default": "all"}} if "params" in own else None
+    await site.job("load", "0 1 * * *", params=params, **ONCE)
+    if linked == "before":
+        await site.job("report", "30 8 * * *", after=["load"])
+    await site.go("12T01:00")
+    await site.end("load", ok=False)
+
+    async def trigger(time, **fields):
+        await site.go(time)
+        body = {"fire_time": "2027-01-12T01:00:00Z", **fields}
+        await site.api.ask("POST", f"{JOBS}/load/trigger", status=202, json=body)
+        await site.go()
+        return await site.end("load")
+
+    await trigger("12T02:00", **own)
+    if linked == "after":
+        await site.job("report", "30 8 * * *", after=["load"])
+    assert await site.go("12T08:30") == []
+    assert await trigger("12T09:00", **own) == []
+    assert await trigger("12T10:00") == ["report"]
+
+
+async def test_a_parent_without_a_schedule_counts_with_any_parameters(site):
+    await site.job("load", params={"customer": {}})
+    await site.job("report", after=["load"])
+    await site.api.ask(
+        "POST", f"{JOBS}/load/trigger", status=202, json={"params": {"customer": "4"}}
+    )
+    await site.go()
+    assert await site.end("load") == ["report"]
+
+
+@pytest.mark.parametrize("newer", ["failed", "succeeded"])
+@pytest.mark.parametrize("order", [(12, 13), (13, 12)])
+async def test_overlapping_runs_of_a_monitor_count_for_their_own_times(site, newer, order):
+    await site.monitor("feed", schedule={"cron": "0 6 * * *"}, longest_run="3d")
+    await site.job("import", after=[{"monitor": "feed"}], wait="3d")
+
+    async def report(day, status):
+        body = {"status": status, "run": f"run-{day}"}
+        answer = await site.api.client.post("/api/v1/monitors/feed/reports", json=body)
+        assert answer.is_success, answer.text
+        await site.go(site.api.clock.now + MINUTE)
+
+    for day in (12, 13):
+        await site.go(f"{day}T06:00")
+        await report(day, "started")
+    for day in order:
+        await report(day, newer if day == 13 else "succeeded")
+    assert await site.outcomes("import") == [RUNNING, WAITING if newer == "failed" else RUNNING]
+
+
+@pytest.mark.parametrize("own_channel", [False, True])
+async def test_a_child_joins_an_acknowledged_incident_unless_others_must_hear_of_it(
+    site, own_channel
+):
+    if own_channel:
+        channel = {"kind": "webhook", "settings": {"url": "https://example.com/hook"}}
+        for name in ("ops", "sales"):  # The first is the default.
+            await site.api.ask("PUT", f"/api/v1/channels/{name}", status=201, json=channel)
+        rule = {"when": {"names": ["report"]}, "channels": ["sales"]}
+        await site.api.ask("PUT", "/api/v1/rules/sales", status=201, json=rule)
+    await site.job("load", "0 1 * * *", **ONCE)
+    await site.job("report", "30 8 * * *", after=["load"], wait="1h")
+    await site.go("12T01:00")
+    await site.end("load", ok=False)
+    await site.api.ask("POST", "/api/v1/incidents/1/acknowledge")
+    await site.go("12T08:30")
+    await site.incidents()
+    await site.go("12T09:30")
+    load, report = {"load": "failed"}, {"report": "missed"}
+    assert await site.incidents() == ([load, report] if own_channel else [load | report])
+    assert (await site.api.get("/api/v1/incidents/1"))["acknowledged_at"]
+
+
+async def test_removing_the_parents_keeps_the_times_unless_the_patch_sets_others(site):
+    await site.job("load", "0 1 * * *")
+    patches = {
+        "12T01:00": {},
+        "12T00:00": {"schedule": {"timezone": "Europe/Berlin"}},
+        "12T03:00": {"schedule": {"cron": "0 3 * * *"}},
+        None: {"schedule": {"on_demand": True}},
+    }
+    for number, (expected, patch) in enumerate([*patches.items(), (None, {"schedule": None})]):
+        await site.job(f"child-{number}", after=["load"])
+        job = await site.patch(f"child-{number}", after=None, **patch)
+        assert short(job["next_fire_at"]) == expected, patch
+    exported = (await site.api.get("/api/v1/export"))["resources"]
+    plan = await site.api.ask("POST", "/api/v1/plan", json={"resources": exported})
+    assert {one["action"] for one in plan.json()["steps"]} == {"keep"}

@@ -67,13 +67,48 @@ async def test_a_paused_monitor_cannot_tell_so_the_run_is_reported_as_missed(nig
     assert await site.go("13T02:10") == ["backup"]
 
 
-async def test_after_an_outage_it_waits_for_reports_that_were_held_back(nightly):
+@pytest.mark.parametrize("status", ["started", "succeeded"])
+@pytest.mark.parametrize("resumed", [False, True])
+async def test_a_report_that_a_paused_monitor_ignores_still_shows_that_the_original_ran(
+    nightly, status, resumed
+):
     site = nightly
+    await site.api.ask("POST", f"{MONITORS}/nightly/pause")
+    await site.go("12T02:00")
+    await site.report("nightly", status)
+    await site.go("12T09:00")
+    if resumed:
+        await site.api.ask("POST", f"{MONITORS}/nightly/resume")
+    assert await site.go("12T09:01") == []
+    assert await site.outcomes("backup") == [NOT_NEEDED]
+
+
+@pytest.mark.parametrize("original_ran", [False, True])
+@pytest.mark.parametrize(("wait", "until"), [(None, "12T03:10"), ("1h", "12T04:00")])
+async def test_after_an_outage_it_waits_for_delayed_reports_as_long_as_the_monitor(
+    nightly, wait, until, original_ran
+):
+    site = nightly
+    await site.api.ask("PATCH", f"{MONITORS}/nightly", json={"outage_wait": wait})
     await site.go("12T01:00")
     await site.api.store.record_availability(instant("12T03:00"), gap=MINUTE)
     assert await site.go("12T03:00") == []
-    assert await site.go("12T03:04") == []
-    assert await site.go("12T03:06") == ["backup"]
+    assert await site.go(instant(until) - 1_000) == []
+    if original_ran:
+        await site.report("nightly")
+    assert await site.go(until) == ["backup"] * (not original_ran)
+    assert await site.go("12T12:00") == []
+
+
+async def test_after_a_long_outage_the_misfire_policy_decides_which_times_are_made_up_for(nightly):
+    site = nightly
+    await site.job("each", after=STANDBY, misfire={"policy": "all"})
+    await site.go("12T01:00")
+    await site.api.store.record_availability(instant("14T03:00"), gap=MINUTE)
+    assert await site.go("14T03:00") == []
+    await site.go("14T03:10")
+    days = [("backup", 14), ("each", 12), ("each", 13), ("each", 14)]
+    assert sorted(site.started) == [(name, instant(f"{day}T02:00")) for name, day in days]
 
 
 async def test_an_interval_counts_from_the_last_report(site):

@@ -220,6 +220,11 @@ class Execution(Value, frozen=True, kw_only=True):
         return self.state is _PENDING and self.reason is Reason.UPSTREAM
 
     @property
+    def is_partial(self) -> bool:
+        """Whether it has its own body or parameters, and so does not stand for its period."""
+        return self.input is not None or (self.context is not None and self.context.partial)
+
+    @property
     def parent_wait(self) -> ParentWait | None:
         """What the execution waits for, or has waited for, if its job has parents."""
         return None if self.context is None else self.context.wait

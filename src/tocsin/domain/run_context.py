@@ -23,7 +23,7 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The value of ``{{ since }}``, from the first attempt on."""
     wait: ParentWait | None = None
     partial: bool = False
-    """Whether a run with a window has its own body or parameters, and so does not cover it."""
+    """Whether a run has its own body or parameters, and so does not cover its window or period."""
 
 
 NO_CONTEXT = RunContext()

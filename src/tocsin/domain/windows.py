@@ -32,7 +32,8 @@ def bind_context(execution: Execution, job: Job, covered_until: Millis | None) -
         if differs and execution.trigger is TriggerKind.BACKFILL:
             covered_until = execution.logical_time  # Or each run would repeat the earlier ones.
         since = _window_start(execution, job.spec.schedule, covered_until)
-    partial = since is not None and differs
+    # A scheduled run differs only if a default was edited between its attempts.
+    partial = differs and execution.trigger is not TriggerKind.SCHEDULE
     bound = update_context(context, params=params or None, since=since, partial=partial)
     return execution if bound == execution.context else replace(execution, context=bound)
 

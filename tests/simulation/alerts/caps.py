@@ -36,7 +36,7 @@ LOWERED = {
     "join candidates": ((0, 2), "store.sql.alert_inputs:JOIN_CANDIDATES"),
     "audit lookups": ((1, 10), "store.sql.alert_inputs:MAX_AUDIT_LOOKUPS"),
     "recent executions": ((3, 5), "store.sql.job_activity:_RECENT"),
-    "recent outages": ((1, 2), "store.sql.monitors:_load_outages"),
+    "recent outages": ((1, 2), "store.sql.monitors:load_outages"),
 }
 """Small values for each limit, and the constants, queries or default arguments that hold it."""
 

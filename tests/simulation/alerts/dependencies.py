@@ -31,6 +31,8 @@ class Child(Job):
 
     def observe_parents(self):
         for parent in self.parents:
+            if parent.acknowledged_until > now():  # It may join that incident.
+                self.acknowledged_until = max(self.acknowledged_until, parent.acknowledged_until)
             is_regular = parent.kind == "job" or "cron" in parent.definition["schedule"]
             if not (is_regular and parent.active and parent.healthy_since < now()):
                 self.may_be_held_up()

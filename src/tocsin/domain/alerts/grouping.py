@@ -245,12 +245,16 @@ class _IncidentGrouper:
 
         A parent that goes down after its children joins theirs. Returns whether one was joined.
         """
-        candidates = [self._find_open_incident(one) for one in signal.blocked_by]
+        of_parents = [self._find_open_incident(one) for one in signal.blocked_by]
+        candidates = of_parents.copy()
         for parent_id in (*signal.blocked_by, info.id):
             others = self._by_cause[info.namespace, upstream_key(parent_id)]
             candidates += (self._incidents[one] for one in others)
-        for state in candidates:
-            if state and state.subjects < MAX_SUBJECTS and _can_join_incident(state, alert):
+        for state in filter(None, candidates):
+            # Whoever has acknowledged the cause has done so for its effects, but not for others.
+            is_known = state in of_parents and set(alert.channels).issubset(state.route or ())
+            offered = replace(state, acknowledged_at=None) if is_known else state
+            if state.subjects < MAX_SUBJECTS and _can_join_incident(offered, alert):
                 self._join_incident(state, info, alert)
                 return True
         return False

@@ -12,7 +12,7 @@ from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.job import Job
 from tocsin.domain.monitors.due_times import earliest_report_time
 from tocsin.domain.monitors.model import Monitor, MonitorSpec
-from tocsin.domain.monitors.state import MonitorState
+from tocsin.domain.monitors.state import MonitorState, Report, Run
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value
 
@@ -113,8 +113,13 @@ def _find_periods(
     return period, None if is_history else first
 
 
-def find_monitor_results(monitor: Monitor, state: MonitorState) -> list[ParentResult]:
-    """Return the periods of a monitor's newest run and newest success."""
+def find_monitor_results(
+    monitor: Monitor, state: MonitorState, ended: Run | None = None
+) -> list[ParentResult]:
+    """Return the periods of a monitor's newest run and last success.
+
+    ``ended`` is the run of that success, if it is known.
+    """
     found: dict[Millis | None, bool] = {}
     try:
         schedule = period_schedule(monitor)
@@ -125,7 +130,8 @@ def find_monitor_results(monitor: Monitor, state: MonitorState) -> list[ParentRe
             # A run also stands for a due time that it outlasts.
             found[newest_at_or_before(schedule, ended_at)] = False
             found[_period_of_run(monitor.spec, schedule, state.began_at)] = False
-            if (began := _start_of_last_success(state)) is not None:
+            began = _start_of_last_success(state) if ended is None else ended.last_start
+            if began is not None:
                 found[_period_of_run(monitor.spec, schedule, began)] = True
     except ValueError:  # An unknown time zone must not fail a report.
         return []
@@ -136,12 +142,19 @@ def find_monitor_results(monitor: Monitor, state: MonitorState) -> list[ParentRe
     ]
 
 
+def find_ignored_results(monitor: Monitor, report: Report) -> list[ParentResult]:
+    """Return the periods of a report that a paused monitor ignores. They count only as runs."""
+    at = report.happened_at
+    sign = MonitorState(since=at, began_at=at - (report.duration or 0), failed_at=at)
+    return find_monitor_results(monitor, sign)
+
+
 def _start_of_last_success(state: MonitorState) -> Millis | None:
     began, ended = state.began_at, state.succeeded_at
     if began is None or ended is None:
         return None
-    is_newest = began <= ended and all(run.last_start != began for run in state.runs)
-    if is_newest:
+    has_failed = began != ended and began <= (state.failed_at or 0)
+    if began <= ended and not has_failed and all(run.last_start != began for run in state.runs):
         return began
     # `duration` is that of the last run that ended.
     return ended - (state.duration or 0) if ended > (state.failed_at or 0) else None

@@ -11,8 +11,10 @@ from tocsin.domain.dependencies.pairing import LinkedParent, find_need
 from tocsin.domain.execution import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.job import Job
-from tocsin.domain.monitors.due_times import report_deadline, run_deadline
+from tocsin.domain.monitors.deadlines import miss_deadline
+from tocsin.domain.monitors.due_times import run_deadline
 from tocsin.domain.monitors.model import Health, Monitor
+from tocsin.domain.monitors.state import Outage
 from tocsin.domain.run_context import update_context
 from tocsin.domain.value import Value
 
@@ -84,6 +86,7 @@ def decide(
     *,
     now: Millis,
     deadlines_apply: Callable[[], bool],
+    outages: Callable[[], Sequence[Outage]],
 ) -> Decision:
     """Pair a waiting run with its parents as they are now, and decide whether it goes on waiting.
 
@@ -97,8 +100,9 @@ def decide(
         need = find_need(job, position, parent, run.logical_time)
         if not need.standby:
             is_met = (need.id, need.period, need.since) in met or has_result(need)
-        elif (missed_at := _find_miss_deadline(parent, need)) is None:
+        elif (missed_at := _find_miss_deadline(parent, need, outages())) is None:
             is_met = False
+            original_ran |= has_result(need)
         else:
             is_met = missed_at <= now and deadlines_apply()
             original_ran |= has_result(need) or (is_met and _is_excused(parent, need, now))
@@ -127,7 +131,9 @@ def _find_end(run: Execution, job: Job, since: Millis) -> Millis:
         return start + LAST_RUN_WAIT
 
 
-def _find_miss_deadline(parent: LinkedParent, need: Need) -> Millis | None:
+def _find_miss_deadline(
+    parent: LinkedParent, need: Need, outages: Sequence[Outage]
+) -> Millis | None:
     """Return when a monitor's run counts as missed; ``None`` while the monitor cannot tell."""
     monitor, state = parent.subject, parent.state
     if not isinstance(monitor, Monitor) or state is None or state.health is Health.PAUSED:
@@ -139,7 +145,7 @@ def _find_miss_deadline(parent: LinkedParent, need: Need) -> Millis | None:
         due = need.since or 0
         if schedule.interval and state.due_at is not None:
             due += (state.due_at - due) % schedule.interval
-    return report_deadline(monitor.spec, due)
+    return miss_deadline(monitor.spec, due, outages)
 
 
 def _is_excused(parent: LinkedParent, need: Need, now: Millis) -> bool:

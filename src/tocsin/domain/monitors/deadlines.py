@@ -18,7 +18,7 @@ from tocsin.domain.monitors.due_times import (
     run_deadline,
     run_time_limit,
 )
-from tocsin.domain.monitors.model import Health, Monitor
+from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.runs import replace_run
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Run
 from tocsin.domain.monitors.transitions import (
@@ -165,15 +165,27 @@ def _mark_unknown(
     """Allow more time for a report that may have been lost in an outage."""
     spec, due = monitor.spec, state.due_at
     after = replace(state, due_at=next_due_time(spec, max(now, outage.end)))
-    wait = max(
-        OUTAGE_WAIT if spec.outage_wait is None else spec.outage_wait,
-        0 if due is None else report_deadline(spec, due) - due,
-    )
+    wait = _wait_after_outage(spec, due)
     # A second outage does not extend the wait.
     after = replace(after, wait_until=state.wait_until or max(now, outage.end + wait))
     detail = "it was due during an outage of Tocsin"
     return set_health(
         monitor, state, after, Health.UNKNOWN, now, trouble=Trouble.SILENT, detail=detail
+    )
+
+
+def miss_deadline(spec: MonitorSpec, due: Millis, outages: Sequence[Outage]) -> Millis:
+    """Return until when a report for a due time may arrive, also if an outage has delayed it."""
+    deadline = report_deadline(spec, due)
+    excusing = [one for one in outages if one.exceeds_threshold(spec)]
+    outage = _find_outage(excusing, earliest_report_time(spec, due), deadline)
+    return deadline if outage is None else max(deadline, outage.end + _wait_after_outage(spec, due))
+
+
+def _wait_after_outage(spec: MonitorSpec, due: Millis | None) -> Millis:
+    return max(
+        OUTAGE_WAIT if spec.outage_wait is None else spec.outage_wait,
+        0 if due is None else report_deadline(spec, due) - due,
     )
 
 

@@ -23,6 +23,7 @@ from tocsin.domain.lifecycle import AT_GRACE, JobDefinition
 from tocsin.domain.retention import LONGEST_RETENTION, SHORTEST_RETENTION
 from tocsin.domain.retry import NETWORK_KINDS, RetryPolicy
 from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.kinds import KIND_NAMES
 from tocsin.domain.schedule.parsing import drop_replaced_kind, parse_schedule_cached
 from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.base import Target
@@ -146,14 +147,20 @@ def merge_patch(old: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, A
     Setting a kind of schedule, target or body removes the fields of the other kinds, so the patch
     need not set them to null.
     """
+    if INHERITED_SCHEDULE in old and not patch.get("after", True) and _keeps_times(patch):
+        old = {**old, "schedule": old[INHERITED_SCHEDULE]}  # Otherwise the job would stop running.
     merged = merge_objects(old, patch)
     if isinstance(target := patch.get("target"), dict):
         drop_replaced_fields(merged["target"], target)
     if isinstance(schedule := patch.get("schedule"), dict):
         drop_replaced_kind(merged["schedule"], schedule)
-    if INHERITED_SCHEDULE in old and not merged.get("after") and "schedule" not in patch:
-        merged["schedule"] = old[INHERITED_SCHEDULE]  # Otherwise the job would stop running.
     return merged
+
+
+def _keeps_times(patch: Mapping[str, Any]) -> bool:
+    """Whether a patch leaves the kind of schedule as it is, and at most adjusts it."""
+    schedule = patch.get("schedule", {})
+    return isinstance(schedule, dict) and not any(schedule.get(kind) for kind in KIND_NAMES)
 
 
 def merge_objects(old: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, Any]:

@@ -11,12 +11,17 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, exists, select
 
 from tocsin.domain.codec import spec_from_json
-from tocsin.domain.dependencies.pairing import ParentResult, find_monitor_results
+from tocsin.domain.dependencies.pairing import (
+    ParentResult,
+    find_ignored_results,
+    find_monitor_results,
+)
 from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.monitors.model import Health, Monitor
-from tocsin.domain.monitors.state import MonitorState
+from tocsin.domain.monitors.runs import find_run
+from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.dependency_tables import job_parents
@@ -97,23 +102,30 @@ def note_job_results(conn: Connection, results: Sequence[Execution], now: Millis
         for row in conn.execute(_PARENTS, {"ids": part})
     }
     for one in successes:
-        if one.job_id in kinds:
+        is_unscheduled = kinds.get(one.job_id) == OnDemand.name
+        if is_unscheduled or (one.job_id in kinds and not one.is_partial):
             work = dependency_work(conn, max(now, one.finished_at or 0))
             result = ParentResult(parent_id=one.job_id, period=one.logical_time)
             work.results.append(result)
-            if kinds[one.job_id] == OnDemand.name:
+            if is_unscheduled:
                 work.unscheduled_successes.append(result)
 
 
 def note_report(
-    conn: Connection, monitor: Monitor, before: MonitorState, after: MonitorState, now: Millis
+    conn: Connection, monitor: Monitor, before: MonitorState, after: MonitorState, report: Report
 ) -> None:
     """Note the start or result that a report has brought a monitor with children."""
+    now = report.at
+    if after.health is Health.PAUSED and report.status is not ReportStatus.LOG:
+        dependency_work(conn, now).results += find_ignored_results(monitor, report)
+        return
     succeeded = after.succeeded_at != before.succeeded_at
     if not succeeded and (after.began_at, after.failed_at) == (before.began_at, before.failed_at):
         return
     work = dependency_work(conn, now)
-    results = [one for one in find_monitor_results(monitor, after) if succeeded >= one.succeeded]
+    ended = find_run(before, report.run) if succeeded and report.run else None
+    found = find_monitor_results(monitor, after, ended)
+    results = [one for one in found if succeeded >= one.succeeded]
     work.results += results
     if monitor.spec.schedule is None:
         work.unscheduled_successes += [one for one in results if one.succeeded]

@@ -242,7 +242,9 @@ class SqlMonitors(StoreBase, MonitorStore):
                 step = ingest(current.monitor, current.state, report)
                 stored.append((monitor_id, step.report or report))
                 if monitor_id in parents:
-                    note_report(conn, current.monitor, current.state, step.state, report.at)
+                    note_report(
+                        conn, current.monitor, current.state, step.state, step.report or report
+                    )
                 if step.transitions or step.signals:
                     steps.append((current.monitor, current.state, step))
                 current = MonitorWithState(
@@ -277,7 +279,7 @@ class SqlMonitors(StoreBase, MonitorStore):
         rows = conn.execute(_DUE, {"now": now, "limit": limit}).all()
         steps = []
         if rows:
-            downtime = _load_outages(conn)
+            downtime = load_outages(conn)
             for row in rows:
                 current = try_decode_monitor(row)
                 if isinstance(current, StoreCorrupt):
@@ -340,7 +342,7 @@ class SqlMonitors(StoreBase, MonitorStore):
     @override
     @read_transaction
     def outages(self, conn: Connection, since: Millis) -> Sequence[Outage]:
-        return _load_outages(conn, _OUTAGES.where(outages.c.ended_at >= since).limit(10_000))[::-1]
+        return load_outages(conn, _OUTAGES.where(outages.c.ended_at >= since).limit(10_000))[::-1]
 
     list_reports = read_method(list_reports)
     load_report_body = read_method(load_report_body)
@@ -399,5 +401,6 @@ def _state_row(state: MonitorState) -> dict[str, Any]:
     }
 
 
-def _load_outages(conn: Connection, which: Executable = _OUTAGES) -> list[Outage]:
+def load_outages(conn: Connection, which: Executable = _OUTAGES) -> list[Outage]:
+    """Load outages of Tocsin; by default the last 100."""
     return [Outage(start=row.started_at, end=row.ended_at) for row in conn.execute(which)]

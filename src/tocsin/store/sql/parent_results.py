@@ -6,7 +6,12 @@ from typing import Any
 from sqlalchemy import Connection, bindparam, delete, func, literal_column, or_, select
 
 from tocsin.domain.dependencies.model import Need
-from tocsin.domain.dependencies.pairing import LinkedParent, ParentResult, find_monitor_results
+from tocsin.domain.dependencies.pairing import (
+    LinkedParent,
+    ParentResult,
+    find_monitor_results,
+    period_schedule,
+)
 from tocsin.domain.execution import State
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.monitors.model import Monitor
@@ -35,8 +40,12 @@ _EXPIRE = delete(parent_results).where(
     _result.at < bindparam("before"),
 )
 _period = func.coalesce(_run.original_fire_time, _run.fire_time)
+# The opposite of `Execution.is_partial`.
+_IS_WHOLE = _run.input.is_(None) & ~func.coalesce(_run.context, "").contains('"partial":true')
 _SUCCESSES = select(_period).where(
-    _run.job_id == bindparam("of"), _run.state == State.SUCCEEDED.value
+    _run.job_id == bindparam("of"),
+    _run.state == State.SUCCEEDED.value,
+    or_(_IS_WHOLE, bindparam("unscheduled")),
 )
 _IN_HISTORY = _SUCCESSES.where(
     _run.id >= bindparam("first_id"), _period.between(bindparam("first"), bindparam("last"))
@@ -66,9 +75,14 @@ def load_earlier_results(conn: Connection, parents: Iterable[LinkedParent]) -> l
         if isinstance(parent.subject, Monitor) and parent.state is not None:
             found += find_monitor_results(parent.subject, parent.state)
         else:
-            periods = conn.scalars(_LAST_SUCCESSES, {"of": parent.id})
+            periods = conn.scalars(_LAST_SUCCESSES, _successes_of(parent))
             found += [ParentResult(parent_id=parent.id, period=period) for period in periods]
     return found
+
+
+def _successes_of(parent: LinkedParent) -> dict[str, object]:
+    unscheduled = parent.subject is not None and period_schedule(parent.subject) is None
+    return {"of": parent.id, "unscheduled": unscheduled}
 
 
 def has_result(conn: Connection, need: Need, parent: LinkedParent) -> bool:
@@ -87,8 +101,7 @@ def has_result(conn: Connection, need: Need, parent: LinkedParent) -> bool:
         wanted = {"of": need.id, "first": first, "last": last}
         if conn.scalar(_STORED, {**wanted, "any": need.standby}):
             return True
-        if parent.state is None and (
-            conn.scalar(_IN_HISTORY, {**wanted, "first_id": min_id_at_time(first)}) is not None
-        ):
+        in_history = {**wanted, **_successes_of(parent), "first_id": min_id_at_time(first)}
+        if parent.state is None and conn.scalar(_IN_HISTORY, in_history) is not None:
             return True
     return False

@@ -29,6 +29,7 @@ from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.dependency_tables import parent_waits
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.live import lock_unfinished_executions, write_cancellations
+from tocsin.store.sql.monitors import load_outages
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.parent_results import has_result
 from tocsin.store.sql.parents import ParentLinks
@@ -114,6 +115,7 @@ class WaitResolver:
         self._changes = changes
         self._now = now
         self._has_caught_up = cache(partial(has_caught_up_after_outage, conn, now))
+        self._outages = cache(partial(load_outages, conn))
 
     def conclude(self, ids: Collection[str]) -> None:
         """Release or end those executions whose wait is over.
@@ -200,7 +202,13 @@ class WaitResolver:
                 continue
             own = parents.get(job.id, ())
             decisions[run.id] = decide(
-                run, job, own, is_met, now=now, deadlines_apply=self._has_caught_up
+                run,
+                job,
+                own,
+                is_met,
+                now=now,
+                deadlines_apply=self._has_caught_up,
+                outages=self._outages,
             )
         return runs, definitions, decisions
 
