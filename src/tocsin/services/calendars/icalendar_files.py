@@ -119,7 +119,7 @@ def _replaced_starts(event: Any, events: list[Any]) -> set[date]:
 
 
 def _expand_rule(rule: dict[str, Any], first: date, last: date) -> Iterator[date]:
-    from dateutil.rrule import rrulestr  # type: ignore[import-untyped]  # icalendar needs it
+    from dateutil.rrule import rrulestr  # type: ignore[import-untyped]
 
     frequency = str(rule["FREQ"][0]).upper()
     if frequency not in {"YEARLY", "MONTHLY", "WEEKLY", "DAILY"} or rule.keys() - _DAILY_PARTS:
