@@ -27,7 +27,7 @@ from tocsin.domain.missed_runs import count_missed
 from tocsin.store.port import Store
 
 URL = "/api/v1/reliability"
-BY_USER = {"paused", "deleted", "changed", "requested", "purged"}
+BY_USER = {"paused", "deleted", "changed", "requested", "purged", "not_needed"}
 
 
 async def figures(api: Api, *names: str) -> tuple[Any, ...]:

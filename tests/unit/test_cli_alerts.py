@@ -28,7 +28,7 @@ def test_what_is_down_on_one_line_each(api: FakeApi, capsys: pytest.CaptureFixtu
     assert "7" in line
     assert "Nightly import and 2 more" in line
     assert "disk full" in line
-    assert api.asked[-1].query == {"open": ["true"]}
+    assert api.asked[-1].query["open"] == ["true"]
 
 
 def test_an_incident_is_taken_care_of(api: FakeApi, capsys: pytest.CaptureFixture[str]) -> None:

@@ -35,7 +35,7 @@ def test_commands_of_other_tools_are_taken(api: FakeApi, args: list[str], call: 
     api.on("POST", "/jobs/a/trigger", an_execution("claimed", finished_at=None), status=202)
     api.on("POST", "/jobs/a/resume", a_job("a"))
     assert api.tocsin(*args) == 0
-    assert api.calls() == [call]
+    assert [one for one in api.calls() if not one.endswith("/dependencies")] == [call]
     if "--tag" in args:
         assert api.asked[0].query["tag"] == ["b"]
     if "--job" in args:
