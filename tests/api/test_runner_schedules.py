@@ -45,7 +45,8 @@ async def names(lab, **params):
 
 
 def test_the_file_can_set_every_policy_of_a_job():
-    assert JobIn.__annotations__.keys() - set(JOB_KEYS) == {"name", "target", "success"}
+    no_policies = {"name", "target", "success", "params", "after", "wait"}
+    assert JobIn.__annotations__.keys() - set(JOB_KEYS) == no_policies
     assert JobIn.__annotations__.keys() >= set(JOB_KEYS)
     decided_by_the_host = {"command", "runner", "all_runners", "shell", "args", "env", "user"}
     decided_by_the_host |= {"directory", "stdin", "timeout", "kill_after", "exit_codes"}

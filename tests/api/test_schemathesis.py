@@ -234,6 +234,8 @@ def test_every_operation_succeeds_with_its_example() -> None:
             continue  # They need an identity provider: tests/security/test_sso.py
         if "/cluster/members" in operation.path:
             continue  # They need a replicated cluster: tests/replicated/test_members.py
+        if "/backfills" in operation.path:
+            continue  # They need a job with past periods: tests/simulation/backfills
         body = examples[operation.method, operation.path]
         case = operation.Case(**body)
         case.path_parameters.update(asyncio.run(_things(operation.path, examples)))

@@ -142,7 +142,7 @@ def test_full_disk_and_recovery(
     assert tocsin.client.get("/metrics").status_code == 200
     # Long enough for fire times to be missed, and for the lease to lapse.
     reason = wait_until(
-        lambda: text if "claim" in (text := _not_ready(tocsin)) else "",
+        lambda: text if "due runs" in (text := _not_ready(tocsin)) else "",
         "/readyz says that nothing fires",
     )
     told = wait_until(

@@ -33,8 +33,8 @@ async def test_a_form_of_another_site_reaches_no_route(api: Guarded) -> None:
         # The sign-in routes take no session, and so no CSRF token.
         if not isinstance(route, APIRoute) or route.path.startswith(SESSION):
             continue
-        # Reports and runners have credentials of their own, and ignore a session.
-        own = {"/api/v1/runs": {404, 415}, "/api/v1/runner": {401}}
+        # Reports, runners and trigger URLs have credentials of their own, and ignore a session.
+        own = {"/api/v1/runs": {404, 415}, "/api/v1/runner": {401}, "/hooks/{token}": {404}}
         refused = own.get("/".join(route.path.split("/")[:4]), {403})
         for method in sorted(route.methods - {"GET", "HEAD"}):
             path = route.path.replace("{ref}", job).replace("{name}", "X")

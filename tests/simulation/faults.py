@@ -204,6 +204,8 @@ def _method(name: str) -> Any:
 for _name in {*dir(MemoryStore), *dir(Store)}:
     if not _name.startswith("_"):
         setattr(SimStore, _name, _method(_name))
+# Registering a listener is no request, and these worlds have no dependencies.
+SimStore.set_dependency_listener = lambda self, listener: None
 
 
 def random_fates(rng: random.Random, *, slow: float, fails: float, lost: float) -> Decider:
