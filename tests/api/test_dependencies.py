@@ -378,6 +378,24 @@ async def test_a_run_with_its_own_parameters_or_body_does_not_stand_for_the_peri
     assert await trigger("12T10:00") == ["report"]
 
 
+async def test_a_downstream_backfill_finds_old_results_with_other_parameters(site):
+    await site.job("load", "0 1 1 * *", params={"mode": {"default": "changes"}})
+    await site.job("report", after=["load"])
+    body = {"from": "2026-10-01", "downstream": True, "params": {"mode": "full"}}
+    await site.api.ask("POST", f"{JOBS}/load/backfills", status=202, json=body)
+
+    async def run_period(job, time):
+        await site.go(time)
+        (backfill,) = (await site.api.get(f"{JOBS}/{job}/backfills"))["items"]
+        await site.api.store.advance_backfill(backfill["id"], now=site.api.clock.now)
+        return await site.go()
+
+    for day in (12, 15, 18, 21):
+        assert await run_period("load", f"{day}T00:00") == ["load"]
+        await site.end("load")
+    assert await run_period("report", "24T00:00") == ["report"]
+
+
 async def test_a_parent_without_a_schedule_counts_with_any_parameters(site):
     await site.job("load", params={"customer": {}})
     await site.job("report", after=["load"])

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.instant import Millis
-from tocsin.domain.run_context import RunContext
+from tocsin.domain.run_context import NO_CONTEXT, RunContext
 from tocsin.domain.value import Json, Value
 
 MAX_LOST_IN_A_ROW = 5
@@ -220,9 +220,10 @@ class Execution(Value, frozen=True, kw_only=True):
         return self.state is _PENDING and self.reason is Reason.UPSTREAM
 
     @property
-    def is_partial(self) -> bool:
-        """Whether it has its own body or parameters, and so does not stand for its period."""
-        return self.input is not None or (self.context is not None and self.context.partial)
+    def counts_for_children(self) -> bool:
+        """Whether its success is the result for its period that the job's children wait for."""
+        context = self.context or NO_CONTEXT
+        return context.for_children or not (context.partial or self.input is not None)
 
     @property
     def parent_wait(self) -> ParentWait | None:

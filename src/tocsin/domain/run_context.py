@@ -24,6 +24,8 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     wait: ParentWait | None = None
     partial: bool = False
     """Whether a run has its own body or parameters, and so does not cover its window or period."""
+    for_children: bool = False
+    """Whether a downstream backfill asked for the run. Children then accept it even if partial."""
 
 
 NO_CONTEXT = RunContext()

@@ -4,15 +4,18 @@ import asyncio
 
 import pytest
 
+from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.backfills.site import ALERT_WITHIN, simulate
 from tests.simulation.backfills.test_periods import EVERY_STORE
 
 DAYS = {"from": "2027-01-01", "to": "2027-01-03", "downstream": True}
+DECLARED = {"mode": {"default": "changes"}}
+FULL = {"params": {"mode": "full"}}
 
 
-async def add_diamond(site):
-    await site.add_job()
-    await site.add_job("left", {"cron": "0 13 * * *"}, after=["load"])
+async def add_diamond(site, params=None):
+    await site.add_job(params=params)
+    await site.add_job("left", {"cron": "0 13 * * *"}, after=["load"], params=params)
     await site.add_job("right", {"cron": "0 1,14 * * *"}, after=["load"])
     await site.add_job("report", {"cron": "0 15 * * *"}, after=["left", "right"])
 
@@ -75,5 +78,62 @@ def test_cancelling_a_backfill_cancels_those_that_follow_it():
         await site.api("POST", "/jobs/load/backfills:cancel")
         assert (await site.finish("report"))["state"] == "cancelled"
         assert {call.job for call in site.calls} == {"load"}
+
+    simulate(story)
+
+
+@pytest.mark.parametrize("store", EVERY_STORE)
+def test_descendants_follow_a_backfill_with_other_parameters(store):
+    async def story(site):
+        await add_diamond(site, params=DECLARED)
+        await site.backfill(DAYS | FULL)
+        assert (await site.finish("report"))["succeeded"] == 3
+
+    simulate(story, store)
+
+
+@pytest.mark.parametrize("downstream", [False, True])
+@pytest.mark.parametrize("minute", [2, 4], ids=["child waits", "child is not due yet"])
+def test_other_parameters_release_a_scheduled_child_only_with_downstream(downstream, minute):
+    async def story(site):
+        await site.add_job(schedule={"cron": "1 0 * * *"}, params=DECLARED)
+        await site.add_job("report", {"cron": f"{minute} 0 * * *"}, after=["load"])
+        site.fails = lambda call: True
+        await asyncio.sleep(3 * MINUTE)
+        site.fails = lambda call: False
+        await site.backfill({"from": "2027-01-12", "downstream": downstream} | FULL)
+        assert (await site.finish())["succeeded"] == 1
+        await asyncio.sleep(2 * MINUTE)
+        assert times(site, "report") == (["12T00"] if downstream else [])
+
+    simulate(story)
+
+
+def test_descendants_follow_the_retry_of_a_period_with_other_parameters():
+    async def story(site):
+        await add_diamond(site, params=DECLARED)
+        await site.api("POST", "/jobs/left/pause")
+        site.fails = lambda call: call.job == "load" and "02T" in call.period
+        await site.backfill(DAYS | FULL)
+        (failure,) = (await site.finish())["failures"]
+        site.fails = lambda call: False
+        await site.api("POST", f"/executions/{failure['execution_id']}/retry")
+        await asyncio.sleep(MINUTE)
+        await site.api("POST", "/jobs/left/resume")
+        assert (await site.finish("left"))["succeeded"] == 3
+
+    simulate(story)
+
+
+@pytest.mark.parametrize(("job", "hour"), [("load", 12), ("left", 13)])
+@pytest.mark.parametrize("own", ["params", "body"])
+def test_a_trigger_that_releases_no_child_does_not_take_over_a_period(job, hour, own):
+    async def story(site):
+        await add_diamond(site, params=DECLARED if own == "params" else None)
+        site.duration = lambda call: 20 if "01T" in call.period else 1
+        await site.backfill(DAYS | (FULL if own == "params" else {}))
+        body = {"fire_time": f"2027-01-03T{hour}:00:00Z", own: FULL["params"]}
+        await site.api("POST", f"/jobs/{job}/trigger", body)
+        assert (await site.finish("report"))["succeeded"] == 3
 
     simulate(story)

@@ -79,6 +79,8 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The ids of the parents' backfills that this one follows."""
     downstream: tuple[str, ...] = ()
     """The names of the jobs whose backfills follow this one, directly or not."""
+    for_children: bool = False
+    """Whether the request included downstream jobs, even if none had a past period."""
     created_at: Millis
     created_by: str
     state: BackfillState = BackfillState.RUNNING
@@ -163,6 +165,8 @@ def apply_result(backfill: Backfill, run: Execution) -> Backfill:
     """Account for a finished execution of the job, whoever started it."""
     now = run.finished_at or run.due
     if run.id != backfill.execution_id:
+        if backfill.running and backfill.for_children and not run.counts_for_children:
+            return backfill  # The children still need a run of this period.
         params = None if run.context is None else run.context.params
         covers = run.state is State.SUCCEEDED and has_same_params(params, backfill.params)
         return cover_periods(backfill, {run.logical_time}, now) if covers else backfill

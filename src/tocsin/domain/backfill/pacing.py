@@ -149,5 +149,5 @@ def _build_run(backfill: Backfill, job: Job, period: Millis, now: Millis) -> Exe
         lane=job.spec.lane,
         exact=job.spec.claim_when_due,
         original_fire_time=period,
-        context=update_context(None, params=backfill.params),
+        context=update_context(None, params=backfill.params, for_children=backfill.for_children),
     )

@@ -79,6 +79,7 @@ class BackfillService(AuditedService):
             all=bool(fields.get("all")),
             params=_read_params(job, fields) or None,
             downstream=tuple(one.job.name for one in plans[1:]),
+            for_children=bool(fields.get("downstream")),
         )
         entry = self._new_audit_entry(
             "job.backfill",
@@ -150,6 +151,7 @@ class BackfillService(AuditedService):
             timezone=job.spec.schedule.timezone,
             all=True,
             upstream=tuple(ids[key] for key in plan.parent_ids),
+            for_children=True,
             created_at=now,
             created_by=self._scope.actor.name,
             periods=pack_periods(selection.wanted),

@@ -60,4 +60,6 @@ def retry_context(before: Execution, job: Job) -> RunContext | None:
             f"the job has changed since execution {before.id}: {error}; trigger it instead",
             code="params_changed",
         ) from None
-    return update_context(None, params=params or None, since=context.since)
+    return update_context(
+        None, params=params or None, since=context.since, for_children=context.for_children
+    )

@@ -103,7 +103,7 @@ def note_job_results(conn: Connection, results: Sequence[Execution], now: Millis
     }
     for one in successes:
         is_unscheduled = kinds.get(one.job_id) == OnDemand.name
-        if is_unscheduled or (one.job_id in kinds and not one.is_partial):
+        if is_unscheduled or (one.job_id in kinds and one.counts_for_children):
             work = dependency_work(conn, max(now, one.finished_at or 0))
             result = ParentResult(parent_id=one.job_id, period=one.logical_time)
             work.results.append(result)

@@ -40,12 +40,16 @@ _EXPIRE = delete(parent_results).where(
     _result.at < bindparam("before"),
 )
 _period = func.coalesce(_run.original_fire_time, _run.fire_time)
-# The opposite of `Execution.is_partial`.
-_IS_WHOLE = _run.input.is_(None) & ~func.coalesce(_run.context, "").contains('"partial":true')
+_context = func.coalesce(_run.context, "")
+# `Execution.counts_for_children` in SQL.
+_COUNTS_FOR_CHILDREN = or_(
+    _context.contains('"for_children":true'),
+    _run.input.is_(None) & ~_context.contains('"partial":true'),
+)
 _SUCCESSES = select(_period).where(
     _run.job_id == bindparam("of"),
     _run.state == State.SUCCEEDED.value,
-    or_(_IS_WHOLE, bindparam("unscheduled")),
+    or_(_COUNTS_FOR_CHILDREN, bindparam("unscheduled")),
 )
 _IN_HISTORY = _SUCCESSES.where(
     _run.id >= bindparam("first_id"), _period.between(bindparam("first"), bindparam("last"))
