@@ -78,6 +78,8 @@ class Suite:
         only.write_text(json.dumps(ids))
         results.write_text("")
         options = ["--quiet", "-rN", f"--only={only}", f"--results={results}"]
+        if "TOCSIN_TEST_SCALE" not in os.environ:  # A longer search may take any time.
+            options.append("--override-ini=faulthandler_exit_on_timeout=true")
         if not workers:
             options.append("-n0")
         elif not self._has_option(r"-n.*|--numprocesses.*|--pdb|-[qvx]*s[qvx]*"):

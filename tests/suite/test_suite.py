@@ -90,6 +90,17 @@ def test_a_failed_assertion_is_never_rerun(suite, tmp_path, source):
     assert "Failed:\n  test_it.py::test_a" in summary
 
 
+def test_a_test_that_hangs_fails_by_name_and_the_others_run(suite, monkeypatch):
+    monkeypatch.delenv("TOCSIN_TEST_SCALE", raising=False)
+    source = (
+        "def test_hangs():\n import threading; threading.Event().wait()\n"
+        "@pytest.mark.parametrize('number', range(200))\ndef test_other(number): pass"
+    )
+    code, summary = suite(source, "--override-ini=faulthandler_timeout=5")
+    assert code == 1
+    assert "Failed:\n  test_it.py::test_hangs\n\n200 passed, 1 failed" in summary
+
+
 def raised(error, *, after=None, cause=None):
     error.__context__, error.__cause__ = after or cause, cause
     error.__suppress_context__ = cause is not None
