@@ -502,6 +502,7 @@ def test_executions_are_counted_step_by_step_within_the_index_of_their_job(
 
 
 def test_history_is_deleted_from_its_old_end(plans: Plans) -> None:
+    plans.of(history.lock_position)  # A database's first call may read all jobs.
     plan = plans.of(lambda conn: history.delete_history(conn, before=OLD + 2, limit=10))
     uses(without_sorting(plan), "pkey", "jobs_deleted")
 
