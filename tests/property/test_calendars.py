@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 import numpy as np
 import pytest
 from dateutil import rrule
-from hypothesis import assume, given
+from hypothesis import assume, example, given
 from hypothesis import strategies as st
 
 from tests.support import build
@@ -186,10 +186,16 @@ def test_a_market_is_open_when_exchange_calendars_says(market):
         )
 
 
-MARCH = date(2027, 3, 1)
+MARCH, APRIL = date(2027, 3, 1), date(2027, 4, 1)
 
 
 @examples(200)
+@example(  # April loses its tenth business day, regains it at noon on that day, and then it moves.
+    rule=({"business_day": 10}, "* * *"),
+    zone="Europe/Berlin",
+    is_cron=True,
+    edits=[(1, set(days_from(APRIL, 30))), (27 * 24 + 10, set()), (1, {APRIL})],
+)
 @given(
     rule=rules.filter(lambda one: one[1] in ("25 * *", "* * FRI", "* * *")),
     zone=st.sampled_from(ZONES),
@@ -228,8 +234,13 @@ def test_edits_neither_repeat_nor_drop_a_period(rule, zone, is_cron, edits):
         done |= {period: at for period, at in planned.items() if at <= now and period not in done}
         assert ran - before == set(done.values()) - before
         job, timer = edit_job(job, fire_at, open_days((5, 6), closed), now)
-        # A day that is opened after its time has no run to catch up.
-        planned = {key: at for key, at in times(closed).items() if key in planned or at > now}
+        # A day that is opened after its time has no run to catch up, but the present month has.
+        month = datetime.fromtimestamp(now / 1000, ZoneInfo(zone)).date().replace(day=1)
+        planned = {
+            key: at
+            for key, at in times(closed).items()
+            if key in planned or at > now or ("business_day" in rule and key[0] == month)
+        }
         fire_at = timer.fire_at
         week = now - 3 * 86_400_000, now + 4 * 86_400_000
         assert_fire_times(job.spec.schedule, job.spec.schedule.between(*week), *week)

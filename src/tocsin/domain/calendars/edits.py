@@ -54,8 +54,8 @@ def edit_schedule(schedule: Schedule, open_days: OpenDays, cutoff: Millis) -> Ed
         if not any(is_nominal_day(rule, old, nominal) for rule in rules):
             continue
         pinned = old.pinned_until(nominal)
-        due = WHOLE_DAY if was < today else second if was == today else 0
-        if due > pinned and is_recent(nominal, was):
+        due = 0 if was is None or was > today else second if was == today else WHOLE_DAY
+        if was is not None and due > pinned and is_recent(nominal, was):
             pins.append(PinnedRuns(nominal, was, due))
         if max(due, pinned) < WHOLE_DAY and becomes is not None and becomes <= today:
             passed.add(becomes)
@@ -67,8 +67,11 @@ def edit_schedule(schedule: Schedule, open_days: OpenDays, cutoff: Millis) -> Ed
 @lru_cache(maxsize=64)
 def _moved_days(
     old: DayFilter, open_days: OpenDays, today: int
-) -> list[tuple[int, int, int | None]]:
-    """List the nominal days within reach whose runs move or cease, with their old and new day."""
+) -> list[tuple[int, int | None, int | None]]:
+    """List the nominal days within reach whose runs change, with their old and new day.
+
+    A month that had too few business days gains a run only if it has not ended.
+    """
     new = replace(old, open_days=open_days)
     nominal_days = (
         day
@@ -76,8 +79,11 @@ def _moved_days(
         if old.business_day is None or day_to_date(day).day == 1
     )
     moves = ((day, old.day_of(day), new.day_of(day)) for day in nominal_days)
+    this_month = today - day_to_date(today).day + 1
     return [
-        (day, was, becomes) for day, was, becomes in moves if was is not None and was != becomes
+        (day, was, becomes)
+        for day, was, becomes in moves
+        if was != becomes and (was is not None or day >= this_month)
     ]
 
 
