@@ -5936,7 +5936,7 @@ export interface components {
              */
             success_ratio: number | null;
         };
-        JobScheduleIn: components["schemas"]["ScheduleIn"] | components["schemas"]["OnDemandIn"];
+        JobScheduleIn: components["schemas"]["CronIn"] | components["schemas"]["OnCalendarIn"] | components["schemas"]["EveryIn"] | components["schemas"]["AtIn"] | components["schemas"]["OnDemandIn"];
         /**
          * JobStatsOut
          * @description A job's execution counts, durations and start delays over the requested period.

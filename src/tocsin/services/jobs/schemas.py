@@ -79,13 +79,15 @@ _DAY_FIELDS: Final = {
     | {"description": "Run only every so many `days` or `weeks`, counted `from` a date."},
 }
 
+_TIMED_SCHEDULES: Final = [
+    {"$ref": f"#/components/schemas/{name}"}
+    for name in ("CronIn", "OnCalendarIn", "EveryIn", "AtIn")
+]
+
 SCHEDULE_SCHEMAS: Final[dict[str, dict[str, Any]]] = {
     "ScheduleIn": {
         "description": "When the job runs: one of `cron`, `oncalendar`, `every` and `at`.",
-        "oneOf": [
-            {"$ref": f"#/components/schemas/{name}"}
-            for name in ("CronIn", "OnCalendarIn", "EveryIn", "AtIn")
-        ],
+        "oneOf": _TIMED_SCHEDULES,
     },
     "CronIn": _schedule_variant(
         "cron",
@@ -141,9 +143,7 @@ SCHEDULE_SCHEMAS: Final[dict[str, dict[str, Any]]] = {
         {"on_demand": {"type": "boolean"}},
         "No schedule, as when a job omits `schedule`, but with a `timezone` for `{{ fire_date }}`.",
     ),
-    "JobScheduleIn": {
-        "oneOf": [{"$ref": f"#/components/schemas/{name}"} for name in ("ScheduleIn", "OnDemandIn")]
-    },
+    "JobScheduleIn": {"oneOf": [*_TIMED_SCHEDULES, {"$ref": "#/components/schemas/OnDemandIn"}]},
 }
 """Written manually, because ``domain.schedule`` parses schedules."""
 
