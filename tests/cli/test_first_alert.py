@@ -86,6 +86,11 @@ def test_runners_complete(shell, complete):
     assert complete("runners drain d") == ["db-1"]
 
 
+def test_the_suggested_test_names_the_namespace(shell, receiver):
+    shown = shell.run("channels", "create", "ops", "--url", receiver.url, "--namespace", "payments")
+    assert "tocsin channels test ops --namespace payments" in shown
+
+
 def test_settings_get_their_types(shell):
     create = ("channels", "create", "mail", "--kind", "email")
     assert "settings.host" in shell.run(*create, status=2)

@@ -7,6 +7,7 @@ from typing import Annotated, Any
 import typer
 
 from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.identity import get_identity_option
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 from tocsin.cli.display.output import print_json, print_line, print_note
 from tocsin.cli.remote.api import connect
@@ -68,7 +69,9 @@ def create_channel(
         print_note("it receives every alert that names no channel")
     else:
         print_note("it is not a default channel: it receives only the alerts that name it")
-    print_note(f"send a test: tocsin channels test {name}")
+    namespace = get_identity_option("namespace")
+    option = f" --namespace {namespace}" if namespace else ""
+    print_note(f"send a test: tocsin channels test {name}{option}")
 
 
 def _parse_settings(pairs: Sequence[str], forms: Mapping[str, str]) -> dict[str, Any]:
