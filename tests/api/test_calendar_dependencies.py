@@ -3,6 +3,7 @@
 import pytest
 
 from tests.api.dependencies import site
+from tocsin.domain.monitors.deadlines import check_deadlines
 
 __all__ = ["site"]
 
@@ -58,3 +59,15 @@ async def test_a_child_keeps_waiting_for_a_monitors_run_that_is_postponed(site):
     assert await site.go("20T01:00") == []
     assert await site.report("feed") == ["report"]
     assert await site.outcomes("report") == [("succeeded", None), ("claimed", None)]
+
+
+async def test_closing_the_missed_day_ends_the_incident_that_a_child_has_joined(site):
+    await site.monitor("feed", schedule=NIGHTLY, grace="10m")
+    await site.job("report", after=[{"monitor": "feed"}])
+    await site.go("12T01:00")
+    await site.go("12T02:00")
+    await site.api.store.check_monitors(check_deadlines, now=site.api.clock.now)
+    assert await site.incidents() == [{"feed": "never_reported", "report": "late"}]
+    await close(site, 12)
+    await site.go("12T02:01")
+    assert await site.incidents() == [{"feed": "up", "report": "up"}]

@@ -121,3 +121,30 @@ async def test_an_interval_counts_from_the_last_report(site):
         if minute in (20, 80, 140):
             await site.report("nightly")
     assert starts == [instant("11T15:25"), instant("11T15:25") + HOUR]
+
+
+@pytest.mark.parametrize("trouble", ["missed", "failed"])
+async def test_the_next_original_ends_a_miss_of_the_standby_but_not_a_failure(nightly, trouble):
+    site = nightly
+    await site.patch("backup", wait="1h", retry={"max_attempts": 1})
+    if trouble == "missed":
+        await site.api.ask("POST", f"{MONITORS}/nightly/pause")
+    await site.go("12T02:00")
+    if await site.go("12T03:00"):
+        await site.end("backup", ok=False)
+    assert await site.incidents() == [{"backup": trouble}]
+    await site.go("13T02:00")
+    await site.report("nightly")
+    for time in ("13T02:01", "14T01:00"):
+        await site.go(time)
+        await site.api.store.reconcile_alerts(site.api.clock.now, full=True)
+        assert await site.incidents() == [{"backup": "up" if trouble == "missed" else trouble}]
+
+
+async def test_an_outage_in_which_the_original_ran_leaves_no_incident(nightly):
+    site = nightly
+    site.api.clock.now = instant("14T12:00")
+    assert await site.report("nightly") == []
+    assert await site.outcomes("backup") == [("skipped", "misfire"), NOT_NEEDED]
+    await site.go("15T01:00")
+    assert await site.incidents() == []

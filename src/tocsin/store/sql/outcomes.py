@@ -25,7 +25,12 @@ from tocsin.store.sql.counters import EXCUSED, namespaced_name
 from tocsin.store.sql.dependency_work import note_job_results
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.job_deadlines import add_lost_periods
-from tocsin.store.sql.recoveries import find_still_overdue, load_failed_periods, settle_lost_periods
+from tocsin.store.sql.recoveries import (
+    end_alerts_of_waits,
+    find_still_overdue,
+    load_failed_periods,
+    settle_lost_periods,
+)
 from tocsin.store.sql.reliability.journal import append_results
 from tocsin.store.sql.rows import decode_execution_counts, dump_json
 from tocsin.store.sql.signals import (
@@ -70,6 +75,7 @@ def record_outcomes(
     purged: dict[str, Execution] = {}
     unsuccessful: list[Execution] = []
     reruns: list[Execution] = []
+    waited: list[Execution] = []
     for execution in executions:
         if execution.finished_at is None:
             continue
@@ -96,6 +102,8 @@ def record_outcomes(
             unsuccessful.append(execution)
         elif needs_deadline(execution):
             unsuccessful.append(execution)
+        elif execution.parent_wait is not None:
+            waited.append(execution)
     # Lock in a fixed order to avoid deadlocks.
     if reruns:
         record_backfill_results(conn, reruns)
@@ -113,6 +121,8 @@ def record_outcomes(
         add_signals(conn, _record_results(conn, statements, results, limits, now), now=now)
     # A purge also gives up the fire times that were skipped behind the purged runs.
     settle_lost_periods(conn, purged, check_again=True)
+    if waited:
+        end_alerts_of_waits(conn, statements, waited)
     add_lost_periods(conn, unsuccessful)
     add_signals(conn, [miss_signal(missed[job_id]) for job_id in sorted(missed)])
 

@@ -2,13 +2,17 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from sqlalchemy import Connection, bindparam, func, or_, select, text, union
 
+from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_losses, stands_for
 from tocsin.domain.alerts.job_problems import prevents_recovery
-from tocsin.domain.execution import Execution, State, TriggerKind, fire_time_from_id
+from tocsin.domain.alerts.job_signals import recovery_signal
+from tocsin.domain.alerts.signal import SignalKind
+from tocsin.domain.execution import Execution, Reason, State, TriggerKind, fire_time_from_id
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.claimed_rows import try_decode_execution
@@ -22,6 +26,9 @@ from tocsin.store.sql.job_deadlines import (
     lost_periods,
     request_checks,
 )
+from tocsin.store.sql.monitoring_rows import SUBJECT
+from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects
+from tocsin.store.sql.signals import add_signals
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import FAILING, LIVE, UNSUCCESSFUL, executions, health, timers
 
@@ -34,6 +41,9 @@ _IN_RANGE = (
     _row.finished_at >= bindparam("since"),
 )
 _FAILING = select(health.c.job_id, health.c.since).where(health.c.job_id.in_(_IDS), text(FAILING))
+_DOWN = select(incident_subjects.c.data).where(
+    incident_subjects.c.subject_id.in_(_IDS), text(STILL_DOWN)
+)
 _LAST_FAILED_PERIOD = select(
     func.max(func.coalesce(_row.original_fire_time, _row.fire_time))
 ).where(
@@ -124,6 +134,31 @@ def find_still_overdue(
             found.update(one.job_id for one in activities if prevents_recovery(one, now))
     request_checks(conn, found, now)
     return found
+
+
+def end_alerts_of_waits(
+    conn: Connection, statements: Statements, runs: Sequence[Execution]
+) -> None:
+    """End the alerts of jobs whose waiting runs have ended because they were unnecessary.
+
+    A standby may never run again, so its original's run makes up for its misses, though not for a
+    failure. A run that an edit has removed is no longer late.
+    """
+    scheduled = [one for one in runs if one.trigger is TriggerKind.SCHEDULE]
+    standbys = {one.job_id: one for one in scheduled if one.reason is Reason.NOT_NEEDED}
+    removed = {one.id: one for one in scheduled if one.reason is Reason.CHANGED}
+    behind = settle_lost_periods(conn, standbys, check_again=False)
+    signals = {}
+    for part in sorted_chunks({one.job_id for one in scheduled} - behind):
+        for subject in SUBJECT.load_readable(conn.scalars(_DOWN, {"ids": part})):
+            if subject.id in standbys and subject.trouble in {Trouble.MISSED, Trouble.LATE}:
+                signals[subject.id] = recovery_signal(standbys[subject.id])
+            elif subject.execution_id in removed and subject.trouble is Trouble.LATE:
+                signal = recovery_signal(removed[subject.execution_id])
+                signals[subject.id] = replace(signal, sign=SignalKind.SET_ASIDE)
+    now = max(one.finished_at or 0 for one in runs)
+    overdue = find_still_overdue(conn, statements, signals, now, any_job=False)
+    add_signals(conn, [signals[key] for key in sorted(signals.keys() - overdue)])
 
 
 def _load_other_losses(conn: Connection, result: Execution, lost: LostPeriods) -> list[Execution]:
