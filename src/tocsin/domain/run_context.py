@@ -25,7 +25,7 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     partial: bool = False
     """Whether a run has its own body or parameters, and so does not cover its window or period."""
     for_children: bool = False
-    """Whether a downstream backfill asked for the run. Children then accept it even if partial."""
+    """Whether children accept the run even if it is partial, as after an edit of a default."""
 
 
 NO_CONTEXT = RunContext()

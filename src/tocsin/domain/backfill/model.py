@@ -80,7 +80,7 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     downstream: tuple[str, ...] = ()
     """The names of the jobs whose backfills follow this one, directly or not."""
     for_children: bool = False
-    """Whether the request included downstream jobs, even if none had a past period."""
+    """Whether children accept its runs: it was requested with them, or with default parameters."""
     created_at: Millis
     created_by: str
     state: BackfillState = BackfillState.RUNNING
@@ -168,7 +168,8 @@ def apply_result(backfill: Backfill, run: Execution) -> Backfill:
         if backfill.running and backfill.for_children and not run.counts_for_children:
             return backfill  # The children still need a run of this period.
         params = None if run.context is None else run.context.params
-        covers = run.state is State.SUCCEEDED and has_same_params(params, backfill.params)
+        succeeded = run.state is State.SUCCEEDED and run.input is None
+        covers = succeeded and has_same_params(params, backfill.params)
         return cover_periods(backfill, {run.logical_time}, now) if covers else backfill
     backfill = replace(backfill, execution_id=None, progress_at=now, check_at=now)
     may_have_worked = bool(run.attempts) and run.attempts[-1].error_kind is ErrorKind.LOST

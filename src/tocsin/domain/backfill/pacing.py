@@ -37,7 +37,7 @@ class Surroundings:
     unfinished: Sequence[Execution]
     """The job's unfinished executions."""
     next_due: Millis | None
-    """When the job's next scheduled run is due."""
+    """When the job's next scheduled run is due, or may be released by its parents."""
     estimate: Millis
     """The result of ``estimate_duration``."""
     pool_has_room: bool

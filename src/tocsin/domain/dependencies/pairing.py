@@ -4,6 +4,7 @@ A fixed offset fails when two zones change their clocks on different days, and t
 may be yesterday's.
 """
 
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
 
 from tocsin.domain.alerts.incident import SubjectKind
@@ -12,7 +13,7 @@ from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.job import Job
 from tocsin.domain.monitors.due_times import earliest_report_time
 from tocsin.domain.monitors.model import Monitor, MonitorSpec
-from tocsin.domain.monitors.state import MonitorState, Report, Run
+from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Run
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value
 
@@ -147,6 +148,22 @@ def find_ignored_results(monitor: Monitor, report: Report) -> list[ParentResult]
     at = report.happened_at
     sign = MonitorState(since=at, began_at=at - (report.duration or 0), failed_at=at)
     return find_monitor_results(monitor, sign)
+
+
+def find_past_results(
+    monitor: Monitor, schedule: Schedule, history: Iterable[Report]
+) -> Iterator[ParentResult]:
+    """Yield the period of each stored start and result of a monitor, given oldest first."""
+    starts: dict[str, Millis] = {}
+    for report in history:
+        began = report.happened_at
+        if report.status is ReportStatus.STARTED:
+            starts[report.run] = began
+        else:
+            began = starts.pop(report.run, began - (report.duration or 0))
+        if period := _period_of_run(monitor.spec, schedule, began):
+            succeeded = report.status is ReportStatus.SUCCEEDED and not report.ignored
+            yield ParentResult(parent_id=monitor.id, period=period, succeeded=succeeded)
 
 
 def _start_of_last_success(state: MonitorState) -> Millis | None:

@@ -14,6 +14,7 @@ from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.formats import BACKFILL
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.parameters import with_defaults
 from tocsin.domain.redaction import mask_sensitive
 from tocsin.services.backfills.downstream import JobPeriods, select_downstream
 from tocsin.services.backfills.schemas import BackfillIn, read_range
@@ -74,12 +75,13 @@ class BackfillService(AuditedService):
         (await UpgradeGuard.load(self._store, now)).require([BACKFILL])
         ids = {one.job.id: self._new_id() for one in plans}
         downstream = [self._build(one, ids, now) for one in plans[1:]]
+        params, defaults = _read_params(job, fields), with_defaults(job.spec.params, None)
         backfill = replace(
             self._build(plans[0], ids, now),
             all=bool(fields.get("all")),
-            params=_read_params(job, fields) or None,
+            params=params or None,
             downstream=tuple(one.job.name for one in plans[1:]),
-            for_children=bool(fields.get("downstream")),
+            for_children=bool(fields.get("downstream")) or params == defaults,
         )
         entry = self._new_audit_entry(
             "job.backfill",

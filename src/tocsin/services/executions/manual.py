@@ -60,6 +60,10 @@ def retry_context(before: Execution, job: Job) -> RunContext | None:
             f"the job has changed since execution {before.id}: {error}; trigger it instead",
             code="params_changed",
         ) from None
+    had_defaults = bool(params) and before.trigger is TriggerKind.SCHEDULE
     return update_context(
-        None, params=params or None, since=context.since, for_children=context.for_children
+        None,
+        params=params or None,
+        since=context.since,
+        for_children=context.for_children or had_defaults,
     )

@@ -1,6 +1,6 @@
 """The SQL implementation of ``BackfillStore``."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from sqlalchemy import Connection, bindparam, func, or_, select, text, true, union_all
 from typing_extensions import override
@@ -34,6 +34,7 @@ from tocsin.store.sql.backfill_tables import OPEN, RUNNING, backfills
 from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.dependency_work import note_waiting_run
 from tocsin.store.sql.executions import WITHOUT_BODIES
+from tocsin.store.sql.expected_releases import load_expected_releases
 from tocsin.store.sql.history import moving_until
 from tocsin.store.sql.ids import is_id, min_id_at_time
 from tocsin.store.sql.live import READ_JOB, write_cancellations
@@ -45,7 +46,7 @@ from tocsin.store.sql.signals import AlertWork
 from tocsin.store.sql.tables import LIVE, PAST_PARENTS, executions, jobs, timers
 
 MAX_EXAMINED = 1_000
-"""How many of a job's executions, and of the earliest timers, one check reads."""
+"""How many of a job's executions, and of the earliest timers and waits, one check reads."""
 
 _run = executions.c
 _OF_JOB = _run.job_id == bindparam("of")
@@ -59,6 +60,7 @@ _COVERING = select(_PERIOD.label("period"), _run.trigger, _run.finished_at, _run
     _PERIOD.between(bindparam("first"), bindparam("last")),
     or_(_run.trigger == TriggerKind.SCHEDULE.value, _run.original_fire_time.is_not(None)),
     or_(_SUCCEEDED, text(LIVE)),
+    _run.input.is_(None),
 )
 _UNFINISHED = (
     select(*WITHOUT_BODIES).where(_OF_JOB, text(LIVE), text(PAST_PARENTS)).limit(MAX_EXAMINED)
@@ -87,11 +89,13 @@ _ABOUT_TO_START = select(backfills.c.job_id).where(
     text(RUNNING),
     select(_run.id)
     .where(_run.job_id == backfills.c.job_id, text(LIVE), _run.state == State.PENDING.value)
+    .where(text(PAST_PARENTS))
     .limit(1)
     .scalar_subquery()
     .is_not(None),
 )
-_rivals = union_all(select(_DUE_SOON), _ABOUT_TO_START).subquery()
+_RELEASED_SOON = select(jobs.c.id).where(jobs.c.id.in_(bindparam("released", expanding=True)))
+_rivals = union_all(select(_DUE_SOON), _ABOUT_TO_START, _RELEASED_SOON).subquery()
 _COUNT_POOL_RIVALS = (
     select(func.count())
     .where(
@@ -258,17 +262,22 @@ def _load_surroundings(
     succeeded = [row for row in conn.execute(_NEWEST, of_job) if row.state == State.SUCCEEDED]
     recent = [execution_from_row(row) for row in succeeded[:RECENT_RUNS]]
     estimate = estimate_duration(job.spec, recent, now - backfill.progress_at)
+    may_delay_child = job.spec.after or job.spec.pool
+    releases = load_expected_releases(conn, now, MAX_EXAMINED) if may_delay_child else {}
+    due = conn.scalar(_NEXT_DUE, of_job), releases.get(job.id)
     return Surroundings(
         job=job,
         unfinished=[execution_from_row(row) for row in conn.execute(_UNFINISHED, of_job)],
-        next_due=conn.scalar(_NEXT_DUE, of_job),
+        next_due=min(filter(None, due), default=None),
         estimate=estimate,
         parents=parents,
-        pool_has_room=_pool_has_room(conn, job, estimate, now),
+        pool_has_room=_pool_has_room(conn, job, releases, estimate, now),
     )
 
 
-def _pool_has_room(conn: Connection, job: Job, estimate: Millis, now: Millis) -> bool:
+def _pool_has_room(
+    conn: Connection, job: Job, releases: Mapping[str, Millis], estimate: Millis, now: Millis
+) -> bool:
     """Whether a run can start at once, and leave enough for the runs that are due meanwhile."""
     if (pool := job.spec.pool) is None:
         return True
@@ -276,10 +285,12 @@ def _pool_has_room(conn: Connection, job: Job, estimate: Millis, now: Millis) ->
     state = load_pools_in_use(conn, now, [key]).get(key)
     if state is None or state.first_due is not None or not state.load.free_slots(1):
         return False
+    until = now + pool_horizon(state.load, estimate)
     parameters = {
         "space": job.namespace,
         "field": f'"pool":{dump_json(pool)}',
-        "until": now + pool_horizon(state.load, estimate),
+        "until": until,
+        "released": [job_id for job_id, at in releases.items() if at <= until],
     }
     needed = 1 + (conn.scalar(_COUNT_POOL_RIVALS, parameters) or 0)
     return state.load.free_slots(needed) == needed

@@ -10,13 +10,19 @@ from tocsin.domain.dependencies.pairing import (
     LinkedParent,
     ParentResult,
     find_monitor_results,
+    find_past_results,
+    newest_at_or_before,
     period_schedule,
 )
 from tocsin.domain.execution import State
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
-from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.monitors.due_times import earliest_report_time
+from tocsin.domain.monitors.model import REPORTS_KEPT, Monitor
+from tocsin.domain.monitors.state import RESULTS, ReportStatus
 from tocsin.store.sql.dependency_tables import parent_results
 from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.monitoring_rows import report_from_row
+from tocsin.store.sql.monitoring_tables import reports
 from tocsin.store.sql.tables import executions
 from tocsin.store.sql.upsert import insert_new_rows, upsert_rows
 
@@ -55,6 +61,16 @@ _IN_HISTORY = _SUCCESSES.where(
     _run.id >= bindparam("first_id"), _period.between(bindparam("first"), bindparam("last"))
 ).limit(_ONE)
 _LAST_SUCCESSES = _SUCCESSES.order_by(_run.id.desc()).limit(INITIAL_RESULTS)
+_REPORTS = (
+    select(reports)
+    .where(
+        reports.c.monitor_id == bindparam("of"),
+        reports.c.id >= bindparam("first_id"),
+        reports.c.said.in_(sorted(one.value for one in (ReportStatus.STARTED, *RESULTS))),
+    )
+    .order_by(reports.c.id)
+    .limit(REPORTS_KEPT)
+)
 
 
 def save_results(conn: Connection, results: Sequence[ParentResult], now: Millis) -> None:
@@ -109,3 +125,15 @@ def has_result(conn: Connection, need: Need, parent: LinkedParent) -> bool:
         if parent.state is None and conn.scalar(_IN_HISTORY, in_history) is not None:
             return True
     return False
+
+
+def has_report_in_history(conn: Connection, need: Need, parent: LinkedParent) -> bool:
+    """Whether a monitor's stored reports meet a need. Backfills ask for periods beyond ``KEEP``."""
+    monitor, period = parent.subject, need.period
+    if not (isinstance(monitor, Monitor) and period and (schedule := period_schedule(monitor))):
+        return False
+    # From the period before, whose run may end in this one.
+    first = earliest_report_time(monitor.spec, newest_at_or_before(schedule, period - 1) or period)
+    rows = conn.execute(_REPORTS, {"of": need.id, "first_id": min_id_at_time(max(0, first))}).all()
+    results = find_past_results(monitor, schedule, map(report_from_row, rows))
+    return any(need.accepts(one.period) and (one.succeeded or need.standby) for one in results)

@@ -31,7 +31,7 @@ from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.live import lock_unfinished_executions, write_cancellations
 from tocsin.store.sql.monitors import load_outages
 from tocsin.store.sql.outcomes import record_outcomes
-from tocsin.store.sql.parent_results import has_result
+from tocsin.store.sql.parent_results import has_report_in_history, has_result
 from tocsin.store.sql.parents import ParentLinks
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.sweep import has_caught_up_after_outage
@@ -194,6 +194,9 @@ class WaitResolver:
         def is_met(need: Need) -> bool:
             return has_result(conn, need, by_id[need.id])
 
+        def was_met(need: Need) -> bool:
+            return is_met(need) or has_report_in_history(conn, need, by_id[need.id])
+
         decisions = {}
         for run in runs:
             if (job := definitions.get(run.job_id)) is None:  # Unreadable: report it as missed.
@@ -205,7 +208,7 @@ class WaitResolver:
                 run,
                 job,
                 own,
-                is_met,
+                was_met if run.trigger is TriggerKind.BACKFILL else is_met,
                 now=now,
                 deadlines_apply=self._has_caught_up,
                 outages=self._outages,
@@ -321,7 +324,7 @@ def _wait_rows(
             "parent_id": need.id,
             "period": need.period if need.since is None else None,
             "report_from": None
-            if need.standby or (run.id, need.id) in reported
+            if need.standby or run.trigger is TriggerKind.BACKFILL or (run.id, need.id) in reported
             else need.since or need.period,
         }
         for need in unmet

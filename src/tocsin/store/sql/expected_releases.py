@@ -1,0 +1,42 @@
+"""When scheduled runs that wait for their parents may start. Backfills leave room for them."""
+
+from sqlalchemy import Connection, bindparam, select, text
+
+from tocsin.domain.instant import Millis
+from tocsin.store.sql.backfill_tables import NO_BACKFILL
+from tocsin.store.sql.dependency_tables import parent_waits
+from tocsin.store.sql.monitoring_tables import monitors
+from tocsin.store.sql.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
+
+_wait, _run = parent_waits.c, executions.c
+_RUN = select(_run.id).where(text(NO_BACKFILL)).limit(1)
+_WAITING_RUN = _RUN.where(_run.id == _wait.execution_id, text(AWAITS_PARENTS))
+_PARENT_RUN = _RUN.where(_run.job_id == _wait.parent_id, text(LIVE), text(PAST_PARENTS))
+_HEALTHY_MONITOR = select(monitors.c.id).where(
+    monitors.c.id == _wait.parent_id, _wait.report_from.is_not(None)
+)
+_WAITS = (
+    select(
+        _wait.job_id,
+        _wait.parent_id,
+        _wait.check_at,
+        _PARENT_RUN.scalar_subquery().label("parent_run"),
+        _HEALTHY_MONITOR.scalar_subquery().label("healthy_monitor"),
+    )
+    .where(_WAITING_RUN.scalar_subquery().is_not(None))
+    .order_by(_wait.check_at)
+    .limit(bindparam("limit"))
+)
+
+
+def load_expected_releases(conn: Connection, now: Millis, limit: int) -> dict[str, Millis]:
+    """Return, by job id, the earliest time at which one of the first ``limit`` waits may end.
+
+    That is now while an ancestor is running or a monitor's report is expected. A failed parent
+    does not count: its backfill may be what the run needs.
+    """
+    rows = conn.execute(_WAITS, {"limit": limit}).all()
+    imminent = {row.job_id for row in rows if row.parent_run or row.healthy_monitor}
+    while children := {row.job_id for row in rows if row.parent_id in imminent} - imminent:
+        imminent |= children
+    return {row.job_id: now if row.job_id in imminent else row.check_at for row in reversed(rows)}

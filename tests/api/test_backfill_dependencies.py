@@ -1,0 +1,121 @@
+"""Backfills of jobs that have parents or children."""
+
+import pytest
+
+from tests.api.dependencies import site
+from tests.api.harness import EXECUTIONS, JOBS
+
+__all__ = ["site"]
+
+NIGHTLY = "0 1 * * *"
+ONCE = {"retry": {"max_attempts": 1}}
+FEED = {"monitor": "feed"}
+
+
+async def backfill(site, job, day, **fields):
+    body = {"from": f"2027-01-{day}", "to": f"2027-01-{day}", **fields}
+    await site.api.ask("POST", f"{JOBS}/{job}/backfills", status=202, json=body)
+
+
+async def advance(site, time):
+    """Check the backfills at a time, and return the jobs that start."""
+    started, store = await site.go(time), site.api.store
+    for key in await store.list_due_backfills(site.api.clock.now):
+        await store.advance_backfill(key, now=site.api.clock.now)
+    return started + await site.go()
+
+
+@pytest.fixture(autouse=True)
+async def pool(site):
+    await site.api.ask("PUT", "/api/v1/pools/db", status=201, json={"concurrency": 1})
+
+
+@pytest.mark.parametrize("parent", ["load", "middle", FEED, FEED | {"on": "missed"}])
+@pytest.mark.parametrize("job", ["report", "other"])
+async def test_a_backfill_leaves_room_for_a_run_that_its_parents_may_release(site, job, parent):
+    await site.job("load", NIGHTLY)
+    await site.job("middle", after=["load"])
+    await site.monitor("feed", schedule={"cron": NIGHTLY}, grace="1m")
+    limit = {"overlap": "skip"} if job == "report" else {"pool": "db"}
+    await site.job("report", after=[parent], **limit)
+    await site.job("other", "0 9 * * *", pool="db")
+    await site.go("12T01:00")
+    await site.go("12T01:00:59.900")
+    await backfill(site, job, 10)
+    assert await advance(site, None) == []
+    started = await site.go("12T01:01") + await site.end("load") + await site.end("middle")
+    assert "report" in started + await site.report("feed")
+    await site.end("report")
+    assert await advance(site, "12T01:02") == [job]
+
+
+@pytest.mark.parametrize("job", ["load", "report"])
+async def test_a_run_that_waits_for_a_failed_parent_holds_up_no_backfill(site, job):
+    await site.job("load", NIGHTLY, pool="db", **ONCE)
+    await site.job("report", after=["load"], pool="db", overlap="skip")
+    await site.go("12T01:00")
+    await site.end("load", ok=False)
+    await backfill(site, job, 10, downstream=True)
+    assert await advance(site, "12T01:02") == [job]
+
+
+@pytest.mark.parametrize("status", ["succeeded", "failed"])
+async def test_a_downstream_backfill_finds_the_old_report_of_a_monitor(site, status):
+    await site.monitor("feed", schedule={"cron": NIGHTLY})
+    for day in (12, 13, 14):
+        await site.go(f"{day}T01:02")
+        await site.report("feed", status if day == 13 else "succeeded")
+    await site.job("load", NIGHTLY)
+    await site.job("report", after=["load", FEED])
+    await backfill(site, "load", 13, downstream=True)
+    assert await advance(site, "14T02:00") == ["load"]
+    await site.end("load")
+    assert await advance(site, "14T02:01") == ["report"] * (status == "succeeded")
+
+
+async def test_a_waiting_backfill_run_does_not_add_its_job_to_an_incident(site):
+    await site.job("other", NIGHTLY, **ONCE)
+    await site.go("12T01:00")
+    await site.end("other", ok=False)
+    await site.job("load", "0 9 * * *")
+    await site.job("report", after=["load", "other"])
+    await backfill(site, "load", 10, downstream=True)
+    await advance(site, "12T02:00")
+    await site.end("load")
+    assert await advance(site, "12T02:01") == []
+    assert await site.incidents() == [{"other": "failed"}]
+
+
+@pytest.mark.parametrize("requested", ["before", "after"])
+async def test_a_run_with_its_own_body_leaves_its_period_to_a_backfill(site, requested):
+    await site.job("load", NIGHTLY, **ONCE)
+    await site.job("report", after=["load"])
+    await site.go("12T01:00")
+    await site.end("load", ok=False)
+    if requested == "before":
+        await backfill(site, "load", 12)
+    body = {"fire_time": "2027-01-12", "body": {"only": 1}}
+    await site.go("12T02:00")
+    await site.api.ask("POST", f"{JOBS}/load/trigger", status=202, json=body)
+    await site.go()
+    assert await site.end("load") == []
+    if requested == "after":
+        await backfill(site, "load", 12)
+    assert await advance(site, "12T03:00") == ["load"]
+    assert await site.end("load") == ["report"]
+
+
+@pytest.mark.parametrize("rerun", ["retry", "backfill"])
+async def test_a_rerun_releases_the_child_although_a_default_has_changed(site, rerun):
+    await site.job("load", NIGHTLY, params={"size": {"default": "1"}}, **ONCE)
+    await site.job("report", after=["load"])
+    await site.go("12T01:00")
+    await site.end("load", ok=False)
+    if rerun == "backfill":
+        await backfill(site, "load", 12)
+    await site.patch("load", params={"size": {"default": "2"}})
+    if rerun == "retry":
+        (failed,) = await site.runs("load")
+        await site.api.ask("POST", f"{EXECUTIONS}/{failed['id']}/retry", status=202)
+    assert await advance(site, "12T01:01") == ["load"]
+    assert await site.end("load") == ["report"]
