@@ -119,3 +119,18 @@ async def test_a_rerun_releases_the_child_although_a_default_has_changed(site, r
         await site.api.ask("POST", f"{EXECUTIONS}/{failed['id']}/retry", status=202)
     assert await advance(site, "12T01:01") == ["load"]
     assert await site.end("load") == ["report"]
+
+
+@pytest.mark.parametrize("wait", ["1h", "9h"])
+async def test_a_waiting_child_runs_once_even_if_its_wait_ends_before_the_backfill(site, wait):
+    await site.job("load", NIGHTLY, **ONCE)
+    await site.job("report", after=["load"], wait=wait)
+    await site.go("12T01:00")
+    await site.end("load", ok=False)
+    await backfill(site, "load", 12, downstream=True)
+    assert await advance(site, "12T03:00") == ["load"]
+    assert await site.end("load") + await advance(site, "12T03:01") == ["report"]
+    await site.end("report")
+    assert await advance(site, "12T03:02") == []
+    (ended,) = (await site.api.get(f"{JOBS}/report/backfills"))["items"]
+    assert ended["state"] == "succeeded"

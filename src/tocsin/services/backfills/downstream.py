@@ -27,7 +27,7 @@ async def select_downstream(
 ) -> list[JobPeriods]:
     """Return the descendants that have such periods, parents first.
 
-    A run that still waits is left out, because its parent's success starts it. Raises
+    A period whose run still waits is included, because that wait may end too soon. Raises
     ``InvalidInput`` for too many jobs or periods, and ``Forbidden`` for a job outside the scope.
     """
     jobs, parents = await _find_descendants(store, scope, root.job)
@@ -39,10 +39,7 @@ async def select_downstream(
         if not followed or not (times := await _list_times(store, job, [*followed.values()], now)):
             continue
         spans[job_id] = list_spans(job.spec.schedule, times)
-        history = await store.get_period_history(job_id, times[0], times[-1])
-        unfinished = {run.period for run in history.runs if not run.finished}
-        wanted = [one for one in times if one not in unfinished]
-        selection = Selection(scheduled=times, wanted=wanted, unfinished=len(times) - len(wanted))
+        selection = Selection(scheduled=times, wanted=times, unfinished=0)
         found.append(JobPeriods(job=job, selection=selection, parent_ids=tuple(followed)))
     return found
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
+from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, func, or_, select, text, true, union_all
 from typing_extensions import override
 
@@ -18,7 +19,7 @@ from tocsin.domain.backfill.pacing import (
 )
 from tocsin.domain.backfill.selection import Coverage, PeriodHistory
 from tocsin.domain.errors import Conflict
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind
+from tocsin.domain.execution import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.job import Job, Overlap
 from tocsin.domain.run_context import context_from_text
@@ -61,6 +62,10 @@ _COVERING = select(_PERIOD.label("period"), _run.trigger, _run.finished_at, _run
     or_(_run.trigger == TriggerKind.SCHEDULE.value, _run.original_fire_time.is_not(None)),
     or_(_SUCCEEDED, text(LIVE)),
     _run.input.is_(None),
+)
+_LIVE_OR_NEW_SUCCESS = select(_run.id).where(
+    _run.id == bindparam("key"),
+    or_(text(LIVE), _SUCCEEDED & (_run.finished_at > bindparam("since"))),
 )
 _UNFINISHED = (
     select(*WITHOUT_BODIES).where(_OF_JOB, text(LIVE), text(PAST_PARENTS)).limit(MAX_EXAMINED)
@@ -210,6 +215,15 @@ class SqlBackfills(StoreBase, BackfillStore):
         ]
         around = None if job is None else _load_surroundings(conn, before, job, parents, now)
         after, run = advance(before, around, now)
+        if (
+            run is not None
+            and before.upstream
+            and _has_scheduled_run(conn, before, run.logical_time)
+        ):
+            after, run = (
+                cover_periods(replace(before, progress_at=now), {run.logical_time}, now),
+                None,
+            )
         if job is not None and run is not None:
             if job.spec.overlap is not Overlap.ALLOW and not _reserve_job(conn, job):
                 return None
@@ -253,6 +267,12 @@ def _without_covered_periods(conn: Connection, backfill: Backfill, read_at: Mill
     rows = conn.execute(_COVERING, bounds)
     covered = {row.period for row in rows if row.finished_at is None or row.finished_at > read_at}
     return cover_periods(backfill, covered, backfill.created_at)
+
+
+def _has_scheduled_run(conn: Connection, backfill: Backfill, period: Millis) -> bool:
+    """Whether a period's scheduled run is unfinished, or has succeeded during a backfill."""
+    found = {"key": execution_id(backfill.job_id, period), "since": backfill.created_at}
+    return conn.scalar(_LIVE_OR_NEW_SUCCESS, found) is not None
 
 
 def _load_surroundings(
