@@ -12,6 +12,7 @@ from tests.support.process import now_ms, rfc3339, wait_until
 def test_from_the_editor_to_a_waiting_run_and_its_release(
     visit, node, receiver, subtests, variants
 ):
+    earlier = receiver.count()  # The module shares its receiver.
     target = {"url": receiver.url()}
     node.post("/monitors", {"name": "vendor-feed"})
     node.create([{"name": "load", "target": target}])
@@ -42,4 +43,4 @@ def test_from_the_editor_to_a_waiting_run_and_its_release(
     expect(page.get_by_role("button", name="Cancel", exact=True)).to_be_visible()
     node.client.post("/api/v1/monitors/vendor-feed/reports", json={"status": "succeeded"})
     expect(page.get_by_role("region", name="Parents")).not_to_contain_text("no success")
-    wait_until(lambda: receiver.count() == 3, "the report and the mail have run")
+    wait_until(lambda: receiver.count() == earlier + 3, "the report and the mail have run")

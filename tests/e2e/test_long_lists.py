@@ -129,15 +129,16 @@ def row_at(index: int) -> str:
     return f"[role=row][aria-rowindex='{index + 2}']"
 
 
-def scroll_to(page: Page, index: int, height: int) -> None:
+def scroll_to(page: Page, index: int) -> None:
     """Scroll there, and again where the page is moved back, until that row is there."""
     page.wait_for_function(
-        """([top, row]) => {
+        """([index, row]) => {
+            const top = index * document.querySelector('.vrow').offsetHeight;
             if (window.scrollY === top) return document.querySelector(row) !== null;
             window.scrollTo(0, top);
             return false;
         }""",
-        arg=[index * height, row_at(index)],
+        arg=[index, row_at(index)],
     )
 
 
@@ -152,18 +153,18 @@ def opened(visit: VisitFactory, stock: Stock, path: str) -> tuple[Visit, Page, T
 
 
 @pytest.mark.parametrize(
-    ("path", "height", "named"), [("/jobs", 46, "data-job"), ("/executions", 32, "data-execution")]
+    ("path", "named"), [("/jobs", "data-job"), ("/executions", "data-execution")]
 )
 @pytest.mark.exhaustive
 def test_scrolling_costs_the_same_among_many(
-    visit: VisitFactory, large: Stock, small: Stock, path: str, height: int, named: str
+    visit: VisitFactory, large: Stock, small: Stock, path: str, named: str
 ) -> None:
     costs = {}
     for size, stock in ((MANY, large), (SOME, small)):
         _, page, traffic = opened(visit, stock, path)
         names = _names(stock, path)
         for index in range(25, 900, 25):
-            scroll_to(page, index, height)
+            scroll_to(page, index)
             # What is there is that row, and not the place of one.
             row = row_of(page, index)
             expect(row).to_have_attribute(named, names[index])
@@ -261,7 +262,7 @@ def test_what_happens_far_down_a_list_reads_what_is_in_sight(
 ) -> None:
     _, page, traffic = opened(visit, small, "/jobs")
     for index in range(50, 801, 50):
-        scroll_to(page, index, 46)
+        scroll_to(page, index)
         expect(row_of(page, index)).to_have_attribute("data-job", small.jobs[index].name)
     traffic.forget()
     job = small.jobs[803]
@@ -278,7 +279,7 @@ def test_what_happens_far_down_a_list_reads_what_is_in_sight(
 def test_executions_stand_still_while_somebody_reads(visit: VisitFactory, small: Stock) -> None:
     _, page, traffic = opened(visit, small, "/executions")
     for index in range(50, 301, 50):
-        scroll_to(page, index, 32)
+        scroll_to(page, index)
         # Not the place of one that is still to come.
         expect(row_of(page, index)).to_have_attribute("data-execution", re.compile("."))
     there = row_of(page, 300).get_attribute("data-execution")
