@@ -80,10 +80,12 @@ def test_first_alert(shell, receiver, complete):
     assert listed(shell, "audit", "--until", "1h") == listed(shell, "audit", "--actor", "x") == []
 
 
-def test_runners_complete(shell, complete):
+def test_runners_are_completed_and_suggested(shell, complete):
     shell.run("runners", "add", "db-1", "--label", "db")
     assert complete("jobs create x --runner d") == ["db-1", "db"]
     assert complete("runners drain d") == ["db-1"]
+    misspelt = ("jobs", "create", "x", "--every", "30d", "--command", "x", "--runner", "db1")
+    assert "did you mean db-1?" in shell.run(*misspelt)
 
 
 def test_the_suggested_test_names_the_namespace(shell, receiver):

@@ -24,7 +24,7 @@ def test_what_is_down_on_one_line_each(api: FakeApi, capsys: pytest.CaptureFixtu
     api.on("GET", "/incidents", {"items": [INCIDENT], "next_cursor": None})
     assert api.tocsin("incidents", "list") == 0
     head, line = capsys.readouterr().out.splitlines()
-    assert head.split() == ["NO.", "WHAT", "SINCE", "STATE", "WHY"]
+    assert head.split() == ["NO.", "SUBJECT", "SINCE", "STATE", "CAUSE"]
     assert "7" in line
     assert "Nightly import and 2 more" in line
     assert "disk full" in line

@@ -48,7 +48,12 @@ def audit(
         "until": parse_past_time_option("--until", until),
     }
     table = ListTable(
-        "AT", "NAMESPACE", "ACTOR", "ACTION", "SUBJECT", flexible=("ACTOR", "NAMESPACE", "SUBJECT")
+        "AT",
+        "NAMESPACE",
+        "ACTOR",
+        "ACTION",
+        "RESOURCE",
+        flexible=("ACTOR", "NAMESPACE", "RESOURCE"),
     )
     list_items(
         server, "/audit", params, table, _format_row,

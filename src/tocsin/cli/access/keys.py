@@ -55,8 +55,8 @@ def create(  # noqa: PLR0917  # options, which people give by name
     role: Annotated[
         str | None,
         typer.Option(
-            metavar="|".join(Role),
-            help="Role of the key. Default: the lowest that allows its actions.",
+            metavar="ROLE",
+            help=f"One of {', '.join(Role)}. Default: the lowest that allows its actions.",
             autocompletion=complete_choices(*Role),
         ),
     ] = None,

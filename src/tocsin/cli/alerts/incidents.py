@@ -49,7 +49,7 @@ def list_incidents(
         return
     now = now_ms()
     table = ListTable(
-        "NO.", "WHAT", "SINCE", "STATE", "WHY", flexible=("WHY", "WHAT"), right=("NO.",)
+        "NO.", "SUBJECT", "SINCE", "STATE", "CAUSE", flexible=("CAUSE", "SUBJECT"), right=("NO.",)
     )
     for one in items:
         style = "dim" if one["closed_at"] else "bold red" if one["severity"] == "critical" else ""

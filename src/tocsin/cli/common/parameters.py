@@ -161,7 +161,8 @@ Calendar: TypeAlias = Annotated[
 WhenClosed: TypeAlias = Annotated[
     str | None,
     typer.Option(
-        help="Skip a closed day's runs (default), or move them to the next or previous open day.",
+        help="Skip a closed day's runs (default), or move them to the next or previous "
+        "business day.",
         metavar="POLICY",
         autocompletion=complete_choices("skip", "next", "previous"),
         rich_help_panel=SCHEDULE_PANEL,

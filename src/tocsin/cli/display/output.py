@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import zip_longest
 from typing import Any, TypeAlias
 
 from rich.cells import cell_len
@@ -9,6 +10,7 @@ from rich.console import Console
 from rich.text import Text
 
 from tocsin.cli.common.times import format_elapsed, format_relative_time, format_time_span
+from tocsin.cli.display.names import fit_names
 from tocsin.cli.display.terminal import SanitizingConsole, discard_output, to_safe_json
 from tocsin.domain.instant import Millis, parse_instant
 
@@ -23,6 +25,9 @@ UNLIMITED_WIDTH = 10_000
 PREFERRED_MIN_WIDTH = 20
 MIN_WIDTH = 8
 """A column is shortened to ``PREFERRED_MIN_WIDTH`` first, and to this only as a last resort."""
+
+NAME_COLUMNS = {"NAME", "JOB", "MONITOR", "NAMESPACE", "NODE", "RESOURCE", "SUBJECT"}
+"""The columns whose values must stay distinguishable when they are shortened."""
 
 STATE_WORDS = {
     "pending": "waiting",
@@ -127,8 +132,18 @@ class ListTable:
         out = console()
         widths = self._fit_column_widths(out.width)
         header = tuple(Text(name, style="bold") for name in self._columns)
-        for row in (header, *self._rows):
-            out.print(self._render_row(row, widths), soft_wrap=True)
+        out.print(self._render_row(header, widths), soft_wrap=True)
+        columns = (self._lines_of_cells(index, width) for index, width in enumerate(widths))
+        for row in zip(*columns, strict=True):
+            for line in zip_longest(*row, fillvalue=""):
+                out.print(self._render_row(line, widths), soft_wrap=True)
+
+    def _lines_of_cells(self, column: int, width: int) -> list[Cells]:
+        """Return the lines of each cell in a column. Only a name can have more than one."""
+        cells = [row[column] for row in self._rows]
+        has_names = width > 0 and self._columns[column] in NAME_COLUMNS
+        fitted = fit_names(map(str, cells), width) if has_names else {}
+        return [fitted.get(str(cell)) or (cell,) for cell in cells]
 
     def _render_row(self, row: Sequence[str | Text], widths: Sequence[int]) -> Text:
         line = Text()

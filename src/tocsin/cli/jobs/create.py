@@ -251,7 +251,7 @@ def create(
     ] = None,
     retry_on: Annotated[
         list[str] | None,
-        _policy(help="Errors to retry: connection,timeout,5xx,429 …; repeatable.", metavar="KINDS"),
+        _policy(help="Errors to retry, such as timeout,5xx,429; repeatable.", metavar="KINDS"),
     ] = None,
     heartbeat_timeout: Annotated[
         str | None,
@@ -288,8 +288,8 @@ def create(
     overlap: Annotated[
         str | None,
         _policy(
-            help="Policy for a run while an earlier one has not ended.",
-            metavar="allow|skip|queue|replace",
+            help="If an earlier run has not ended: allow, skip, queue or replace.",
+            metavar="POLICY",
             autocompletion=complete_choices("allow", "skip", "queue", "replace"),
         ),
     ] = None,
