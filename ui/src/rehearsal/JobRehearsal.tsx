@@ -3,6 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { ApiError, messageOf } from "../api/problem";
 import { Panel } from "../components/Panel";
 import type { Definition } from "../lib/definition";
+import { formatJson } from "../lib/fields";
 import { Findings } from "./Findings";
 import { rehearsalQuery } from "./queries";
 
@@ -17,12 +18,15 @@ export function JobRehearsal({
   saved: string | null;
 }) {
   const { url } = definition.target as Definition;
-  // Send only the fields that affect run times, and the tags for authorization. The other fields
-  // may still be incomplete.
-  const text = JSON.stringify({
+  // Send only the fields that affect run times, the parameters that the URL may use, and the tags
+  // for authorization. The other fields may still be incomplete.
+  const text = formatJson({
     name: saved ?? (definition.name || "new-job"),
     schedule: definition.schedule,
     target: url ? { url } : { log: "-" },
+    params: definition.params,
+    after: definition.after,
+    wait: definition.wait,
     overlap: definition.overlap,
     tags: definition.tags,
   });
