@@ -5,6 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from tests.e2e.layout import resize
 from tests.support.process import wait_until
 
 BACKUP = {"schedule": {"cron": "0 2 * * *", "timezone": "Europe/Berlin"}, "grace": "5m"}
@@ -37,7 +38,9 @@ def test_selected_monitors_are_paused_changed_copied_and_deleted(visit, node):
         expect(dialog).to_contain_text(summary)
         dialog.get_by_role("button", name="Close").click()
 
+    resize(look, 390)
     act("Pause until…")
+    resize(look, 1280)
     dialog.get_by_role("button", name="Pause").click()
     expect(page.get_by_text("2 monitors paused")).to_be_visible()
     ends = by_name(node, "paused_until")

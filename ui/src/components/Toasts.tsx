@@ -30,11 +30,11 @@ export function Toasts() {
   );
 }
 
-/** Whether the toasts cover the keyboard focus at the bottom of the window, but not at the top. */
+/** Whether the toasts cover the keyboard focus more at the bottom of the window than at the top. */
 function coversFocus(stack: HTMLElement): boolean {
   const focused = document.querySelector(":focus-visible");
   if (!focused || stack.offsetHeight === 0) return false;
   const { top, bottom, right } = focused.getBoundingClientRect();
   const reach = stack.offsetHeight + MARGIN;
-  return right > stack.offsetLeft && bottom > innerHeight - reach && top > reach;
+  return right > stack.offsetLeft && bottom > innerHeight - reach && top > innerHeight - bottom;
 }

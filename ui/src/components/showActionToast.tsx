@@ -18,8 +18,8 @@ export function showActionToast(
     id,
     autoClose: 8_000,
     message: (
-      <Text size="sm" component="div" style={{ display: "flex", gap: 12 }}>
-        <span className="grow wrap">{text}</span>
+      <Text size="sm" component="div" className="action-toast">
+        <span className="wrap">{text}</span>
         {Object.entries(buttons).map(
           ([label, onClick]) =>
             onClick && (

@@ -51,6 +51,13 @@ export const JobRow = memo(function JobRow(props: Props) {
       data-selected={selected}
       data-job={job.name}
     >
+      <span role="cell">
+        <RowCheckbox
+          checked={selected}
+          onChange={() => handlers.toggle(job)}
+          label={`Select ${job.name}`}
+        />
+      </span>
       {phone ? (
         <>
           <div className="cut" role="cell">
@@ -63,13 +70,7 @@ export const JobRow = memo(function JobRow(props: Props) {
           </div>
         </>
       ) : (
-        <Cells
-          job={job}
-          recent={recent}
-          silence={silence}
-          selected={selected}
-          handlers={handlers}
-        />
+        <Cells job={job} recent={recent} silence={silence} handlers={handlers} />
       )}
     </div>
   );
@@ -79,19 +80,11 @@ function Cells({
   job,
   recent,
   silence,
-  selected,
   handlers,
-}: Pick<Props, "job" | "recent" | "silence" | "selected" | "handlers">) {
+}: Pick<Props, "job" | "recent" | "silence" | "handlers">) {
   const last = job.last_execution;
   return (
     <>
-      <span role="cell">
-        <RowCheckbox
-          checked={selected}
-          onChange={() => handlers.toggle(job)}
-          label={`Select ${job.name}`}
-        />
-      </span>
       <div className="cut" role="cell">
         <Name job={job} silence={silence} handlers={handlers} />
       </div>

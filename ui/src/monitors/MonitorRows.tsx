@@ -128,15 +128,13 @@ const Row = memo(function Row(props: RowProps) {
       data-selected={selected}
       data-monitor={monitor.name}
     >
-      {!phone && (
-        <span role="cell">
-          <RowCheckbox
-            checked={selected}
-            onChange={() => onToggle(monitor)}
-            label={`Select ${monitor.name}`}
-          />
-        </span>
-      )}
+      <span role="cell">
+        <RowCheckbox
+          checked={selected}
+          onChange={() => onToggle(monitor)}
+          label={`Select ${monitor.name}`}
+        />
+      </span>
       <span role="cell">
         <HealthBadge health={monitor.health} />
       </span>
