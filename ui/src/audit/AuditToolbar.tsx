@@ -57,7 +57,7 @@ export function AuditToolbar({ entries }: { entries: readonly AuditEntryOut[] })
         <NameFilter
           w={160}
           aria-label="Action"
-          placeholder="job, or job.pause"
+          placeholder="Action"
           list={`${id}action`}
           {...input("action")}
         />

@@ -62,6 +62,7 @@ export function DayFields({ path, value, errors, onChange }: Props) {
     );
   }
   const monthly = isMonthly(value);
+  const moves = value.rule === "next" || value.rule === "previous";
   return (
     <>
       <TextInput
@@ -81,7 +82,11 @@ export function DayFields({ path, value, errors, onChange }: Props) {
       </datalist>
       <NativeSelect
         label="Closed days"
-        description="Runs that move to the same time run once."
+        description={
+          moves
+            ? "Runs that move to the same time run once."
+            : "How the calendar changes the schedule."
+        }
         data={RULES}
         disabled={!value.calendar.trim()}
         {...input("rule", 6, "when_closed")}

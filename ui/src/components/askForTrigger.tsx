@@ -61,8 +61,8 @@ function TriggerForm({ job, onTrigger }: Props) {
         ))}
         <TextInput
           data-autofocus={declared.length === 0 || undefined}
-          label="Run for"
-          description="A past date or time in the job's time zone, such as 2026-12-03."
+          label="Scheduled time"
+          description="A past date or time, such as 2026-12-03, in the job's time zone."
           placeholder="Now"
           value={fireTime}
           error={errorsAt(errors, "fire_time")}

@@ -13,16 +13,18 @@ export function ParentResults({ execution }: { execution: ExecutionOut }) {
         const ran = execution.reason === "not_needed" && parent.on === "missed";
         const period = parent.fire_time ?? parent.since;
         return (
-          <li key={parent.id} style={{ flexWrap: "wrap" }}>
+          <li key={parent.id}>
             <StateMark state={parent.met || ran ? "succeeded" : waiting ? "pending" : "skipped"} />
-            <Link className="name cut" to={parentPage(parent)}>
-              {parent.name}
-            </Link>
-            {period && (
-              <span className="dim">
-                {parent.fire_time ? "for" : "since"} <ClockTime at={period} />
-              </span>
-            )}
+            <div className="grow" style={{ display: "flex", flexWrap: "wrap", columnGap: 10 }}>
+              <Link className="name cut" to={parentPage(parent)}>
+                {parent.name}
+              </Link>
+              {period && (
+                <span className="dim">
+                  {parent.fire_time ? "run of" : "since"} <ClockTime at={period} />
+                </span>
+              )}
+            </div>
             <span className="end">{ran ? "not missed" : describeResult(parent, waiting)}</span>
           </li>
         );

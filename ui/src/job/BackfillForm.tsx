@@ -84,7 +84,7 @@ export function BackfillForm({ job, onDone }: { job: Job; onDone: () => void }) 
         />
       ))}
       <Checkbox
-        label="Also run periods that have succeeded"
+        label="Run all periods, even those that have succeeded"
         checked={request.all ?? false}
         onChange={(event) => change({ all: event.currentTarget.checked })}
       />

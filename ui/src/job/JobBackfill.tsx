@@ -67,10 +67,10 @@ export function JobBackfill({ jobId }: { jobId: string }) {
             <ul className="backfill-failures" aria-label="Failed periods">
               {failures.slice(0, MAX_FAILURES_SHOWN).map((one) => (
                 <li key={one.fire_time} className="wrap">
-                  <Link className="link" to={`/executions/${one.execution_id}`}>
+                  <Link className="link num" to={`/executions/${one.execution_id}`}>
                     {period(one.fire_time)}
                   </Link>{" "}
-                  {one.error}
+                  <span style={{ display: "inline-block" }}>{one.error}</span>
                 </li>
               ))}
               {failures.length > MAX_FAILURES_SHOWN && (

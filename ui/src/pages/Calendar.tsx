@@ -127,8 +127,8 @@ function CalendarPage({ editor }: Props) {
         <ImportButton editor={editor} />
         <TextInput
           type="date"
-          label="Complete until"
-          description="An incident opens 90 days before. By default the end of the last year with dates."
+          label="Known until"
+          description="The last date that your lists cover; by default, the end of their last year. An incident opens 90 days before it."
           {...input("until")}
           style={{ gridColumn: "span 12" }}
         />
