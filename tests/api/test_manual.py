@@ -17,7 +17,7 @@ def links(html):
 async def test_every_link_leads_to_a_page_and_a_heading(api):
     table = (UI / "components/ManualLink.tsx").read_text()
     of_the_ui = dict(re.findall(r'^  "?(\w*)"?: "(.+)",$', table, re.MULTILINE))
-    routes = "".join(path.read_text() for path in UI.rglob("routes.tsx"))
+    routes = "".join(path.read_text() for path in UI.rglob("routes.ts*"))
     assert set(re.findall(r'path: "(\w[\w-]*)', routes)) - {"sign-in"} <= of_the_ui.keys()
 
     waiting, pages = [START, *(f"{START}docs/{one}" for one in of_the_ui.values())], {}

@@ -14,6 +14,7 @@ const PAGES: Record<string, string> = {
   channels: "monitoring/channels.md",
   rules: "monitoring/alerts.md#rules",
   silences: "monitoring/alerts.md#silences",
+  boards: "monitoring/slack-board.md",
   runners: "commands/runner.md",
   reliability: "monitoring/reliability.md",
   digests: "monitoring/reliability.md",
