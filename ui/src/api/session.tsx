@@ -2,7 +2,13 @@ import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { createContext, type ReactNode, useContext, useEffect, useMemo } from "react";
 import { SERVER_URL, SIGN_IN_PATH } from "../lib/base";
 import type { Connection } from "../lib/export";
-import { type Action, type Grant, type Reach, type Role, refusalOf } from "../lib/permissions";
+import {
+  type Action,
+  type Grant,
+  type RequiredScope,
+  type Role,
+  refusalOf,
+} from "../lib/permissions";
 import { fetchJson, requestContext } from "./client";
 import { ApiError } from "./problem";
 
@@ -31,7 +37,7 @@ export interface Session {
   /** The tags that the key is limited to; `null` if it is not. */
   tags: readonly string[] | null;
   /** Returns `null` if the user may perform the action, or else a message that says why not. */
-  refusal: (action: Action, reach?: Reach) => string | null;
+  refusal: (action: Action, scope?: RequiredScope) => string | null;
   signOut: () => Promise<void>;
 }
 
@@ -122,7 +128,7 @@ export function SessionProvider({
       namespaces: [...new Set([namespace, ...(session.namespaces ?? [])])].sort(),
       allNamespaces: grant.allNamespaces,
       tags: grant.tags,
-      refusal: (action, reach) => refusalOf(grant, action, reach),
+      refusal: (action, scope) => refusalOf(grant, action, scope),
       signOut: () => signOut(session).then(() => client.clear()),
     };
   }, [client, session, namespace, role]);

@@ -2,7 +2,7 @@ import { Button, Select } from "@mantine/core";
 import type { HistoryFilter } from "../api/queries";
 import { ERROR_KINDS, errorKindLabel } from "../lib/labels";
 import { capitalize } from "../lib/text";
-import { someOf, useUrlState } from "../lib/useUrlState";
+import { knownValues, useUrlState } from "../lib/useUrlState";
 import { ExecutionRows } from "./ExecutionRows";
 import { JobFilter } from "./JobFilter";
 import { RetryFailed } from "./RetryFailed";
@@ -27,7 +27,7 @@ export function History({ job: fixedJob, sticky = true }: { job?: string; sticky
   const states = STATES.filter((state) =>
     params.getAll("state").some((name) => name === state || name === CHIPS[state]),
   );
-  const kind = someOf(params.getAll("error_kind"), ERROR_KINDS)[0];
+  const kind = knownValues(params.getAll("error_kind"), ERROR_KINDS)[0];
   const since = params.get("since") ?? "";
   const until = params.get("until") ?? "";
   const job = fixedJob ?? params.get("job") ?? "";

@@ -1,6 +1,6 @@
 import type { JobQuery } from "../api/queries";
 import type { JobStatus } from "../api/schema";
-import { oneOf, someOf } from "../lib/useUrlState";
+import { knownValues, oneOf } from "../lib/useUrlState";
 
 export const STATUSES = ["active", "paused", "completed", "cancelled"] as const;
 export const SORTS = [
@@ -45,7 +45,7 @@ export interface JobListFilter {
 export function parseFilter(params: URLSearchParams): JobListFilter {
   return {
     text: params.get("text") ?? "",
-    statuses: someOf(params.getAll("status"), STATUSES),
+    statuses: knownValues(params.getAll("status"), STATUSES),
     tags: params.getAll("tag"),
     kind: oneOf(params.get("kind"), KINDS),
     result: oneOf(params.get("last_result"), RESULTS),

@@ -37,8 +37,8 @@ export function errorsAt(
 }
 
 function toSentence(message: string): string {
-  const optionalText = capitalize(message);
-  return /[.!?]$/.test(optionalText) ? optionalText : `${optionalText}.`;
+  const text = capitalize(message);
+  return /[.!?]$/.test(text) ? text : `${text}.`;
 }
 
 /** Parses a JSON input. Empty text and null omit the field; invalid JSON is added to `errors`. */

@@ -1,4 +1,4 @@
-import { type Action, ALL_TAGS, type Reach } from "./permissions";
+import { type Action, ALL_TAGS, type RequiredScope } from "./permissions";
 
 export interface NavItem {
   path: string;
@@ -9,7 +9,7 @@ export interface NavItem {
   /** The server feature (`/api/v1/<feature>`) without which the item is hidden. */
   feature?: string;
   /** The permission without which the item is hidden. */
-  needs?: [Action, Reach?];
+  needs?: [Action, RequiredScope?];
   /** The path of another section that has no item of its own and highlights this one. */
   includes?: string;
 }
@@ -106,7 +106,7 @@ const FEATURES_WITH_PAGE = new Set([
 /** The sidebar items that the server's features and the user's permissions allow. */
 export function navFor(
   features: ReadonlySet<string>,
-  refusal: (action: Action, reach?: Reach) => string | null,
+  refusal: (action: Action, scope?: RequiredScope) => string | null,
 ): NavItem[] {
   return NAV.filter(
     (item) =>

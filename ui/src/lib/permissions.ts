@@ -14,13 +14,13 @@ export interface Grant {
 }
 
 /** What a route requires besides its action, as its `@requires` declares. */
-export interface Reach {
+export interface RequiredScope {
   allTags?: boolean;
   allNamespaces?: boolean;
 }
 
 /** For everything that has no tags, such as channels, pools and secrets. */
-export const ALL_TAGS: Reach = { allTags: true };
+export const ALL_TAGS: RequiredScope = { allTags: true };
 
 const ROLES: readonly Role[] = ["viewer", "operator", "editor", "admin"];
 
@@ -40,7 +40,7 @@ export const ROLE_OF: Record<Action, Role> = {
 };
 
 /** Returns `null` if the grant allows the action, or else a message that says why not. */
-export function refusalOf(grant: Grant, action: Action, reach: Reach = {}): string | null {
+export function refusalOf(grant: Grant, action: Action, scope: RequiredScope = {}): string | null {
   const role = ROLE_OF[action];
   const hasRole = ROLES.indexOf(grant.role) >= ROLES.indexOf(role);
   if (!(grant.actions?.includes(action) ?? hasRole)) {
@@ -48,7 +48,7 @@ export function refusalOf(grant: Grant, action: Action, reach: Reach = {}): stri
       ? `Requires a key with the ${action} action`
       : `Requires the ${role} role`;
   }
-  if (reach.allNamespaces && !grant.allNamespaces) return "Requires access to all namespaces";
-  if (reach.allTags && grant.tags !== null) return "Requires a key that is not limited to tags";
+  if (scope.allNamespaces && !grant.allNamespaces) return "Requires access to all namespaces";
+  if (scope.allTags && grant.tags !== null) return "Requires a key that is not limited to tags";
   return null;
 }

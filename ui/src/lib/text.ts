@@ -30,8 +30,8 @@ export function splitName(name: string): [string, string] {
   const characters = [...name];
   if (characters.length <= SHORT_NAME) return [name, ""];
   const middle = Math.ceil(characters.length / 2);
-  const reach = Math.min(8, Math.floor(middle / 3));
-  const nearby = Array.from({ length: reach + 1 }, (_, offset) => [
+  const maxOffset = Math.min(8, Math.floor(middle / 3));
+  const nearby = Array.from({ length: maxOffset + 1 }, (_, offset) => [
     middle + offset,
     middle - offset,
   ]).flat();

@@ -32,6 +32,6 @@ export function oneOf<T extends string>(value: string | null, known: readonly [T
 }
 
 /** Returns the values that are in `known`. */
-export function someOf<T extends string>(values: readonly string[], known: readonly T[]): T[] {
+export function knownValues<T extends string>(values: readonly string[], known: readonly T[]): T[] {
   return values.filter((item): item is T => known.includes(item as T));
 }

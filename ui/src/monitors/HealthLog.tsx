@@ -5,7 +5,7 @@ import { Panel, SkeletonLines } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { capitalize } from "../lib/text";
 import { HealthBadge } from "./HealthBadge";
-import { describeTransition, formatLasted } from "./labels";
+import { describeTransition, durationSuffix } from "./labels";
 import { transitionsQuery } from "./queries";
 
 /** The changes of a monitor's health, newest first. */
@@ -32,7 +32,7 @@ export function HealthLog({ monitor }: { monitor: MonitorOut }) {
                 </span>
                 <span className="dim small why">
                   {capitalize(reason)}
-                  {next && formatLasted(Date.parse(next.at) - Date.parse(transition.at))}
+                  {next && durationSuffix(Date.parse(next.at) - Date.parse(transition.at))}
                 </span>
               </li>
             );

@@ -1,5 +1,5 @@
 import type { Health } from "../api/schema";
-import { someOf } from "../lib/useUrlState";
+import { knownValues } from "../lib/useUrlState";
 import { HEALTHS } from "./labels";
 import type { MonitorQuery } from "./queries";
 
@@ -15,7 +15,7 @@ export interface MonitorListFilter {
 export function parseFilter(params: URLSearchParams): MonitorListFilter {
   return {
     text: params.get("text") ?? "",
-    healths: someOf(params.getAll("health"), HEALTHS),
+    healths: knownValues(params.getAll("health"), HEALTHS),
     tags: params.getAll("tag"),
     byName: params.get("sort") === "name",
   };

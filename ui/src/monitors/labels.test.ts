@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { describeHealth, formatLasted } from "./labels";
+import { describeHealth, durationSuffix } from "./labels";
 import { pausePresets } from "./pauses";
 
 const NOW = Date.parse("2026-12-24T09:00:00Z");
@@ -70,5 +70,5 @@ it("offers pauses that end in a morning", () => {
 });
 
 it("gives no duration to a change that was reported late", () => {
-  expect([1, 400, 120_000].map(formatLasted)).toEqual(["", " · for under 1s", " · for 2m"]);
+  expect([1, 400, 120_000].map(durationSuffix)).toEqual(["", " · for under 1s", " · for 2m"]);
 });

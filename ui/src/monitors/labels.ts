@@ -88,6 +88,6 @@ export function describeTransition(health: string, reason: string | null): strin
  * ` · for 38m`: the time between two changes of health. Empty if it is unknown: the server records
  * a report that is older than the previous change 1 ms after that change.
  */
-export function formatLasted(ms: number): string {
+export function durationSuffix(ms: number): string {
   return ms <= 1 ? "" : ` · for ${ms < 1_000 ? "under 1s" : formatDuration(ms)}`;
 }

@@ -19,7 +19,7 @@ import { NameFilter } from "../components/NameFilter";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { usePageShortcuts } from "../components/shortcuts";
 import { useTitle } from "../lib/useTitle";
-import { someOf, useUrlState } from "../lib/useUrlState";
+import { knownValues, useUrlState } from "../lib/useUrlState";
 
 const MAX_OPEN_INCIDENTS = 200;
 
@@ -27,7 +27,7 @@ export default function Incidents() {
   useTitle("Incidents");
   const [params, change] = useUrlState();
   const subject = params.get("subject") ?? "";
-  const severity = someOf(params.getAll("severity"), SEVERITIES)[0];
+  const severity = knownValues(params.getAll("severity"), SEVERITIES)[0];
   const filter: IncidentQuery = {
     ...(subject ? { subject } : {}),
     ...(severity ? { severity } : {}),

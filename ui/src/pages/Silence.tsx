@@ -18,7 +18,7 @@ import { EditResource, FormPage } from "../forms";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { clockTime, formatDay } from "../lib/time";
-import { someOf } from "../lib/useUrlState";
+import { knownValues } from "../lib/useUrlState";
 
 export default function Silence() {
   const [params] = useSearchParams();
@@ -29,7 +29,7 @@ export default function Silence() {
       names.map((name) => ({ name })),
       serverTime.now(),
     ),
-    when: { kinds: someOf(params.getAll("kind"), ["job", "monitor"]), names, tags: [] },
+    when: { kinds: knownValues(params.getAll("kind"), ["job", "monitor"]), names, tags: [] },
   };
   return (
     <EditResource resource={SILENCE} name={useParams().ref} blank={blank} variant={names.join()}>

@@ -10,9 +10,9 @@ import type { Resources } from "./file";
 /** The kinds of resource whose lists have bulk actions. */
 export type BulkKind = "job" | "monitor";
 
-type Defined = Stored<{ name: string; version: number; status: string }>;
+type StoredResource = Stored<{ name: string; version: number; status: string }>;
 
-const PARSERS: Record<BulkKind, (text: string) => Defined> = {
+const PARSERS: Record<BulkKind, (text: string) => StoredResource> = {
   job: readJob,
   monitor: (text) => parseResponse(MONITOR, text),
 };
@@ -36,7 +36,7 @@ export async function readNamed(
   kind: BulkKind,
   names: readonly string[],
   namespace: string,
-): Promise<Defined[]> {
+): Promise<StoredResource[]> {
   if (names.length > MAX_LOOKUPS) {
     const wanted = new Set(names);
     return (await readAll(kind, namespace)).filter((item) => wanted.has(item.name));
@@ -46,15 +46,15 @@ export async function readNamed(
       (text) => [PARSERS[kind](text)],
       (error) => (isMissing(error) ? [] : Promise.reject(error)),
     );
-  const found: Defined[] = [];
+  const found: StoredResource[] = [];
   for (let start = 0; start < names.length; start += CONCURRENCY) {
     found.push(...(await Promise.all(names.slice(start, start + CONCURRENCY).map(read))).flat());
   }
   return found;
 }
 
-async function readAll(kind: BulkKind, namespace: string): Promise<Defined[]> {
-  const found: Defined[] = [];
+async function readAll(kind: BulkKind, namespace: string): Promise<StoredResource[]> {
+  const found: StoredResource[] = [];
   const query = new URLSearchParams("limit=500");
   for (;;) {
     const text = await send("get", `/${kind}s?${query}`, { namespace });
@@ -66,6 +66,6 @@ async function readAll(kind: BulkKind, namespace: string): Promise<Defined[]> {
 }
 
 /** Whether a job is completed or cancelled. Saving such a job would restart it. */
-export function hasEnded({ status }: Defined): boolean {
+export function hasEnded({ status }: StoredResource): boolean {
   return status === "completed" || status === "cancelled";
 }
