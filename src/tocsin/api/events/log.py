@@ -127,7 +127,7 @@ class _EventBatch:
         self.first = first
         self._kind = kind
         self._rows = rows
-        self._events: list[Event] | None = None
+        self._events: dict[int, Event] = {}
 
     def __len__(self) -> int:
         return len(self._rows)
@@ -139,20 +139,21 @@ class _EventBatch:
         yet.
         """
         capacity = _MAX_MERGED_ROWS - len(self._rows)
-        if self._kind != kind or self._events is not None or len(rows) > capacity:
+        if self._kind != kind or self._events or len(rows) > capacity:
             return False
         self._rows += rows
         return True
 
-    def events(self) -> list[Event]:
-        """Return the events, rendering and caching them on first use."""
-        if self._events is None:
+    def event(self, position: int) -> Event:
+        """Return the event with a sequence number, rendering and caching it on first use."""
+        event = self._events.get(position)
+        if event is None:
             if self._kind == _RESET:
                 render = reset_event
             else:
                 render = job_event if self._kind.startswith("job.") else execution_event
-            self._events = [render(self._kind, row) for row in self._rows]
-        return self._events
+            event = self._events[position] = render(self._kind, self._rows[position - self.first])
+        return event
 
 
 class EventLog:
@@ -342,10 +343,9 @@ class EventLog:
         index = bisect_right(self._batches, position, key=attrgetter("first")) - 1
         while position < end:
             batch = self._batches[index]
-            events = batch.events()
-            stop = min(end - batch.first, len(events))
-            yield from enumerate(events[position - batch.first : stop], position)
-            position = batch.first + stop
+            stop = min(end, batch.first + len(batch))
+            yield from enumerate(map(batch.event, range(position, stop)), position)
+            position = stop
             index += 1
 
     def _encode_matching_events(
