@@ -4,10 +4,14 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
+import pytest
 from tests.support.build import job
 
 from tocsin.domain.codec import spec_text
+from tocsin.domain.instant import MINUTE
 from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.rows import PAUSE_COLUMNS, Row
 
@@ -103,3 +107,36 @@ def test_the_status_is_that_of_the_row() -> None:
     cache.put([active])
     assert cache.decode_row(row_of(completed)) == completed
     assert cache.decode_row(row_of(active)) is active
+
+
+@pytest.mark.parametrize(
+    ("kind", "kept"),
+    [
+        (Every(interval=MINUTE, anchor=0), 30),
+        (Cron(expression="* 9-17 * * *"), 30),
+        (Cron(expression="*/10 * * * * *"), 30),
+        (OnCalendar(expression="*:*:00"), 30),
+        (Every(interval=2 * MINUTE, anchor=0), 10),
+        (Cron(expression="*/5 * * * *"), 10),
+        (Cron(expression="unreadable"), 10),
+        (OnCalendar(expression="unreadable"), 10),
+        (At(instant=0), 10),
+    ],
+    ids=str,
+)
+def test_only_frequent_jobs_enlarge_the_cache(kind, kept) -> None:
+    some = [job(f"job-{number}", Schedule(kind=kind)) for number in range(50)]
+    cache = JobCache(10, 30)
+    cache.put(some)
+    assert [one for one in some if cache.peek(one.id)] == some[-kept:]
+
+
+def test_frequent_jobs_stay_while_rare_ones_pass_through() -> None:
+    frequent = [job(f"frequent-{number}") for number in range(20)]
+    rare = [job(f"rare-{number}", Schedule(kind=At(instant=0))) for number in range(100)]
+    table, cache = Jobs(*frequent, *rare), JobCache(10, 50)
+    misses = []
+    for start in range(0, 100, 5):
+        load(cache, table, rare[start : start + 5])
+        misses.append(len(load(cache, table, frequent)))
+    assert sum(misses[10:]) == 0

@@ -18,8 +18,8 @@ from tocsin.domain.secret_mask import Mask
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.secrets.vault import Vault
 
-MAX_CACHED_TARGETS = 20_000
-"""Maximum compiled targets in the cache."""
+MAX_CACHED_TARGETS = 100_000
+"""Maximum compiled targets in the cache, which holds only those of frequent jobs."""
 
 COMPILED_BYTES = 2**25
 """Maximum total size of the cached targets."""
@@ -52,8 +52,8 @@ class RequestComposer:
         if cached is not None and cached[0] == job.version:
             return cached[1]
         compiled = CompiledTarget(target)
-        if job.spec.schedule.is_once:
-            return compiled  # It will hardly be called again.
+        if not job.spec.schedule.is_frequent:
+            return compiled
         size = compiled.size
         if (
             len(self._compiled) >= MAX_CACHED_TARGETS

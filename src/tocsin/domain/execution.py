@@ -97,7 +97,7 @@ class ErrorKind(StrEnum):
             return unknown
 
 
-class Timings(Value, frozen=True, kw_only=True):
+class Timings(Value, frozen=True, kw_only=True, gc=False):
     """The duration of each phase of an HTTP call in milliseconds; ``None`` for a skipped phase."""
 
     dns_ms: float | None = None
@@ -108,7 +108,7 @@ class Timings(Value, frozen=True, kw_only=True):
     total_ms: float | None = None
 
 
-class ResponseExcerpt(Value, frozen=True, kw_only=True):
+class ResponseExcerpt(Value, frozen=True, kw_only=True, gc=False):
     """The beginning of a response body."""
 
     excerpt: str
@@ -125,7 +125,7 @@ class RedirectStep(Value, frozen=True, kw_only=True):
     """The HTTP status; ``None`` if there was no response."""
 
 
-class Attempt(Value, frozen=True, kw_only=True):
+class Attempt(Value, frozen=True, kw_only=True, gc=False):
     """One attempt to execute a target."""
 
     number: int
@@ -150,7 +150,7 @@ class Attempt(Value, frozen=True, kw_only=True):
     """False if no runner started the command; ``started_at`` is then when the wait began."""
 
 
-class Execution(Value, frozen=True, kw_only=True):
+class Execution(Value, frozen=True, kw_only=True, gc=False):
     """The stored record of one run of a job, including its attempts."""
 
     id: str

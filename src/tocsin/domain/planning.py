@@ -20,7 +20,7 @@ MAX_QUEUED_PER_JOB = 10
 """Maximum waiting executions with overlap ``queue``; further ones are skipped."""
 
 
-class Timer(Value, frozen=True, kw_only=True):
+class Timer(Value, frozen=True, kw_only=True, gc=False):
     """A job's next fire time for which no execution has been created yet."""
 
     job_id: str
@@ -55,7 +55,7 @@ class ClaimWindow(Value, frozen=True, kw_only=True):
     """How many executions may be claimed; others that should run are left pending."""
 
 
-class FirePlan(Value, frozen=True, kw_only=True):
+class FirePlan(Value, frozen=True, kw_only=True, gc=False):
     """The executions to create for a due job, and the job's next timer.
 
     The store applies the plan atomically, or discards it if the job's timer has changed.

@@ -16,6 +16,7 @@ from tocsin.domain.schedule.systemd import (
     parse_calendar_line,
     shortest_calendar_gap,
 )
+from tocsin.domain.value import Value
 
 
 class FireTimes(Protocol):
@@ -73,10 +74,9 @@ class OnCalendar:
         return {self.name: self.expression}
 
 
-class _ZoneIndependentKind:
+class _ZoneIndependentKind(Value, frozen=True, gc=False):
     """Base class of schedule kinds that need no time zone and implement `FireTimes` directly."""
 
-    __slots__ = ()
     uses_timezone: ClassVar[bool] = False
 
     def fire_times(self, _timezone: str) -> Self:
@@ -86,8 +86,7 @@ class _ZoneIndependentKind:
         return ()
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Every(_ZoneIndependentKind):
+class Every(_ZoneIndependentKind, frozen=True, kw_only=True):
     """Fires at `anchor` and then every `interval` milliseconds (at least 1), without drift."""
 
     name: ClassVar[str] = "every"
@@ -114,8 +113,7 @@ class Every(_ZoneIndependentKind):
         return {self.name: format_duration(self.interval), "anchor": format_instant(self.anchor)}
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class At(_ZoneIndependentKind):
+class At(_ZoneIndependentKind, frozen=True, kw_only=True):
     """A schedule kind that fires once, at `instant`."""
 
     name: ClassVar[str] = "at"
@@ -137,8 +135,7 @@ class At(_ZoneIndependentKind):
         return {self.name: format_instant(self.instant)}
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class OnDemand(_ZoneIndependentKind):
+class OnDemand(_ZoneIndependentKind, frozen=True, kw_only=True):
     """Never fires: the kind of a job that has no schedule."""
 
     name: ClassVar[str] = "on_demand"

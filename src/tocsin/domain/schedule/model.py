@@ -45,7 +45,7 @@ class LocalFire:
     offset_changed: bool
 
 
-class Schedule(Value, frozen=True, kw_only=True, cache_hash=True):
+class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
     """A job's schedule: a cron, calendar, interval or one-off rule with optional start and end.
 
     `starts_at` and `ends_at` are inclusive. `jitter` (0 to 24 h) is the maximum delay of a fire.
@@ -80,6 +80,17 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True):
     def is_on_demand(self) -> bool:
         """Whether this stands for no schedule: its job has no timer, yet is never completed."""
         return isinstance(self.kind, OnDemand)
+
+    @property
+    def is_frequent(self) -> bool:
+        """Whether it fires at least 60 times in some hour; false if it is unreadable."""
+        if isinstance(self.kind, Every):
+            return self.kind.interval <= MINUTE
+        try:
+            fields = self.kind.cron_fields()
+        except ValueError:
+            return False
+        return any(len(one.second.values) * len(one.minute.values) >= 60 for one in fields)
 
     @property
     def at(self) -> Millis | None:

@@ -27,7 +27,7 @@ LANES = 1024
 _pack = msgspec.msgpack.encode
 
 
-class Target(Value, frozen=True):
+class Target(Value, frozen=True, gc=False):
     """Base class for the action that a job performs, such as an HTTP request.
 
     Subclasses must implement ``to_json`` and ``from_json``.

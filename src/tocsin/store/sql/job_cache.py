@@ -19,15 +19,19 @@ log = structlog.stdlib.get_logger("tocsin.store")
 class JobCache:
     """A bounded, two-generation cache of decoded jobs, validated by version.
 
-    Hits move to the young generation, and evictions come from the old generation. A full young
-    generation becomes the old one. A hit costs one dictionary lookup, against three for an LRU
+    Hits move to the young generation, and evictions come from the old generation. When that is
+    empty, the young one replaces it. A hit costs one dictionary lookup, against three for an LRU
     list.
+
+    A frequent job evicts nothing until ``frequent_capacity`` is reached. Jobs fire in turn, so a
+    cache that is slightly too small for them has no hits at all.
 
     Completing a job is the only change that keeps its version, so the status is read from the row.
     """
 
-    def __init__(self, capacity: int) -> None:
+    def __init__(self, capacity: int, frequent_capacity: int = 0) -> None:
         self._capacity = max(1, capacity)
+        self._frequent_capacity = frequent_capacity
         self._young: dict[str, Job] = {}
         self._old: dict[str, Job] = {}
         self.limits = NO_LIMITS
@@ -107,10 +111,13 @@ class JobCache:
         job_id = job.id
         young = self._young
         if self._old.pop(job_id, None) is None and job_id not in young:
-            if len(young) >= self._capacity:
-                # Reversed, so that the oldest go first: the newest have calls in progress.
-                self._old, young = dict(reversed(young.items())), {}
-                self._young = young
-            if len(young) + len(self._old) >= self._capacity:
+            size = len(young) + len(self._old)
+            if size >= self._capacity and not (
+                size < self._frequent_capacity and job.spec.schedule.is_frequent
+            ):
+                if not self._old:
+                    # Reversed, so that the oldest go first: the newest have calls in progress.
+                    self._old, young = dict(reversed(young.items())), {}
+                    self._young = young
                 self._old.popitem()
         young[job_id] = job

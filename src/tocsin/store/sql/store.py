@@ -35,6 +35,9 @@ from tocsin.store.sql.statements import Statements
 CACHED_JOBS = 20_000
 """The job cache capacity: about 50 MB of small, distinct definitions."""
 
+CACHED_FREQUENT_JOBS = 100_000
+"""The capacity for jobs that fire every minute or more often."""
+
 
 class SqlStore(
     SqlDependencies,
@@ -63,7 +66,7 @@ class SqlStore(
     """A ``Store`` on a SQLAlchemy database."""
 
     def __init__(self, database: Database, statements: Statements) -> None:
-        cache = JobCache(CACHED_JOBS)
+        cache = JobCache(CACHED_JOBS, CACHED_FREQUENT_JOBS)
         self._alerting = AlertingDatabase(database, statements, cache, self._finish_dependency_work)
         super().__init__(self._alerting, statements, cache)
 
