@@ -52,7 +52,7 @@ class _Scan(NamedTuple):
     rows: list[Row]
     """The first matches, up to one more than the page holds."""
     end: str | None
-    """The last id that was examined; ``None`` if there are no others."""
+    """The last id that was examined; ``None`` if the page is full or there are no others."""
 
 
 def list_executions(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
@@ -92,22 +92,34 @@ def _scan_once(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
 
 
 def _scan_state(conn: Connection, query: ExecutionQuery, state: State | None) -> _Scan:
-    indexed = _index_order(query, state, query.job_id)
     is_live = state is not None and not state.final
     # Callers pass only their own namespace's jobs, so the namespace excludes nothing.
     is_exact = query.job_id is not None and state is not State.SUCCEEDED and not query.error_kind
-    end = None if is_live or is_exact else find_scan_end(conn, indexed)
-    if end is not None:
-        indexed = _index_order(query, state, query.job_id, through=end)
+    if is_live or is_exact:
+        return _scan_through(conn, query, state, None)
+    indexed = _index_order(query, state, query.job_id)
+    # A short scan fills most pages.
+    scan = _scan_through(conn, query, state, find_scan_end(conn, indexed, 2 * (query.limit + 1)))
+    if scan.end is not None:
+        scan = _scan_through(conn, query, state, find_scan_end(conn, indexed))
+    if scan.end is None or query.job_id is not None:
+        return scan
+    # Reading job by job helps only if it is the namespace or a tag that is rare.
+    unfiltered = replace(query, error_kind=None)
+    if query.error_kind and _scan_through(conn, unfiltered, state, scan.end).end is None:
+        return scan
+    rest = _scan_by_job(conn, replace(query, cursor=(scan.end,)), state)
+    return scan if rest is None else _Scan(scan.rows + rest.rows, rest.end)
+
+
+def _scan_through(
+    conn: Connection, query: ExecutionQuery, state: State | None, end: str | None
+) -> _Scan:
+    """Find the first matches between the cursor and the id ``end``."""
+    indexed = _index_order(query, state, query.job_id, through=end)
     page = indexed.with_only_columns(executions).where(*_other_conditions(query, state))
     rows: list[Row] = list(conn.execute(page.limit(query.limit + 1)))
-    if len(rows) > query.limit:
-        return _Scan(rows, None)
-    if end is not None and query.job_id is None:
-        rest = _scan_by_job(conn, replace(query, cursor=(end,)), state)
-        if rest is not None:
-            return _Scan(rows + rest.rows, rest.end)
-    return _Scan(rows, end)
+    return _Scan(rows, None if len(rows) > query.limit else end)
 
 
 def _scan_by_job(conn: Connection, query: ExecutionQuery, state: State | None) -> _Scan | None:

@@ -16,9 +16,15 @@ T = TypeVar("T")
 SCAN_LIMIT = 5_000
 
 
-def find_scan_end(conn: Connection, ordered_ids: Select[Any]) -> str | None:
-    """Return the last id that a scan examines, or ``None`` if it reaches the end of the list."""
-    last: str | None = conn.scalar(ordered_ids.offset(SCAN_LIMIT - 1).limit(1))
+def find_scan_end(
+    conn: Connection, ordered_ids: Select[Any], rows: int | None = None
+) -> str | None:
+    """Return the last id that a scan examines, or ``None`` if it reaches the end of the list.
+
+    ``rows`` makes the scan shorter than ``SCAN_LIMIT``.
+    """
+    length = min(rows or SCAN_LIMIT, SCAN_LIMIT)
+    last: str | None = conn.scalar(ordered_ids.offset(length - 1).limit(1))
     return last
 
 
