@@ -25,13 +25,14 @@ from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.dependency_tables import job_parents
+from tocsin.store.sql.id_lists import in_ids
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.metadata_keys import lock_metadata
 from tocsin.store.sql.rows import UNREADABLE, load_json
 from tocsin.store.sql.tables import jobs
 
 _PARENTS = select(jobs.c.id, jobs.c.kind).where(
-    jobs.c.id.in_(bindparam("ids", expanding=True)),
+    in_ids(jobs.c.id),
     select(job_parents.c.job_id)
     .where(job_parents.c.parent_id == jobs.c.id)
     .limit(1)

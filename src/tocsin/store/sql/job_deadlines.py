@@ -11,10 +11,11 @@ from sqlalchemy.dialects import postgresql, sqlite
 from tocsin.domain.alerts.job_deadlines import GRACE, LostPeriods, was_replaced_by_newer_run
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
+from tocsin.store.sql.id_lists import in_ids
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.monitoring_tables import job_deadlines
 
-_OF_JOBS = job_deadlines.c.job_id.in_(bindparam("ids", expanding=True))
+_OF_JOBS = in_ids(job_deadlines.c.job_id)
 _CLEAR = delete(job_deadlines).where(_OF_JOBS)
 _LOCK = select(job_deadlines).where(_OF_JOBS).order_by(job_deadlines.c.job_id).with_for_update()
 _UPDATE = update(job_deadlines).where(job_deadlines.c.job_id == bindparam("of"))

@@ -16,6 +16,7 @@ from tocsin.domain.execution import Execution, Reason, State, TriggerKind, fire_
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.claimed_rows import try_decode_execution
+from tocsin.store.sql.id_lists import in_ids
 from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.job_activity import RECENT, load_activities
 from tocsin.store.sql.job_cache import JobCache
@@ -40,7 +41,7 @@ _IN_RANGE = (
     text(UNSUCCESSFUL),
     _row.finished_at >= bindparam("since"),
 )
-_FAILING = select(health.c.job_id, health.c.since).where(health.c.job_id.in_(_IDS), text(FAILING))
+_FAILING = select(health.c.job_id, health.c.since).where(in_ids(health.c.job_id), text(FAILING))
 _DOWN = select(incident_subjects.c.data).where(
     incident_subjects.c.subject_id.in_(_IDS), text(STILL_DOWN)
 )

@@ -16,6 +16,7 @@ from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.dependency_tables import job_parents
+from tocsin.store.sql.id_lists import in_ids
 from tocsin.store.sql.ids import CHUNK, sorted_chunks
 from tocsin.store.sql.metadata_keys import lock_metadata
 from tocsin.store.sql.monitoring_rows import SIGNAL, Codec
@@ -33,6 +34,9 @@ _PAUSE = Codec(JobPauseRequest)
 _PAUSING = "pause"
 
 _DOWN = select(incident_subjects.c.subject_id).where(text(STILL_DOWN))
+_ALERTING = _DOWN.where(in_ids(incident_subjects.c.subject_id)).union_all(
+    select(signals.c.subject_id).where(in_ids(signals.c.subject_id))
+)
 _INCIDENT_OF = select(incident_subjects.c.incident_id).where(
     text(STILL_DOWN), incident_subjects.c.subject_id == bindparam("of")
 )
@@ -151,13 +155,7 @@ def find_any_trouble(conn: Connection) -> AnyTrouble:
 
 def find_alerting_subjects(conn: Connection, ids: Collection[str]) -> set[str]:
     """Return the jobs and monitors that are down in an incident or have unprocessed changes."""
-    found: set[str] = set()
-    for part in sorted_chunks(ids):
-        found.update(conn.scalars(_DOWN.where(incident_subjects.c.subject_id.in_(part))))
-        found.update(
-            conn.scalars(select(signals.c.subject_id).where(signals.c.subject_id.in_(part)))
-        )
-    return found
+    return {one for part in sorted_chunks(ids) for one in conn.scalars(_ALERTING, {"ids": part})}
 
 
 def subjects_with_deferred_signals(conn: Connection, limit: int) -> list[str]:
