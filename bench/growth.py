@@ -17,6 +17,9 @@ from bench.report import Figure, Figures
 RATE = 500
 """Fires a second of each of two installations."""
 
+VISITED = 7_500
+"""Jobs a second that retention visits, after a start and then hourly; that is left out."""
+
 REPEATS = 20
 """How often a request is timed."""
 
@@ -80,7 +83,7 @@ def active_jobs(bench: Bench, *, postgres: bool = False) -> list[Figure]:
             # A node remembers the jobs that it has created.
             cluster.first.terminate()
             cluster.first.start()
-        time.sleep(2 if bench.quick else 15)
+        time.sleep(2 + sizes[0] / VISITED)
         for _ in range(bench.runs):
             many, few = pairs.cpu_per_fire(pair, RATE, 5 if bench.quick else 30)
             figures.add("CPU per fire", "µs", many, baseline_name="1,000 jobs", baseline=few)
