@@ -44,7 +44,7 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
             <th>Executions</th>
             <th className="right">Clock offset</th>
             <th className="right">Uptime</th>
-            <th>Heartbeat</th>
+            <th>Renewed</th>
             <th>Version</th>
             <th>Address</th>
           </tr>
@@ -67,7 +67,7 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
                 <td data-label="Lease">
                   <LeaseBadge held={held}>
                     {held
-                      ? `Active, ${(node.lease.remaining_ms / 1_000).toFixed(1)} s left`
+                      ? `Valid, ${(node.lease.remaining_ms / 1_000).toFixed(1)} s left`
                       : `Expired ${formatDuration(node.lease.remaining_ms)} ago`}
                   </LeaseBadge>
                 </td>
@@ -98,7 +98,7 @@ export function NodeTable({ cluster }: { cluster: ClusterOut }) {
                 <td data-label="Uptime" className="right nowrap">
                   {formatDuration(node.uptime_ms)}
                 </td>
-                <td data-label="Heartbeat">
+                <td data-label="Renewed">
                   <RelTime at={node.heartbeat_at} />
                 </td>
                 <td data-label="Version" className="num">
