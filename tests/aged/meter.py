@@ -17,6 +17,8 @@ class Cost:
     """Rows and index entries read; on SQLite, steps of its virtual machine in tens."""
     locks: int = 0
     """The most tables and partitions that one transaction has locked."""
+    fetched: int = 0
+    """On SQLite, the rows returned to Python. Each waits for the GIL."""
 
 
 class Meter:
@@ -54,8 +56,14 @@ class Meter:
         def count():
             cost.rows += 1
 
+        def fetch(_cursor, row):
+            cost.fetched += 1
+            return row
+
+        driver.row_factory = fetch
         driver.set_progress_handler(count, _STEPS_PER_ROW)
         try:
             return work(conn)
         finally:
+            driver.row_factory = None
             driver.set_progress_handler(None, 0)

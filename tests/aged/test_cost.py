@@ -164,3 +164,19 @@ async def test_firing_and_maintenance_cost_no_more_with_more_history(installatio
     young = await measure_work(installation, meter)
     await installation.age_to(OLD)
     require_same_cost(young, await measure_work(installation, meter))
+
+
+@pytest.mark.parametrize("store_kind", ["sqlite"])
+async def test_retention_does_not_hold_the_writer_to_fetch_row_by_row(installation):
+    store, now = installation.api.store, installation.api.clock.now
+    await installation.age_to(OLD)
+    meter = Meter(store)
+    deleted, cost = await meter.cost_of(store.delete_history(before=now - DAY, limit=200))
+    assert deleted == 200
+    assert 0 < cost.fetched < 20
+    visit = store.trim_job_histories(
+        now=now, default=Retention(executions=DAY), start=None, limit=200
+    )
+    following, cost = await meter.cost_of(visit)
+    assert following is not None
+    assert cost.fetched < 20

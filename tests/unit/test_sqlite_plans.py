@@ -49,7 +49,7 @@ from tocsin.store.sqlite.statements import SqliteStatements, raw_connection
 
 STATEMENTS = SqliteStatements()
 SMALL = {
-    "nodes", "counters", "tallies", "json_each", "tocsin_version", "CONSTANT", "waiting", "v",
+    "bulk", "nodes", "counters", "tallies", "json_each", "tocsin_version", "CONSTANT", "waiting", "v",
     "steps", "counted", "documents", "outages", "signals", "secrets", "job_deadlines", "late",
 }  # fmt: skip
 """What may be read whole: small tables, lists of parameters, intermediate results."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Sequence
 
-from sqlalchemy import ColumnElement, Connection, select, text, update
+from sqlalchemy import ColumnElement, Connection, bindparam, select, text, update
 from typing_extensions import override
 
 from tocsin.domain.errors import LeaseRevoked
@@ -18,6 +18,7 @@ from tocsin.store.port import (
     RecordResult,
 )
 from tocsin.store.sql.base import StoreBase, engine_transaction, read_transaction
+from tocsin.store.sql.bulk_query import BulkQuery
 from tocsin.store.sql.claim import ClaimTransaction
 from tocsin.store.sql.claimed_rows import (
     load_claimed_rows,
@@ -40,6 +41,12 @@ from tocsin.store.sql.tables import CLAIMED, executions, jobs
 # Enum members bound to module names for speed: see domain/value.py.
 _STORED = WriteOutcome.STORED
 
+_OWNED_VERSIONS = BulkQuery(
+    select(executions.c.id, jobs.c.version)
+    .select_from(executions.outerjoin(jobs, jobs.c.id == executions.c.job_id))
+    .where(text(CLAIMED), executions.c.owner == bindparam("of"))
+)
+
 
 class SqlClaims(StoreBase, ClaimStore):
     """The SQL implementation of ``ClaimStore``."""
@@ -54,12 +61,8 @@ class SqlClaims(StoreBase, ClaimStore):
     @override
     @read_transaction
     def owned_job_versions(self, conn: Connection, incarnation: str) -> dict[str, int]:
-        query = (
-            select(executions.c.id, jobs.c.version)
-            .select_from(executions.outerjoin(jobs, jobs.c.id == executions.c.job_id))
-            .where(text(CLAIMED), executions.c.owner == incarnation)
-        )
-        return {one: version or 0 for one, version in conn.execute(query)}
+        rows = _OWNED_VERSIONS.all(conn, {"of": incarnation})
+        return {one: version or 0 for one, version in rows}
 
     @override
     @read_transaction

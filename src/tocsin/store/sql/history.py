@@ -8,14 +8,16 @@ those later.
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, Row, bindparam, case, delete, select, text, tuple_, update
+from sqlalchemy import Connection, bindparam, case, delete, select, text, tuple_, update
 
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.execution import State, fire_time_from_id
 from tocsin.domain.instant import DAY, Millis
 from tocsin.store.sql.backfill_tables import backfills
+from tocsin.store.sql.bulk_query import BulkQuery
 from tocsin.store.sql.deferred_tables import deferred_attempts, output_chunks
 from tocsin.store.sql.history_tables import history_marks
+from tocsin.store.sql.id_lists import in_ids
 from tocsin.store.sql.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.metadata_keys import get_metadata, lock_metadata, set_metadata
 from tocsin.store.sql.reliability.labels import archive_job_labels
@@ -34,8 +36,6 @@ MOVING_UNTIL_KEY = "history_moving_until"
 OUTPUT_BATCH = 200
 """Rows of output, which are large, deleted in one transaction at most."""
 
-_IDS: Any = bindparam("ids", expanding=True)
-
 
 def _of_mark(column: Any) -> Any:
     # Not a join, for which PostgreSQL may read all marks.
@@ -52,8 +52,8 @@ JOB_RETENTIONS = select(
 )
 """Selects jobs with their mark, and with their definition if it may set a retention."""
 
-_RETENTIONS_BY_ID = JOB_RETENTIONS.where(jobs.c.id.in_(_IDS))
-_EXPIRED = (
+_RETENTIONS_BY_ID = BulkQuery(JOB_RETENTIONS.where(in_ids(jobs.c.id)))
+_EXPIRED = BulkQuery(
     select(executions.c.id, executions.c.job_id, executions.c.state)
     .where(
         executions.c.id > bindparam("after"),
@@ -65,26 +65,26 @@ _EXPIRED = (
 )
 _OUTPUT = (
     select(*output_chunks.primary_key)
-    .where(output_chunks.c.execution_id.in_(_IDS))
+    .where(in_ids(output_chunks.c.execution_id))
     .limit(bindparam("limit"))
 )
-_DELETE_OUTPUT = delete(output_chunks).where(output_chunks.c.execution_id.in_(_IDS))
-_DELETE_ATTEMPTS = delete(deferred_attempts).where(deferred_attempts.c.execution_id.in_(_IDS))
-_DELETE_EXECUTIONS = delete(executions).where(executions.c.id.in_(_IDS))
+_DELETE_OUTPUT = delete(output_chunks).where(in_ids(output_chunks.c.execution_id))
+_DELETE_ATTEMPTS = delete(deferred_attempts).where(in_ids(deferred_attempts.c.execution_id))
+_DELETE_EXECUTIONS = delete(executions).where(in_ids(executions.c.id))
 _SUCCESSES_SINCE = select(history_marks.c.job_id, history_marks.c.successes_since).where(
-    history_marks.c.job_id.in_(_IDS)
+    in_ids(history_marks.c.job_id)
 )
 OLDEST_OF_JOB = (
     select(executions.c.id).where(executions.c.job_id == jobs.c.id).order_by(executions.c.id)
 ).limit(1)
-_OLDEST_TOMBSTONES = (
+_OLDEST_TOMBSTONES = BulkQuery(
     select(jobs.c.id)
     .where(text(DELETED))
     .order_by(jobs.c.updated_at, jobs.c.id)
     .limit(bindparam("limit"))
 )
 _UNUSED_TOMBSTONES = select(jobs.c.id, jobs.c.spec).where(
-    jobs.c.id.in_(_IDS), text(DELETED), OLDEST_OF_JOB.scalar_subquery().is_(None)
+    in_ids(jobs.c.id), text(DELETED), OLDEST_OF_JOB.scalar_subquery().is_(None)
 )
 
 
@@ -146,11 +146,11 @@ def _first_position(conn: Connection) -> str:
 def delete_history(conn: Connection, *, before: Millis, limit: int) -> int:
     """Implement ``MaintenanceStore.delete_history``."""
     position, end = lock_position(conn), min_id_at_time(before)
-    old = conn.execute(_EXPIRED, {"after": position, "end": end, "limit": limit}).all()
+    old = _EXPIRED.all(conn, {"after": position, "end": end, "limit": limit})
     found = [
         job
         for ids in sorted_chunks(row.job_id for row in old)
-        for job in conn.execute(_RETENTIONS_BY_ID, {"ids": ids})
+        for job in _RETENTIONS_BY_ID.all(conn, {"ids": ids})
     ]
     exempt = {job.id for job in found if own_retention(job.spec, "retention")}
     expired = [row for row in old if row.job_id not in exempt]
@@ -171,13 +171,13 @@ def delete_history(conn: Connection, *, before: Millis, limit: int) -> int:
     conn.execute(delete(backfills).where(backfills.c.closed_at < before))
     purge_requests(conn, before)
     # The longest-deleted jobs may never have had an execution.
-    tombstones = conn.scalars(_OLDEST_TOMBSTONES, {"limit": limit})
+    tombstones = (job.id for job in _OLDEST_TOMBSTONES.all(conn, {"limit": limit}))
     delete_tombstones(conn, [*tombstones, *(row.job_id for row in expired)])
     return len(old)
 
 
 def next_mark(
-    job: Row[Any], position: str, *, deleted: str | None, examined: str | None = None
+    job: Any, position: str, *, deleted: str | None, examined: str | None = None
 ) -> dict[str, object]:
     """Return the mark of a job from ``JOB_RETENTIONS``, given its newest deleted success."""
     since = complete_since(position) if job.successes_since is None else job.successes_since

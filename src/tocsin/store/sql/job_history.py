@@ -6,13 +6,14 @@ A job without anything to delete costs a few index lookups, whatever the size of
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from sqlalchemy import Connection, Row, bindparam, func, literal, select, text
+from sqlalchemy import Connection, bindparam, func, literal, select, text
 
 from tocsin.domain.execution import State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import JobStatus
 from tocsin.domain.retention import NEWEST_KEPT, Retention
 from tocsin.store.sql.backfill_tables import NO_BACKFILL
+from tocsin.store.sql.bulk_query import BulkQuery
 from tocsin.store.sql.columns import Id
 from tocsin.store.sql.history import (
     EXAMINED_ID,
@@ -26,12 +27,13 @@ from tocsin.store.sql.history import (
     own_retention,
 )
 from tocsin.store.sql.history_tables import history_marks
+from tocsin.store.sql.id_lists import in_ids
 from tocsin.store.sql.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.tables import FAILING, executions, health, jobs
 from tocsin.store.sql.upsert import upsert_rows
 
 _row = executions.c
-_JOBS = (
+_JOBS = BulkQuery(
     JOB_RETENTIONS.add_columns(jobs.c.status, OLDEST_OF_JOB.scalar_subquery().label("oldest_id"))
     .where(jobs.c.id >= bindparam("start"))
     .order_by(jobs.c.id)
@@ -45,12 +47,14 @@ _oldest_spared = (
     .offset(NEWEST_KEPT - 1)
     .limit(1)
 )
-_SUCCESS_RANGES = select(
-    jobs.c.id,
-    _first_unexamined.scalar_subquery().label("first"),
-    _oldest_spared.scalar_subquery().label("spared"),
-    select(health.c.since).where(health.c.job_id == jobs.c.id, text(FAILING)).scalar_subquery(),
-).where(jobs.c.id.in_(bindparam("ids", expanding=True)))
+_SUCCESS_RANGES = BulkQuery(
+    select(
+        jobs.c.id,
+        _first_unexamined.scalar_subquery().label("first"),
+        _oldest_spared.scalar_subquery().label("spared"),
+        select(health.c.since).where(health.c.job_id == jobs.c.id, text(FAILING)).scalar_subquery(),
+    ).where(in_ids(jobs.c.id))
+)
 _LAST_SUCCESS = (
     select(_row.id)
     .where(
@@ -62,7 +66,7 @@ _LAST_SUCCESS = (
     .order_by(_row.id.desc())
     .limit(1)
 )
-_RANGE = (
+_RANGE = BulkQuery(
     select(_row.id, _row.state, _row.retry_of, _row.trigger)
     .where(
         _row.job_id == bindparam("of"),
@@ -78,7 +82,7 @@ _RANGE = (
 class _Range(NamedTuple):
     """Executions of one job, from the id ``first`` to before ``end``, that have expired."""
 
-    job: Row[Any]
+    job: Any
     first: str
     end: str
     only_successes: bool
@@ -89,7 +93,7 @@ def trim_job_histories(
 ) -> str | None:
     """Implement ``MaintenanceStore.trim_job_histories``."""
     position = lock_position(conn)
-    page = conn.execute(_JOBS, {"start": start or FIRST_ID, "limit": limit + 1}).all()
+    page = _JOBS.all(conn, {"start": start or FIRST_ID, "limit": limit + 1})
     following = page[limit].id if len(page) > limit else None
     page, room = page[:limit], limit
     doomed: list[str] = []
@@ -97,7 +101,7 @@ def trim_job_histories(
     marks: dict[str, dict[str, object]] = {}
     for job, first, end, only_successes in _expired_ranges(conn, page, default, now):
         bounds = {"of": job.id, "first": first, "end": end, "limit": room}
-        if not (rows := conn.execute(_RANGE, bounds).all()):
+        if not (rows := _RANGE.all(conn, bounds)):
             continue
         successes = [
             row.id
@@ -127,7 +131,7 @@ def _may_repair(success: Any) -> bool:
 
 
 def _expired_ranges(
-    conn: Connection, page: Sequence[Row[Any]], default: Retention, now: Millis
+    conn: Connection, page: Sequence[Any], default: Retention, now: Millis
 ) -> list[_Range]:
     """Return the ranges by job; that of a job's successes follows its other range."""
     ranges: list[_Range] = []
@@ -147,7 +151,7 @@ def _expired_ranges(
         windows.clear()  # Each success is examined once, so none may be out of sight.
     for ids in sorted_chunks(windows):
         parameters = {"ids": ids, "present": min_id_at_time(now + 1)}
-        for job_id, first, spared, failing_since in conn.execute(_SUCCESS_RANGES, parameters):
+        for job_id, first, spared, failing_since in _SUCCESS_RANGES.all(conn, parameters):
             window = windows[job_id]
             is_deleted = window.job.status == JobStatus.DELETED.value
             end = window.end if is_deleted else min(window.end, spared or FIRST_ID)
