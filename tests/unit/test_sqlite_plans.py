@@ -49,8 +49,9 @@ from tocsin.store.sqlite.statements import SqliteStatements, raw_connection
 
 STATEMENTS = SqliteStatements()
 SMALL = {
-    "bulk", "nodes", "counters", "tallies", "json_each", "tocsin_version", "CONSTANT", "waiting", "v",
+    "nodes", "counters", "tallies", "json_each", "tocsin_version", "CONSTANT", "waiting", "v",
     "steps", "counted", "documents", "outages", "signals", "secrets", "job_deadlines", "late",
+    "bulk",
 }  # fmt: skip
 """What may be read whole: small tables, lists of parameters, intermediate results."""
 
