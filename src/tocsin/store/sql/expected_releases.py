@@ -3,20 +3,24 @@
 from sqlalchemy import Connection, bindparam, select, text
 
 from tocsin.domain.instant import Millis
+from tocsin.domain.monitors.model import Health
 from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.dependency_tables import parent_waits
-from tocsin.store.sql.monitoring_tables import monitors
+from tocsin.store.sql.monitoring_tables import watches
 from tocsin.store.sql.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
 
 _wait, _run = parent_waits.c, executions.c
 _RUN = select(_run.id).where(text(NO_BACKFILL)).limit(1)
 _WAITING_RUN = _RUN.where(_run.id == _wait.execution_id, text(AWAITS_PARENTS))
 _PARENT_RUN = _RUN.where(_run.job_id == _wait.parent_id, text(LIVE), text(PAST_PARENTS))
-_HEALTHY_MONITOR = select(monitors.c.id).where(
-    monitors.c.id == _wait.parent_id, _wait.report_from.is_not(None)
+_HEALTHY_MONITOR = select(watches.c.monitor_id).where(
+    watches.c.monitor_id == _wait.parent_id,
+    watches.c.health != Health.PAUSED.value,
+    _wait.report_from.is_not(None),
 )
 _WAITS = (
     select(
+        _wait.execution_id,
         _wait.job_id,
         _wait.parent_id,
         _wait.check_at,
@@ -32,11 +36,17 @@ _WAITS = (
 def load_expected_releases(conn: Connection, now: Millis, limit: int) -> dict[str, Millis]:
     """Return, by job id, the earliest time at which one of the first ``limit`` waits may end.
 
-    That is now while an ancestor is running or a monitor's report is expected. A failed parent
-    does not count: its backfill may be what the run needs.
+    That is now if every parent that a run lacks is running, may be released now, or is a monitor
+    whose report is expected. A failed parent is not: its backfill may be what the run needs.
+    A standby cannot start before its check.
     """
     rows = conn.execute(_WAITS, {"limit": limit}).all()
-    imminent = {row.job_id for row in rows if row.parent_run or row.healthy_monitor}
-    while children := {row.job_id for row in rows if row.parent_id in imminent} - imminent:
-        imminent |= children
+    idle = [row for row in rows if not (row.parent_run or row.healthy_monitor)]
+    imminent: set[str] = set()
+    while True:
+        blocked = {row.execution_id for row in idle if row.parent_id not in imminent}
+        found = {row.job_id for row in rows if row.execution_id not in blocked}
+        if found == imminent:
+            break
+        imminent = found
     return {row.job_id: now if row.job_id in imminent else row.check_at for row in reversed(rows)}
