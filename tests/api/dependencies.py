@@ -42,8 +42,9 @@ class Site:
     async def monitor(self, name, **fields):
         await self.api.ask("POST", MONITORS, status=201, json={"name": name, **fields})
 
-    async def report(self, name, status="succeeded"):
-        answer = await self.api.client.post(f"{MONITORS}/{name}/reports", json={"status": status})
+    async def report(self, name, status="succeeded", **fields):
+        body = {"status": status, **fields}
+        answer = await self.api.client.post(f"{MONITORS}/{name}/reports", json=body)
         assert answer.is_success, answer.text
         return await self.go()
 

@@ -71,3 +71,36 @@ async def test_closing_the_missed_day_ends_the_incident_that_a_child_has_joined(
     await close(site, 12)
     await site.go("12T02:01")
     assert await site.incidents() == [{"feed": "up", "report": "up"}]
+
+
+@pytest.mark.parametrize("missed", [True, False])
+@pytest.mark.parametrize("days", ["TUE", "TUE,WED"])
+async def test_a_standby_covers_a_postponed_run_once(site, days, missed):
+    schedule = NIGHTLY | {"cron": f"0 1 * * {days}", "when_closed": "next"}
+    await site.monitor("feed", schedule=schedule, grace="10m")
+    await site.job("backup", after=[{"monitor": "feed", "on": "missed"}])
+    await site.go("12T01:00")
+    await site.go("12T01:05")
+    await close(site, 12)
+    assert await site.go("12T01:10") + await site.go("13T01:00") == []
+    assert await site.incidents() == []
+    if not missed:
+        await site.report("feed")
+    assert await site.go("13T01:10") == ["backup"] * missed
+
+
+async def test_a_child_and_a_standby_follow_a_run_that_is_postponed_twice(site):
+    schedule = NIGHTLY | {"cron": "0 1 * * TUE", "when_closed": "next"}
+    await site.monitor("feed", schedule=schedule, grace="10m")
+    await site.job("backup", after=[{"monitor": "feed", "on": "missed"}])
+    await site.job("report", after=[{"monitor": "feed"}])
+    await site.go("12T01:00")
+    await site.report("feed")
+    await site.end("report")
+    await site.go("19T01:00")
+    await close(site, 19)
+    await site.go("20T01:05")
+    await site.api.ask("PUT", OFFICE, json={"closed": ["2027-01-19..2027-01-20"]})
+    assert await site.go("20T01:10") == []
+    assert await site.go("21T01:10") == ["backup"]
+    assert await site.report("feed") == ["report"]

@@ -4,16 +4,20 @@ A fixed offset fails when two zones change their clocks on different days, and t
 may be yesterday's.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
 from functools import lru_cache
+
+from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.job import Job
-from tocsin.domain.monitors.due_times import earliest_report_time
+from tocsin.domain.monitors.due_times import earliest_report_time, run_time_limit
+from tocsin.domain.monitors.ingest import apply_classified_report
 from tocsin.domain.monitors.model import Monitor, MonitorSpec
-from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Run
+from tocsin.domain.monitors.runs import find_run
+from tocsin.domain.monitors.state import MonitorState, Report, Run
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value
 
@@ -108,10 +112,20 @@ def _find_periods(
     # The parent was not scheduled at that time. Its last run before the edit counts, or its first.
     first = valid_from if parent.last_period is None else parent.last_period
     moves_runs = isinstance(subject, Monitor) and schedule.days and schedule.days.moves_runs
-    if moves_runs and not standby and (period or 0) < (parent.last_period or 0) <= fire_time:
-        period = first  # Its calendar has postponed that run, so the one before is stale.
+    if moves_runs and (period or 0) < (parent.last_period or 0) <= fire_time:
+        # Its calendar has postponed that run, so the one before is stale.
+        if not standby:
+            period = first
+        elif (moved := schedule.next_after(valid_from)) and not _has_run_for(own, schedule, moved):
+            period = moved
     is_history = period is not None and fire_time < first
     return period, None if is_history else first
+
+
+def _has_run_for(child: Schedule, parent: Schedule, period: Millis) -> bool:
+    """Whether one of a child's scheduled times pairs with a parent's period."""
+    fire_time = child.next_after(period - 1)
+    return fire_time is not None and newest_at_or_before(parent, fire_time) == period
 
 
 def find_monitor_results(
@@ -150,20 +164,31 @@ def find_ignored_results(monitor: Monitor, report: Report) -> list[ParentResult]
     return find_monitor_results(monitor, sign)
 
 
-def find_past_results(
-    monitor: Monitor, schedule: Schedule, history: Iterable[Report]
-) -> Iterator[ParentResult]:
-    """Yield the period of each stored start and result of a monitor, given oldest first."""
-    starts: dict[str, Millis] = {}
+def find_report_results(
+    monitor: Monitor, before: MonitorState, after: MonitorState, report: Report
+) -> list[ParentResult]:
+    """Return the periods of the start or result that a report has brought."""
+    succeeded = after.succeeded_at != before.succeeded_at
+    ended = find_run(before, report.run) if succeeded and report.run else None
+    found = find_monitor_results(monitor, after, ended)
+    return [one for one in found if succeeded or not one.succeeded]
+
+
+def find_past_results(monitor: Monitor, history: Sequence[Report]) -> Iterator[ParentResult]:
+    """Replay a monitor's stored starts and results, given oldest first, and yield their periods."""
+    if not history:
+        return
+    spec = replace(monitor.spec, shortest_run=None)  # The stored status already reflects it.
+    monitor = replace(monitor, spec=spec)
+    state = MonitorState(since=history[0].at, due_at=history[0].at)
     for report in history:
-        began = report.happened_at
-        if report.status is ReportStatus.STARTED:
-            starts[report.run] = began
-        else:
-            began = starts.pop(report.run, began - (report.duration or 0))
-        if period := _period_of_run(monitor.spec, schedule, began):
-            succeeded = report.status is ReportStatus.SUCCEEDED and not report.ignored
-            yield ParentResult(parent_id=monitor.id, period=period, succeeded=succeeded)
+        if report.ignored:
+            yield from find_ignored_results(monitor, report)
+            continue
+        runs = (replace(run, expired=run_time_limit(spec, run) < report.at) for run in state.runs)
+        before = replace(state, runs=tuple(runs))
+        state = apply_classified_report(monitor, before, report).state
+        yield from find_report_results(monitor, before, state, report)
 
 
 def _start_of_last_success(state: MonitorState) -> Millis | None:

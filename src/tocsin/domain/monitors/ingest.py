@@ -45,13 +45,12 @@ START_RETRY_WINDOW: Millis = 2 * MINUTE
 def apply_report(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
     """Apply a report to a monitor; return the new state, health changes and alert signals."""
     effective = classify_report(monitor.spec, report)
-    update = _apply_classified_report(monitor, state, effective)
+    update = apply_classified_report(monitor, state, effective)
     return update if effective is report else replace(update, report=update.report or effective)
 
 
-def _apply_classified_report(
-    monitor: Monitor, state: MonitorState, report: Report
-) -> MonitorUpdate:
+def apply_classified_report(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
+    """Apply a report that has already passed the monitor's filters."""
     paused = state.health is Health.PAUSED
     if report.status is ReportStatus.LOG:
         if report.pending and not (
@@ -66,7 +65,7 @@ def _apply_classified_report(
         return MonitorUpdate(state=state)
     if paused:
         resumed = resume(monitor, state, report.at)
-        return resumed.followed_by(_apply_classified_report(monitor, resumed.state, report))
+        return resumed.followed_by(apply_classified_report(monitor, resumed.state, report))
     if report.status in RESULTS:
         return _apply_result(monitor, state, report)
     handle = _apply_start if report.status is ReportStatus.STARTED else _apply_heartbeat

@@ -30,7 +30,7 @@ from tocsin.store.sql.monitoring_rows import try_decode_monitor
 from tocsin.store.sql.monitoring_tables import documents, monitors, watches
 from tocsin.store.sql.monitors import FIND_MONITORS, save_monitor_updates
 from tocsin.store.sql.outcomes import record_outcomes
-from tocsin.store.sql.parents import mark_rescheduled
+from tocsin.store.sql.parents import mark_postponed
 from tocsin.store.sql.policies import load_documents
 from tocsin.store.sql.rows import dump_json, job_from_row, timer_row
 from tocsin.store.sql.signals import request_subject_review
@@ -80,7 +80,7 @@ def update_calendar_users(conn: Connection, statements: Statements, calendar: Do
     for monitor, before, step in steps:
         edited.append(monitor.id)
         if due := find_postponed_run(monitor, before, step.state, now):
-            mark_rescheduled(conn, monitor.id, due, now)  # Or its previous success would count.
+            mark_postponed(conn, monitor, due, now)  # Or its previous success would count.
     dependency_work(conn, now).with_new_days += edited
 
 

@@ -14,13 +14,12 @@ from tocsin.domain.codec import spec_from_json
 from tocsin.domain.dependencies.pairing import (
     ParentResult,
     find_ignored_results,
-    find_monitor_results,
+    find_report_results,
 )
 from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.monitors.model import Health, Monitor
-from tocsin.domain.monitors.runs import find_run
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port.monitors import MonitorWithState
@@ -124,9 +123,7 @@ def note_report(
     if not succeeded and (after.began_at, after.failed_at) == (before.began_at, before.failed_at):
         return
     work = dependency_work(conn, now)
-    ended = find_run(before, report.run) if succeeded and report.run else None
-    found = find_monitor_results(monitor, after, ended)
-    results = [one for one in found if succeeded >= one.succeeded]
+    results = find_report_results(monitor, before, after, report)
     work.results += results
     if monitor.spec.schedule is None:
         work.unscheduled_successes += [one for one in results if one.succeeded]

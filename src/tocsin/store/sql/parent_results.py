@@ -38,6 +38,7 @@ _OF_PARENT = _result.parent_id == bindparam("of")
 _IN_RANGE = _result.period.between(bindparam("first"), bindparam("last"))
 _STORED = select(_ONE).where(_OF_PARENT, _IN_RANGE, or_(_result.succeeded, bindparam("any")))
 _STORED = _STORED.limit(_ONE)
+_STORED_AT = select(_result.at).where(_OF_PARENT, _result.period == bindparam("period"))
 _previous = select(func.max(_result.period)).where(_OF_PARENT, _result.period < bindparam("newest"))
 _EXPIRE = delete(parent_results).where(
     _OF_PARENT,
@@ -127,6 +128,12 @@ def has_result(conn: Connection, need: Need, parent: LinkedParent) -> bool:
     return False
 
 
+def load_result_time(conn: Connection, need: Need) -> Millis | None:
+    """Return when the newest result for a need's period was stored, unless it has expired."""
+    at: Millis | None = conn.scalar(_STORED_AT, {"of": need.id, "period": need.period})
+    return at
+
+
 def has_report_in_history(conn: Connection, need: Need, parent: LinkedParent) -> bool:
     """Whether a monitor's stored reports meet a need. Backfills ask for periods beyond ``KEEP``."""
     monitor, period = parent.subject, need.period
@@ -135,5 +142,5 @@ def has_report_in_history(conn: Connection, need: Need, parent: LinkedParent) ->
     # From the period before, whose run may end in this one.
     first = earliest_report_time(monitor.spec, newest_at_or_before(schedule, period - 1) or period)
     rows = conn.execute(_REPORTS, {"of": need.id, "first_id": min_id_at_time(max(0, first))}).all()
-    results = find_past_results(monitor, schedule, map(report_from_row, rows))
+    results = find_past_results(monitor, [report_from_row(row) for row in rows])
     return any(need.accepts(one.period) and (one.succeeded or need.standby) for one in results)

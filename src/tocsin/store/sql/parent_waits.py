@@ -194,6 +194,7 @@ class WaitResolver:
         def is_met(need: Need) -> bool:
             return has_result(conn, need, by_id[need.id])
 
+        @cache
         def was_met(need: Need) -> bool:
             return is_met(need) or has_report_in_history(conn, need, by_id[need.id])
 

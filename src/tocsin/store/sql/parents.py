@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, bindparam, delete, select, text, update
+from sqlalchemy import Connection, bindparam, delete, exists, func, select, text, update
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.graph import (
@@ -195,7 +195,8 @@ class ParentLinks:
         (parent,) = (one for one in self.load(children[:1])[children[0]] if one.id == before.id)
         after, old = parent.subject or before, before.spec.schedule
         if old != after.spec.schedule:
-            mark_rescheduled(conn, before.id, _last_period(before, parent, now), now)
+            edit = {"rescheduled_at": now, "last_period": _last_period(before, parent, now)}
+            conn.execute(_UPDATE_CHILDREN, {"of": before.id, **edit})
         elif before.name == after.name:
             return False
         if set(children).issubset(followed):
@@ -215,9 +216,16 @@ class ParentLinks:
             self._conn.execute(_MARK_FRESH, {"ids": part})
 
 
-def mark_rescheduled(conn: Connection, parent_id: str, last: Millis | None, now: Millis) -> None:
-    """Make children need a parent's result for the period ``last``, or for a later one."""
-    conn.execute(_UPDATE_CHILDREN, {"of": parent_id, "rescheduled_at": now, "last_period": last})
+def mark_postponed(conn: Connection, monitor: Monitor, due: Millis, now: Millis) -> None:
+    """Make children need a monitor's result for the period ``due``, or for a later one.
+
+    A run that is postponed again keeps its first due time, for which the children already wait.
+    """
+    schedule, result = monitor.spec.schedule, parent_results.c
+    previous = (schedule and newest_at_or_before(schedule, now)) or 0
+    has_run = exists().where(result.parent_id == link.parent_id, result.period == link.last_period)
+    statement = _UPDATE_CHILDREN.where((func.coalesce(link.last_period, 0) <= previous) | has_run)
+    conn.execute(statement, {"of": monitor.id, "rescheduled_at": now, "last_period": due})
 
 
 def _follows(job: Job, parents: Sequence[LinkedParent]) -> bool:
