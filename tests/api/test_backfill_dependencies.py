@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.api.dependencies import site
+from tests.api.dependencies import MONITORS, site
 from tests.api.harness import EXECUTIONS, JOBS
 
 __all__ = ["site"]
@@ -134,3 +134,75 @@ async def test_a_waiting_child_runs_once_even_if_its_wait_ends_before_the_backfi
     assert await advance(site, "12T03:02") == []
     (ended,) = (await site.api.get(f"{JOBS}/report/backfills"))["items"]
     assert ended["state"] == "succeeded"
+
+
+async def test_a_run_that_waits_for_a_paused_monitor_holds_up_no_backfill(site):
+    await site.monitor("feed", schedule={"cron": NIGHTLY})
+    await site.job("report", after=[FEED], pool="db")
+    await site.go("12T01:00")
+    await site.api.ask("POST", f"{MONITORS}/feed/pause")
+    await backfill(site, "report", 10)
+    assert await advance(site, "12T01:02") == ["report"]
+
+
+async def test_a_failed_parents_backfill_runs_although_another_parent_is_expected(site):
+    await site.monitor("feed", schedule={"cron": NIGHTLY})
+    await site.job("load", NIGHTLY, pool="db", **ONCE)
+    await site.job("report", after=["load", FEED], pool="db")
+    await site.go("12T01:00")
+    await site.end("load", ok=False)
+    await backfill(site, "load", 12)
+    assert await advance(site, "12T01:02") == ["load"]
+
+
+@pytest.mark.parametrize("released", ["before the request", "after the request"])
+async def test_a_child_that_ran_on_old_data_is_repeated(site, released):
+    await site.monitor("feed", schedule={"cron": NIGHTLY})
+    await site.job("load", NIGHTLY)
+    await site.job("report", after=["load", FEED])
+    await site.go("12T01:00")
+    await site.end("load")
+    if released == "before the request":
+        assert await site.report("feed") == ["report"]
+    await site.go("12T01:01")
+    await backfill(site, "load", 12, downstream=True, all=True)
+    assert await advance(site, "12T01:02") == ["load"]
+    if released == "after the request":
+        assert await site.report("feed") == ["report"]
+    await site.go("12T01:02:10")
+    await site.end("load")
+    await site.end("report")
+    assert await advance(site, "12T01:03") == ["report"]
+
+
+@pytest.mark.parametrize("reported", ["12T01:30", "12T02:30"])
+async def test_a_child_that_waits_for_a_second_parent_runs_once(site, reported):
+    await site.monitor("feed", schedule={"cron": NIGHTLY})
+    await site.job("load", NIGHTLY)
+    await site.job("report", after=["load", FEED], wait="1h")
+    await site.go("12T01:00")
+    await site.end("load")
+    await backfill(site, "load", 12, downstream=True, all=True)
+    assert await advance(site, "12T01:01") == ["load"]
+    await site.end("load")
+    assert await advance(site, "12T01:02") + await advance(site, reported) == []
+    assert await site.report("feed") == ["report"]
+    await site.end("report")
+    assert await advance(site, "12T03:00") == []
+    (ended,) = (await site.api.get(f"{JOBS}/report/backfills"))["items"]
+    assert ended["state"] == "succeeded"
+
+
+async def test_old_results_find_their_starts_if_only_one_of_them_has_a_run_id(site):
+    await site.monitor("feed", schedule={"cron": NIGHTLY})
+    for day, start, end in ((12, None, "a"), (13, "b", None), (14, None, None)):
+        await site.go(f"{day}T01:00")
+        await site.report("feed", "started", run=start)
+        await site.go(f"{day}T01:01")
+        await site.report("feed", run=end)
+    await site.job("load", NIGHTLY)
+    await site.job("report", after=["load", FEED])
+    await backfill(site, "load", 13, downstream=True)
+    assert await advance(site, "14T02:00") == ["load"]
+    await site.end("load")
+    assert await advance(site, "14T02:01") == ["report"]

@@ -1,5 +1,6 @@
 """The SQL implementation of ``BackfillStore``."""
 
+import dataclasses
 from collections.abc import Mapping, Sequence
 
 from msgspec.structs import replace
@@ -40,6 +41,7 @@ from tocsin.store.sql.history import moving_until
 from tocsin.store.sql.ids import is_id, min_id_at_time
 from tocsin.store.sql.live import READ_JOB, write_cancellations
 from tocsin.store.sql.outcomes import record_outcomes
+from tocsin.store.sql.parent_results import load_result_time
 from tocsin.store.sql.pool_entries import load_pools_in_use
 from tocsin.store.sql.requests import find_duplicate_request, store_request
 from tocsin.store.sql.rows import dump_json, execution_from_row
@@ -63,10 +65,7 @@ _COVERING = select(_PERIOD.label("period"), _run.trigger, _run.finished_at, _run
     or_(_SUCCEEDED, text(LIVE)),
     _run.input.is_(None),
 )
-_LIVE_OR_NEW_SUCCESS = select(_run.id).where(
-    _run.id == bindparam("key"),
-    or_(text(LIVE), _SUCCEEDED & (_run.finished_at > bindparam("since"))),
-)
+_RUN_BY_ID = select(*WITHOUT_BODIES).where(_run.id == bindparam("key"))
 _UNFINISHED = (
     select(*WITHOUT_BODIES).where(_OF_JOB, text(LIVE), text(PAST_PARENTS)).limit(MAX_EXAMINED)
 )
@@ -213,13 +212,12 @@ class SqlBackfills(StoreBase, BackfillStore):
             for key in before.upstream
             if (one := _load(conn, key)) and (parent := self._load_job(conn, one.job_id))
         ]
+        scheduled = _load_scheduled_run(conn, before)
         around = None if job is None else _load_surroundings(conn, before, job, parents, now)
+        if around and scheduled and scheduled.live:  # Its result decides whether the period runs.
+            around = dataclasses.replace(around, unfinished=[*around.unfinished, scheduled])
         after, run = advance(before, around, now)
-        if (
-            run is not None
-            and before.upstream
-            and _has_scheduled_run(conn, before, run.logical_time)
-        ):
+        if run and scheduled and _succeeded_on_new_data(conn, scheduled, before, parents):
             after, run = (
                 cover_periods(replace(before, progress_at=now), {run.logical_time}, now),
                 None,
@@ -269,10 +267,23 @@ def _without_covered_periods(conn: Connection, backfill: Backfill, read_at: Mill
     return cover_periods(backfill, covered, backfill.created_at)
 
 
-def _has_scheduled_run(conn: Connection, backfill: Backfill, period: Millis) -> bool:
-    """Whether a period's scheduled run is unfinished, or has succeeded during a backfill."""
-    found = {"key": execution_id(backfill.job_id, period), "since": backfill.created_at}
-    return conn.scalar(_LIVE_OR_NEW_SUCCESS, found) is not None
+def _load_scheduled_run(conn: Connection, backfill: Backfill) -> Execution | None:
+    """Load the scheduled run of a downstream backfill's next period."""
+    if not backfill.upstream or (period := backfill.next_period) is None:
+        return None
+    row = conn.execute(_RUN_BY_ID, {"key": execution_id(backfill.job_id, period)}).first()
+    return None if row is None else execution_from_row(row)
+
+
+def _succeeded_on_new_data(
+    conn: Connection, run: Execution, backfill: Backfill, parents: Sequence[Upstream]
+) -> bool:
+    """Whether a run has succeeded, and was released after the request and its parents' repeats."""
+    if run.state is not State.SUCCEEDED or run.due < backfill.created_at:
+        return False
+    repeated = {one.job_id for one, _ in parents if one.all}
+    needs = run.parent_wait.needs if run.parent_wait else ()
+    return all((load_result_time(conn, one) or 0) <= run.due for one in needs if one.id in repeated)
 
 
 def _load_surroundings(
