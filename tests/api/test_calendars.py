@@ -108,7 +108,7 @@ async def test_schedules_that_people_ask_for(api, calendar, schedule, descriptio
         (
             {"closed": ["2027-01-01..2027-12-31", "2028-01-03"]},
             "closed",
-            "no open day from 2027-01-01",
+            "no business day from 2027-01-01",
         ),
         (
             {"closed": [f"{y}-01-01..{y}-12-01" for y in range(2027, 2040)]},

@@ -45,8 +45,8 @@ def press_t(page: Page) -> None:
     page.keyboard.press("t")
 
 
-def press_run_again(page: Page) -> None:
-    page.get_by_role("button", name="Run again").click()
+def press_retry(page: Page) -> None:
+    page.get_by_role("button", name="Retry", exact=True).click()
 
 
 def press_in_the_list(page: Page) -> None:
@@ -64,7 +64,7 @@ def press_test_call(page: Page) -> None:
         ("/jobs/payout", press_trigger),
         pytest.param("/jobs/payout", press_t, marks=pytest.mark.exhaustive),
         pytest.param("/jobs?text=payout", press_in_the_list, marks=pytest.mark.exhaustive),
-        pytest.param("/executions/{payout}", press_run_again, marks=pytest.mark.exhaustive),
+        pytest.param("/executions/{payout}", press_retry, marks=pytest.mark.exhaustive),
         pytest.param("/jobs/payout/edit", press_test_call, marks=pytest.mark.exhaustive),
     ],
 )
@@ -80,7 +80,7 @@ def test_a_call_that_may_do_harm_is_asked_for_first(
     expect(dialog).to_have_count(0)
     assert (executions(node, "payout"), receiver.count()) == (before, calls)
     press(page)
-    dialog.get_by_role("button", name=re.compile("Trigger|Run again|Send")).click()
+    dialog.get_by_role("button", name=re.compile("Trigger|Retry|Send")).click()
     receiver.wait_for(calls + 1)
 
 

@@ -119,7 +119,7 @@ def test_trigger_watch_it_live_and_retry_what_failed(
     node.client.patch(
         "/api/v1/jobs/by-hand", json={"target": {"url": receiver.url("/ok")}}
     ).raise_for_status()
-    page.get_by_role("button", name="Run again").click()
+    page.get_by_role("button", name="Retry", exact=True).click()
     expect(page.get_by_role("heading", name="by-hand")).to_contain_text("Succeeded")
     assert page.url != failed
     expect(page.get_by_text("Retry of")).to_be_visible()

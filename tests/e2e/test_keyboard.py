@@ -162,7 +162,7 @@ def test_from_a_new_job_to_its_retry_by_keys_alone(
     expect(page).to_have_url(re.compile("/executions/"))
     expect(page.get_by_role("heading", name="walked")).to_contain_text("Failed")
     failed = page.url
-    go(page, page.get_by_role("button", name="Run again"))
+    go(page, page.get_by_role("button", name="Retry", exact=True))
     keys.press("Enter")
     expect(page.get_by_text("Retry of")).to_be_visible()
     assert page.url != failed

@@ -90,7 +90,7 @@ def test_periods_whose_success_may_have_expired_need_all():
         await site.add_job(schedule=MINUTELY)
         await asyncio.sleep(12.5 * MINUTE)
         (error,) = (await site.backfill(TODAY, status=422))["errors"]
-        assert (error["code"], "--all" in error["message"]) == ("history_expired", True)
+        assert (error["code"], "all periods" in error["message"]) == ("history_expired", True)
         assert (await site.preview({"from": "2027-01-12T00:08"}))["total"] == 0
         assert (await site.preview({**TODAY, "all": True}))["total"] == 12
 

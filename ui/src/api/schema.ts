@@ -4222,7 +4222,7 @@ export interface components {
         };
         /** @description Runs when the local time matches. */
         CronIn: {
-            /** @description Run only on this open day of each month; -1 is the last. */
+            /** @description Run only on this business day of each month; -1 is the last. */
             business_day?: number | null;
             /** @description The calendar that says which days are open. */
             calendar?: string | null;
@@ -7277,7 +7277,7 @@ export interface components {
         NotificationType: "opened" | "changed" | "grew" | "reopened" | "reminder" | "escalated" | "acknowledged" | "closed" | "test" | "board" | "digest" | "output";
         /** @description Runs like a systemd timer with `OnCalendar=`. */
         OnCalendarIn: {
-            /** @description Run only on this open day of each month; -1 is the last. */
+            /** @description Run only on this business day of each month; -1 is the last. */
             business_day?: number | null;
             /** @description The calendar that says which days are open. */
             calendar?: string | null;

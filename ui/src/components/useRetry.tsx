@@ -41,7 +41,7 @@ export function useRetry(execution: ExecutionOut, onDone: (created: ExecutionOut
     mutationFn: () => client.fetchQuery(jobQuery(execution.job_id)),
     onSuccess: ({ name, delivery }) => {
       if (runCount === 1) {
-        confirmIfAtMostOnce(`Run ${name} again?`, "Run again", delivery, () => retry.mutate());
+        confirmIfAtMostOnce(`Retry ${name}?`, "Retry", delivery, () => retry.mutate());
         return;
       }
       modals.openConfirmModal({

@@ -353,7 +353,7 @@ function Actions({ execution }: { execution: ExecutionOut }) {
               disabled={disabled}
               onClick={retry.start}
             >
-              Run again
+              Retry
             </Button>
           )
         }

@@ -48,7 +48,7 @@ def backfill(
         typer.Option("--to", metavar="DATE", help="The last day or time.", show_default="now"),
     ] = None,
     everything: Annotated[
-        bool, typer.Option("--all", help="Also run the periods that have succeeded.")
+        bool, typer.Option("--all", help="Run all periods, even those that have succeeded.")
     ] = False,
     param: Annotated[
         list[str] | None,

@@ -104,6 +104,6 @@ def select_periods(
 def _unknown_history_error(cause: str, code: str) -> InvalidInput:
     message = (
         f"{cause}, so Tocsin cannot tell which periods have succeeded; begin after that time, "
-        "or run all periods (--all)"
+        "or run all periods"
     )
     return InvalidInput.of("from", message, code)

@@ -52,7 +52,7 @@ def read_day_filter(reader: _Reader, kind: ScheduleKind | None) -> DayFilter | N
         reader.reject(given[0], "needs a calendar, which says what days are open", "conflict")
     elif days.business_day is not None:
         if days.when_closed is not WhenClosed.SKIP or days.repeat is not None:
-            message = "chooses one open day a month, so it excludes when_closed and repeat"
+            message = "chooses one business day a month, so it excludes when_closed and repeat"
             reader.reject("business_day", message, "conflict")
         elif kind is not None and not all(one.day_rule.every_day for one in kind.cron_fields()):
             message = (

@@ -115,7 +115,7 @@ def _require_open_days(days: OpenDays) -> None:
             first, reached = days.closed_run(day, -1).stop + 1, days.closed_run(day, 1).stop
             if reached - first > MAX_CLOSED_RUN:
                 message = (
-                    f"leaves no open day from {format_day(first)} to {format_day(reached - 1)}; "
+                    f"has no business day from {format_day(first)} to {format_day(reached - 1)}; "
                     f"at most {MAX_CLOSED_RUN} days in a row can be closed. Pause the jobs instead"
                 )
                 raise InvalidInput.of("closed", message, "out_of_range")

@@ -74,7 +74,7 @@ _DAY_FIELDS: Final = {
     "when_closed": _nullable({"type": "string", "enum": ["skip", "next", "previous"]})
     | {"description": "Skip the runs of a closed day (default), or move them to an open one."},
     "business_day": _nullable({"type": "integer", "minimum": -31, "maximum": 31})
-    | {"description": "Run only on this open day of each month; -1 is the last."},
+    | {"description": "Run only on this business day of each month; -1 is the last."},
     "repeat": _nullable({"$ref": "#/components/schemas/RepeatIn"})
     | {"description": "Run only every so many `days` or `weeks`, counted `from` a date."},
 }
