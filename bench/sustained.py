@@ -50,7 +50,7 @@ WARM_UP = 10
 PROBE = 15
 """Seconds that a probe counts."""
 
-FIRST_RATE = 4_000
+FIRST_RATE = 8_000
 STEP = 1.1
 """The search ends when a rate that fails is at most so many times one that holds."""
 
