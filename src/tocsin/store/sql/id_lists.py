@@ -1,4 +1,4 @@
-"""A list of ids as one parameter, for statements that run for every batch of results.
+"""A list of ids as one parameter, for statements that run for every batch of executions.
 
 ``in_`` writes a placeholder per id. SQLAlchemy, the driver and the database then parse a new
 statement for each batch, which costs far more than the lookups.
