@@ -246,6 +246,28 @@ def test_saturated_lanes_are_not_claimed_ahead_and_full_ones_not_at_the_instant(
     play(story)
 
 
+@pytest.mark.parametrize("policy", [ALLOW, SKIP], ids=["ahead", "when-due"])
+def test_a_backlog_that_clears_during_a_claim_is_refilled_before_the_next_poll(policy) -> None:
+    async def story() -> None:
+        bench = FireBench(follows=True, max_in_flight=10, max_per_lane=1)
+        await bench.join(*jobs_at(NOW - 1, 2), after=NOW - 2)
+        await bench.step()
+        await bench.add(*jobs_at(NOW, 1, **policy))
+        response = bench.store.slow["claim"] = asyncio.Event()
+        bench.run()
+        for _ in range(2):
+            await asyncio.sleep(0.02)
+            bench.caller.succeed(bench.caller.ids[-1])
+        await asyncio.sleep(0.02)
+        assert len(bench.caller.ids) == 2
+        response.set()
+        await asyncio.sleep(0.05)
+        assert len(bench.caller.ids) == 3
+        await bench.stop()
+
+    play(story)
+
+
 def test_more_than_one_batch_is_claimed_without_a_pause() -> None:
     async def story() -> None:
         bench = FireBench(max_held=100_000, max_in_flight=5_000, max_per_lane=5_000)

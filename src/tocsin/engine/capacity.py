@@ -99,14 +99,20 @@ class ClaimCapacity:
         return frozenset(islice(self._claims.jobs_at_limit, MAX_BUSY_JOBS))
 
     def notify_when_free(
-        self, callback: Callable[[], None], *, available: Callable[[], int], by_capacity: bool
+        self,
+        callback: Callable[[], None],
+        *,
+        available: Callable[[], int],
+        by_capacity: bool,
+        skipped: frozenset[int | str] = frozenset(),
     ) -> None:
         """Register a one-time callback for when a full lane or job has capacity again.
 
         If ``by_capacity`` is true, the callback runs as soon as ``available()`` is positive.
+        ``skipped`` are the lanes and jobs that the last claim left out, which may be free by now.
         """
         self._waiters[callback] = CapacityWaiter(
-            self._blocked_lanes_and_jobs(), available, by_capacity
+            self._blocked_lanes_and_jobs() | skipped, available, by_capacity
         )
         self.schedule_check()
 

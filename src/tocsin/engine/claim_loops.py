@@ -103,6 +103,14 @@ class ClaimLoop:
         """Send one claim request to the store; return ``None`` if there is no capacity."""
         raise NotImplementedError
 
+    def _wake_when_free(self, skipped: frozenset[int | str], available: Callable[[], int]) -> None:
+        """If a limit held back the last claim, claim again as soon as that limit allows."""
+        is_full = not available()
+        if skipped or is_full or self._capacity.busy_jobs():
+            self._capacity.notify_when_free(
+                self._wake.set, available=available, by_capacity=is_full, skipped=skipped
+            )
+
     async def run(self) -> None:
         """Claim executions repeatedly until ``stop`` is called."""
         while not self._stopping:
@@ -198,16 +206,13 @@ class DueClaimLoop(ClaimLoop):
         self._earliest_hint = NEVER
         capacity = self._capacity
         slots, full = self.claim_limit, capacity.full_lanes()
+        skipped = full | capacity.busy_jobs()
         claimed: ClaimResult | None = None
         if slots:
             result = await self._claimer.claim(now, exact=slots, busy_lanes=full)
             self.record_result(now, result)
             claimed = result.claimed
-        no_slot = not capacity.free_slots
-        if full or capacity.busy_jobs() or no_slot:
-            capacity.notify_when_free(
-                self._wake.set, available=lambda: capacity.free_slots, by_capacity=no_slot
-            )
+        self._wake_when_free(skipped, lambda: capacity.free_slots)
         return claimed
 
 
@@ -233,6 +238,7 @@ class PrefetchLoop(ClaimLoop):
     async def _claim_batch(self, now: Millis) -> ClaimResult | None:
         capacity = self._capacity
         saturated = capacity.saturated_lanes()
+        skipped = saturated | capacity.busy_jobs()
         hurried = self._exact.expects_claims()
         ahead = min(SMALL_BATCH if hurried else BATCH, capacity.ahead_limit)
         slots = self._exact.claim_limit
@@ -246,11 +252,7 @@ class PrefetchLoop(ClaimLoop):
             self._was_empty = not claimed.claims and claimed.wake_at != claimed.exact_at
             if slots:
                 claimed = self._forward_to_due_loop(now, result)
-        no_room = not capacity.ahead_limit
-        if saturated or capacity.busy_jobs() or no_room:
-            capacity.notify_when_free(
-                self._wake.set, available=lambda: capacity.ahead_limit, by_capacity=no_room
-            )
+        self._wake_when_free(skipped, lambda: capacity.ahead_limit)
         return claimed
 
     def _next_poll_time(self, now: Millis, wake_at: Millis | None) -> Millis:
