@@ -6,6 +6,7 @@ from itertools import chain
 
 from hypothesis import given
 from hypothesis import strategies as st
+import pytest
 from tests.support.engine_lab import claim, many, target_job
 from tests.support.scale import examples
 
@@ -142,6 +143,16 @@ def test_a_lane_is_full_with_what_is_ready_and_saturated_with_a_refill_on_top() 
     assert lanes.full_lanes() == {ONE.spec.lane}
     take(lanes)
     held(lanes, ONE, 1)
+    assert lanes.saturated_lanes() == frozenset()
+    held(lanes, ONE, 1)
+    assert lanes.saturated_lanes() == {ONE.spec.lane}
+
+
+@pytest.mark.parametrize(("max_in_flight", "limit"), [(100, 100), (4, 20)])
+def test_a_lane_may_have_a_longer_backlog_while_most_slots_are_free(max_in_flight, limit) -> None:
+    lanes = LaneScheduler(max_in_flight=max_in_flight, max_per_lane=10, max_per_job=100, eager=2)
+    held(lanes, ONE, limit - 1)
+    take(lanes)
     assert lanes.saturated_lanes() == frozenset()
     held(lanes, ONE, 1)
     assert lanes.saturated_lanes() == {ONE.spec.lane}

@@ -20,6 +20,13 @@ Key = TypeVar("Key", int, str)
 RESERVE = 16
 """One slot in this many is kept from bursts: for exact claims, and half of them for lone calls."""
 
+BACKLOG = 2
+FAST_BACKLOG = 10
+"""The backlog at which a lane is saturated, in multiples of its concurrency limit.
+
+A lane with most slots free waits only for the CPU, and would run empty during the next claim.
+"""
+
 EAGER_LIMIT = 64
 """Maximum concurrent calls per lane, not counting slow calls.
 
@@ -247,12 +254,19 @@ class LaneScheduler:
         )
 
     def saturated_lanes(self) -> frozenset[int]:
-        """Return the lane numbers of origins whose backlog is twice their concurrency limit."""
+        """Return the lane numbers of origins with so long a backlog that no more is claimed."""
         return frozenset(
             lane % LANES
             for lane in self._ready
-            if self._count_running_and_queued(lane) >= 2 * self._max_per_lane
+            if self._count_running_and_queued(lane) >= self._backlog_limit(lane)
         )
+
+    def _backlog_limit(self, lane: int) -> int:
+        has_slots = (
+            2 * self._calling.get(lane, 0) < self._max_per_lane
+            and 2 * self.in_flight < self._max_in_flight
+        )
+        return self._max_per_lane * (FAST_BACKLOG if has_slots else BACKLOG)
 
     def _count_running_and_queued(self, lane: int) -> int:
         return self._calling.get(lane, 0) + len(self._ready.get(lane, ()))
