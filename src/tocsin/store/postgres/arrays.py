@@ -11,6 +11,10 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 import orjson
+from sqlalchemy.ext.compiler import compiles
+from sqlalchemy.sql.compiler import SQLCompiler
+
+from tocsin.store.sql.id_lists import InIdList
 
 JSON_LINES: Final = "string_to_array(%s::text, chr(10), 'null')"
 """SQL for an array of JSON texts, avoiding a literal's slow-to-parse escaped quotes."""
@@ -104,3 +108,10 @@ def _encode_element(value: Any) -> str:
     if isinstance(value, int):
         return _encode_integer_array((value,))[1:-1]
     return _encode_text_array((value,))[1:-1]
+
+
+@compiles(InIdList, "postgresql")
+def _compile_in_id_list(element: InIdList, compiler: SQLCompiler, **options: Any) -> str:
+    column, ids = (compiler.process(one, **options) for one in element.clauses)
+    # The subquery parses the array once, not for each row.
+    return f"{column} = ANY ((SELECT CAST('{{' || {ids} || '}}' AS uuid[]))::uuid[])"

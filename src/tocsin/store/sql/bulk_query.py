@@ -6,27 +6,29 @@ give it back. In a write transaction, all claims and results wait meanwhile.
 
 from collections import namedtuple
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
-from typing import Any
+from functools import singledispatch
+from typing import Any, TypeAlias
 
-import orjson
-from sqlalchemy import Connection, Select, func, select
-from sqlalchemy.exc import DataError
+from sqlalchemy import Connection, Dialect, Select
+
+AnySelect: TypeAlias = Select[*tuple[Any, ...]]
 
 
 class BulkQuery:
-    """A query of text and integer columns, whose rows SQLite returns as one JSON value."""
+    """A query of text and integer columns, built once, whose rows are fetched in one step."""
 
-    def __init__(self, query: Select[*tuple[Any, ...]]) -> None:
-        columns = query.subquery("bulk").c
+    def __init__(self, query: AnySelect) -> None:
         self._query = query
-        self._as_json = select(func.json_group_array(func.json_array(*columns)))
-        self._row: Any = namedtuple("Row", columns.keys(), rename=True)  # type: ignore[misc]
+        self._row: Any = namedtuple("Row", query.subquery().c.keys(), rename=True)  # type: ignore[misc]
 
     def all(self, conn: Connection, parameters: Mapping[str, object]) -> Sequence[Any]:
         """Return the rows as named tuples, sorted by the first column, which must be unique."""
-        if conn.dialect.name == "sqlite":
-            with suppress(DataError):  # The value would exceed SQLite's limit of 1 GB.
-                rows = orjson.loads(conn.execute(self._as_json, parameters).scalar_one())
-                return sorted(map(self._row._make, rows))
-        return sorted(map(self._row._make, conn.execute(self._query, parameters).all()))
+        return sorted(map(self._row._make, fetch_rows(conn.dialect, conn, self._query, parameters)))
+
+
+@singledispatch
+def fetch_rows(
+    _: Dialect, conn: Connection, query: AnySelect, parameters: Mapping[str, object]
+) -> Sequence[Sequence[Any]]:
+    """Return a query's rows in any order; ``sqlite.batches`` registers a faster way."""
+    return conn.execute(query, parameters).all()

@@ -8,10 +8,20 @@ parameter costs a third more, as does ``UPDATE … FROM (VALUES …)`` beyond a 
 
 import re
 import sqlite3
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
 from itertools import chain
 from typing import Any, Final
+
+import orjson
+from sqlalchemy import Connection, func, select
+from sqlalchemy.dialects.sqlite.base import SQLiteDialect
+from sqlalchemy.exc import DataError
+from sqlalchemy.ext.compiler import compiles
+from sqlalchemy.sql.compiler import SQLCompiler
+
+from tocsin.store.sql.bulk_query import AnySelect, fetch_rows
+from tocsin.store.sql.id_lists import InIdList
 
 SIZES: Final = (200, 100, 60, 40, 20)
 """Rows per statement; any remainder takes one more. Each prepared size costs memory."""
@@ -42,3 +52,26 @@ class BatchStatement:
             changed += driver.execute(self._text_for(size), values).rowcount
             start += size
         return changed
+
+
+@compiles(InIdList, "sqlite")
+def _compile_in_id_list(element: InIdList, compiler: SQLCompiler, **options: Any) -> str:
+    column, ids = (compiler.process(one, **options) for one in element.clauses)
+    # SQLite has no arrays.
+    return f"{column} IN (SELECT value FROM json_each('[' || {ids} || ']'))"  # noqa: S608
+
+
+@fetch_rows.register
+def _fetch_as_json(
+    _: SQLiteDialect, conn: Connection, query: AnySelect, parameters: Mapping[str, object]
+) -> Any:
+    """Fetch all rows as one JSON value, which releases the GIL once."""
+    try:
+        return orjson.loads(conn.execute(_as_json(query), parameters).scalar_one())
+    except DataError:  # The value would exceed SQLite's limit of 1 GB.
+        return conn.execute(query, parameters).all()
+
+
+@cache
+def _as_json(query: AnySelect) -> AnySelect:
+    return select(func.json_group_array(func.json_array(*query.subquery("bulk").c)))
