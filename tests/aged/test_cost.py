@@ -10,8 +10,10 @@ import pytest
 from tests.aged.history import HISTORY, QUIET, Installation
 from tests.aged.meter import Meter
 from tests.support.build import DAY, HOUR, MINUTE
+from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import format_instant
 from tocsin.domain.retention import Retention
+from tocsin.store.port import ExecutionQuery
 from tocsin.store.sql import scans
 
 YOUNG, OLD = 40, 400
@@ -125,6 +127,18 @@ async def test_no_request_costs_more_with_more_history(installation, pairs):
     assert max(cost.rows for cost in young.values()) > SLACK, "the meter counts nothing"
     await installation.age_to(OLD)
     require_same_cost(young, await measure_requests(installation, meter, requests))
+
+
+async def test_a_list_by_an_unused_tag_reads_no_executions(installation):
+    store = installation.api.store
+    meter = Meter(store)
+    for filters in ({"tags": ("busy", "unused")}, {"any_tags": ("unused",)}, {"any_tags": ()}):
+        page, cost = await meter.cost_of(store.list_executions(ExecutionQuery(**filters)))
+        assert (page.items, page.next) == ([], None)
+        assert cost.rows < 10
+        with pytest.raises(InvalidInput):
+            await store.list_executions(ExecutionQuery(**filters, cursor=("wrong",)))
+    assert (await store.list_executions(ExecutionQuery(any_tags=("unused", "busy")))).items
 
 
 async def measure_work(installation, meter):

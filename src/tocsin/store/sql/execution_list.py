@@ -45,6 +45,10 @@ _WAITS_FOR_WORKER = exists().where(
 MAX_MERGED_JOBS = 5_000
 """Maximum jobs to read individually; a list of more continues with another scan."""
 
+_USED_TAG = (
+    select(job_tags.c.tag).where(job_tags.c.tag.in_(bindparam("tags", expanding=True))).limit(1)
+)
+
 _row = executions.c
 
 
@@ -64,6 +68,9 @@ def list_executions(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
         if not conn.scalar(select(and_(*_tag_conditions(tag_sets, job_id)))):
             return Page(items=[], next=None)
         query = replace(query, tags=(), any_tags=None)
+    if any(conn.scalar(_USED_TAG, {"tags": tags}) is None for tags in _required_tag_sets(query)):
+        _id_range(query, None)  # Rejects an invalid cursor.
+        return Page(items=[], next=None)
     page = _scan_once(conn, query)
     items = list(page.items)
     while page.next is not None and len(items) < query.limit and not query.bounded:
@@ -105,8 +112,7 @@ def _scan_state(conn: Connection, query: ExecutionQuery, state: State | None) ->
     if scan.end is None or query.job_id is not None:
         return scan
     # Reading job by job helps only if it is the namespace or a tag that is rare.
-    unfiltered = replace(query, error_kind=None)
-    if query.error_kind and _scan_through(conn, unfiltered, state, scan.end).end is None:
+    if query.error_kind and _fills_page(conn, replace(query, error_kind=None), state, scan.end):
         return scan
     rest = _scan_by_job(conn, replace(query, cursor=(scan.end,)), state)
     return scan if rest is None else _Scan(scan.rows + rest.rows, rest.end)
@@ -120,6 +126,13 @@ def _scan_through(
     page = indexed.with_only_columns(executions).where(*_other_conditions(query, state))
     rows: list[Row] = list(conn.execute(page.limit(query.limit + 1)))
     return _Scan(rows, None if len(rows) > query.limit else end)
+
+
+def _fills_page(conn: Connection, query: ExecutionQuery, state: State | None, end: str) -> bool:
+    """Return whether more than a page matches between the cursor and the id ``end``."""
+    ids = _index_order(query, state, query.job_id, through=end)
+    beyond_page = ids.where(*_other_conditions(query, state)).offset(query.limit).limit(1)
+    return conn.scalar(beyond_page) is not None
 
 
 def _scan_by_job(conn: Connection, query: ExecutionQuery, state: State | None) -> _Scan | None:
