@@ -15,11 +15,13 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.lifecycle import acknowledge_incident
 from tocsin.domain.reliability.counts import Counts
+from tocsin.domain.reliability.period import Period
+from tocsin.domain.reliability.report import ReliabilityQuery
 from tocsin.domain.reliability.subjects import MAX_GROUPS
 from tocsin.domain.retry import RetryPolicy
 from tocsin.domain.rewind import plan_rewind
 from tocsin.store.port import Store
-from tocsin.store.sql.reliability.days import merge_daily_counts
+from tocsin.store.sql.reliability.days import merge_daily_counts, read_daily_counts
 from tocsin.store.sql.reliability.tables import reliability_days
 from tocsin.store.sql.upsert import upsert_rows
 
@@ -217,6 +219,19 @@ async def test_weekly_sums_change_no_figure_and_follow_late_counts(store: Store)
             ]
         assert seen[0][0]["current"] != seen[1][0]["current"]
         assert seen[0][0]["previous"] != seen[1][0]["previous"]
+
+
+async def test_a_report_of_a_month_reads_each_shard_once_on_any_date(store: Store) -> None:
+    job = build.job()
+    counts = {("default", day): {job.id: Counts(1)} for day in range(140)}
+
+    def check(conn: Any) -> None:
+        upsert_rows(conn, reliability_days, merge_daily_counts(conn, counts))
+        for start in range(31, 101):
+            query = ReliabilityQuery(period=Period(start, start + 31), namespace="default")
+            assert len(list(read_daily_counts(conn, query))) == 1
+
+    await store._db.write(check)
 
 
 async def test_thirteen_months_are_kept(store: Store) -> None:

@@ -34,8 +34,8 @@ _SHARDS = {f"{number:x}": number for number in range(16)} | {"]": _GROUPS_SHARD}
 _WEEKLY = 32
 """Added to the number of a shard for its weekly rows, whose day is a multiple of seven."""
 
-_DAYS_AT_ONCE = 9 * 7
-"""Bounds the memory that a report of a long period needs."""
+_DAYS_AT_ONCE = 10 * 7
+"""Bounds the memory that a report of a long period needs. Two months fit in one part."""
 
 _TABLE = StructCodec(CountTable)
 _WEEK = StructCodec(WeeklyCounts)
@@ -110,8 +110,9 @@ def read_daily_counts(
     if query.subject is not None:
         listing = listing.where(days.c.shard == _SHARDS[query.subject[-1]])
     parts: dict[tuple[str, int, int], list[Day]] = defaultdict(list)
+    first_week = previous.start - previous.start % 7
     for namespace, shard, day in conn.execute(listing).all():
-        parts[namespace, shard, day // _DAYS_AT_ONCE].append(day)
+        parts[namespace, shard, (day - first_week) // _DAYS_AT_ONCE].append(day)
     for (namespace, shard, _), stored in parts.items():
         starts = usable_weeks.intersection(day - day % 7 for day in stored)
         found = _read_rows(conn, namespace, shard + _WEEKLY, starts)
