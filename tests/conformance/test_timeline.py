@@ -1,5 +1,7 @@
 """The port, part 10: what a timeline is drawn from."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.conformance.test_executions import ended, history
@@ -61,6 +63,33 @@ async def test_executions_are_counted_step_by_step(store: Store) -> None:
     assert await store.count_by_bucket([], starts, until=NOW + HOUR, limit=4) == []
 
 
+async def test_the_newest_executions_of_each_bucket_are_counted_by_state(store: Store) -> None:
+    own, other = job("own"), job("other")
+    starts = [NOW + n * MINUTE for n in range(4)]
+    await history(
+        store,
+        own,
+        ended(own, NOW - 1),
+        ended(own, NOW, State.FAILED),
+        *(ended(own, NOW + n) for n in (1, 2, 3)),
+        replace(ended(own, starts[1], State.SKIPPED), skipped_count=7),
+        ended(own, starts[1] + 1, State.SKIPPED),
+        ended(own, starts[2] - 1),
+        ended(own, starts[3], State.CANCELLED),
+        ended(own, NOW + HOUR, State.FAILED),
+    )
+    await history(store, other, *(ended(other, start, State.FAILED) for start in starts))
+    samples = await store.sample_buckets(own.id, starts, until=NOW + HOUR, limit=3)
+    zeros = dict.fromkeys(State, 0)
+    assert [(one.counts, one.more, one.failed) for one in samples] == [
+        (zeros | {State.SUCCEEDED: 3}, True, True),
+        (zeros | {State.SUCCEEDED: 1, State.SKIPPED: 8}, False, False),
+        (zeros, False, False),
+        (zeros | {State.CANCELLED: 1}, False, False),
+    ]
+    assert await store.sample_buckets(own.id, [], until=NOW, limit=3) == []
+
+
 @pytest.mark.parametrize("state", list(State))
 async def test_who_ran_in_a_stretch_of_time(store: Store, state: State) -> None:
     one, other = job("one", at(NOW + DAY)), job("other", at(NOW + DAY))
@@ -79,3 +108,5 @@ async def test_who_ran_in_a_stretch_of_time(store: Store, state: State) -> None:
     for asked in State:
         found = await store.jobs_with_executions(ids, since=NOW, until=NOW + 1, state=asked)
         assert found == ({one.id} if asked is state else set())
+    (sample,) = await store.sample_buckets(one.id, [NOW], until=NOW + 1, limit=1)
+    assert sample.counts == dict.fromkeys(State, 0) | {state: 1}

@@ -498,6 +498,18 @@ def test_executions_are_counted_step_by_step_within_the_index_of_their_job(
         assert state is State.CLAIMED or "job_id = jobs" in each["Index Cond"], each
 
 
+def test_a_calendar_is_counted_within_the_indexes_of_its_job(plans: Plans) -> None:
+    def work(conn: Connection) -> None:
+        starts = [OLD, OLD + DAY]
+        Within(conn, STATEMENTS).sample_buckets(OLD_JOB.id, starts, until=OLD + 2 * DAY, limit=9)
+
+    plan = without_full_reads(plans.of(work, read=True))
+    looks = [each for each in scans(plan) if each["Relation Name"].startswith("executions")]
+    assert looks
+    for each in looks:
+        assert "job_id = jobs" in each.get("Index Cond", ""), each
+
+
 # --- upkeep -------------------------------------------------------------------------------------
 
 

@@ -27,6 +27,7 @@ from collections.abc import (
 from contextlib import asynccontextmanager, contextmanager
 from copy import deepcopy
 from dataclasses import replace
+from itertools import pairwise
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 from uuid import UUID
 
@@ -60,6 +61,7 @@ from tocsin.store.port import (
     AdmissionCheck,
     AuditQuery,
     BucketCount,
+    BucketSample,
     CancelCheck,
     Claim,
     ClaimRequest,
@@ -660,6 +662,21 @@ class MemoryStore(pools.MemoryPools, Unwatched):
                 for (job_id, start), of in ids.items()
                 if job_id in job_ids
             ]
+
+    async def sample_buckets(
+        self, job_id: str, starts: Sequence[Millis], *, until: Millis, limit: int
+    ) -> Sequence[BucketSample]:
+        async with self._transaction("sample_buckets") as rows:
+            own = [one for _, one in sorted(rows.executions.items()) if one.job_id == job_id]
+            samples = []
+            for start, end in pairwise([*starts, until]):
+                found = [one for one in reversed(own) if start <= one.fire_time < end]
+                counts = dict.fromkeys(State, 0)
+                for one in found[:limit]:
+                    counts[one.state] += one.skipped_count or 1
+                failed = any(one.state is State.FAILED for one in found)
+                samples.append(BucketSample(counts=counts, more=len(found) > limit, failed=failed))
+            return samples
 
     async def cancel_executions(
         self,

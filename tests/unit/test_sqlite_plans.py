@@ -497,6 +497,18 @@ def test_executions_are_counted_step_by_step_within_the_index_of_their_job(
         assert state is not None or "COVERING" in line, line
 
 
+def test_a_calendar_is_counted_without_reading_successes(plans: Plans) -> None:
+    def work(conn: Connection) -> None:
+        Within(conn, STATEMENTS).sample_buckets(OLD.id, [NOW, NOW + 1], until=NOW + 2, limit=9)
+
+    looks = [line for line in plans.of(work) if " executions " in line]
+    assert looks
+    for line in looks:
+        assert "(job_id=?" in line, line
+        assert line.endswith("id>? AND id<?)"), line
+        assert "executions_job" not in line or "COVERING" in line, line
+
+
 # --- upkeep -------------------------------------------------------------------------------------
 
 

@@ -4,7 +4,7 @@ Each query reads a bounded number of rows; daily counts indicate if they are inc
 """
 
 from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 
 from tocsin.domain.execution import Execution, State
@@ -82,29 +82,22 @@ class JobHistoryService(ScopedService):
         return cutoff, max(cutoff, await self._store.successes_complete_since(job_id))
 
     async def daily_counts(self, job_id: str, days: int, timezone: str) -> Sequence[CalendarDay]:
-        """Return a job's execution counts for ``days`` local days up to today, oldest first."""
+        """Return a job's execution counts for ``days`` local days up to today, oldest first.
+
+        The caller of this method must check that the job is in its scope.
+        """
         today = to_local_datetime(self._now(), timezone).date()
-        found = []
-        for back in range(days - 1, -1, -1):
-            day = today - timedelta(days=back)
-            query = ExecutionQuery(
-                namespace=self._scope.namespace,
-                job_id=job_id,
-                since=_start_of_day(day, timezone),
-                until=_start_of_day(day + timedelta(days=1), timezone),
-                limit=DAY_SAMPLE + 1,
-            )
-            rows = (await self._store.list_executions(query)).items
-            counts = dict.fromkeys(State, 0)
-            for one in rows[:DAY_SAMPLE]:
-                counts[one.state] += one.skipped_count or 1
-            more = len(rows) > DAY_SAMPLE
-            failed = counts[State.FAILED] > 0
-            if more and not failed:
-                query = replace(query, limit=1, states=(State.FAILED,))
-                failed = bool((await self._store.list_executions(query)).items)
-            found.append(CalendarDay(day=day, counts=counts, more=more, failed=failed))
-        return found
+        dates = [today - timedelta(days=back) for back in reversed(range(days))]
+        samples = await self._store.sample_buckets(
+            job_id,
+            [_start_of_day(day, timezone) for day in dates],
+            until=_start_of_day(today + timedelta(days=1), timezone),
+            limit=DAY_SAMPLE,
+        )
+        return [
+            CalendarDay(day=day, counts=dict(one.counts), more=one.more, failed=one.failed)
+            for day, one in zip(dates, samples, strict=True)
+        ]
 
 
 def _start_of_day(day: date, timezone: str) -> Millis:

@@ -32,7 +32,13 @@ from tocsin.store.port.components import ComponentStore
 from tocsin.store.port.deferred import DeferredStore
 from tocsin.store.port.dependencies import DependencyStore
 from tocsin.store.port.documents import DocumentStore
-from tocsin.store.port.executions import AdmissionCheck, BucketCount, ExecutionQuery, ExecutionStore
+from tocsin.store.port.executions import (
+    AdmissionCheck,
+    BucketCount,
+    BucketSample,
+    ExecutionQuery,
+    ExecutionStore,
+)
 from tocsin.store.port.hooks import HookStore
 from tocsin.store.port.jobs import (
     CreateOutcome,
@@ -63,6 +69,7 @@ __all__ = [
     "AdmissionCheck",
     "AuditQuery",
     "BucketCount",
+    "BucketSample",
     "CancelCheck",
     "Claim",
     "ClaimRequest",

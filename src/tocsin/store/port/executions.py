@@ -53,6 +53,18 @@ class BucketCount:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class BucketSample:
+    """A job's newest executions in one time bucket, counted by state."""
+
+    counts: Mapping[State, int]
+    """Has every state. A skipped range counts once for each of its fire times."""
+    more: bool
+    """Whether the bucket has older executions, which are not counted."""
+    failed: bool
+    """Whether any execution in the bucket failed, counted or not."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class KnownRetries:
     """What a caller had read about a period when it decided to retry it."""
 
@@ -115,6 +127,14 @@ class ExecutionStore(Protocol):
 
         The last bucket ends at ``until``. Empty buckets are omitted. Counts are capped at ``limit``
         to bound the cost. ``state`` filters by current state.
+        """
+
+    async def sample_buckets(
+        self, job_id: str, starts: Sequence[Millis], *, until: Millis, limit: int
+    ) -> Sequence[BucketSample]:
+        """Count a job's newest ``limit`` executions in each bucket, in the order of ``starts``.
+
+        The last bucket ends at ``until``. Empty buckets are included.
         """
 
     async def cancel_executions(

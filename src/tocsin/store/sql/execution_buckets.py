@@ -1,6 +1,8 @@
 """Execution counts per job and time bucket, at bounded cost."""
 
 from collections.abc import Sequence
+from functools import lru_cache
+from typing import Any
 
 from sqlalchemy import (
     BigInteger,
@@ -8,8 +10,10 @@ from sqlalchemy import (
     Connection,
     ScalarSelect,
     Select,
+    bindparam,
     column,
     func,
+    literal,
     literal_column,
     select,
     text,
@@ -19,10 +23,12 @@ from sqlalchemy import (
 
 from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
-from tocsin.store.port import BucketCount
+from tocsin.store.port import BucketCount, BucketSample
 from tocsin.store.sql.execution_list import index_for_state
 from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.tables import executions, jobs
+
+_INDEXED_STATES = [state for state in State if state is not State.SUCCEEDED]
 
 
 def jobs_with_executions(
@@ -77,6 +83,66 @@ def count_by_bucket(
     ]
 
 
+def sample_buckets(
+    conn: Connection, job_id: str, starts: Sequence[Millis], *, until: Millis, limit: int
+) -> Sequence[BucketSample]:
+    """Count a job's newest ``limit`` executions in each time bucket by state."""
+    if not starts:
+        return []
+    samples = [BucketSample(counts=dict.fromkeys(State, 0), more=False, failed=False)] * len(starts)
+    edges = {f"edge_{number}": min_id_at_time(at) for number, at in enumerate((*starts, until))}
+    rows = conn.execute(_samples_query(len(starts)), {"job": job_id, "limit": limit, **edges})
+    for number, more, failed, total, skipped_fires, *by_state in rows.all():
+        counts = dict.fromkeys(State, 0) | dict(zip(_INDEXED_STATES, by_state, strict=True))
+        counts[State.SUCCEEDED] = total - sum(by_state)
+        counts[State.SKIPPED] = skipped_fires or 0
+        samples[number] = BucketSample(counts=counts, more=more, failed=failed)
+    return samples
+
+
+@lru_cache(maxsize=8)
+def _samples_query(buckets: int) -> Select[*tuple[Any, ...]]:
+    """Build the query for the buckets that are not empty.
+
+    It counts in the indexes, because each execution of a job is on another page of the table.
+    """
+    key = executions.c.id
+    # SQLAlchemy would compile a statement with ``values()`` again for each call.
+    steps = (
+        text("VALUES " + ", ".join(f"({n}, :edge_{n}, :edge_{n + 1})" for n in range(buckets)))
+        .bindparams(*(bindparam(f"edge_{n}", type_=key.type) for n in range(buckets + 1)))
+        .columns(column("column1"), column("column2"), column("column3"))
+        .cte("steps")
+    )
+    within = [key >= steps.c.column2, key < steps.c.column3]
+    newest = _restrict_to_job(select(key), within, None).order_by(key.desc()).correlate(jobs, steps)
+    is_job = jobs.c.id == bindparam("job")
+    filled = (
+        select(steps, newest.offset(bindparam("limit")).limit(1).label("uncounted"))
+        .join_from(jobs, steps, true())
+        .where(is_job, _oldest_id_query(within, None, steps).is_not(None))
+        .cte("filled")
+        .prefix_with("MATERIALIZED")
+    )
+    number, start, end, uncounted = filled.c
+
+    def aggregate(value: ColumnElement[Any], state: State | None) -> ScalarSelect[Any]:
+        counted = [key > func.coalesce(uncounted, start), key < end]
+        found = _restrict_to_job(select(value), counted, state, hide_state=True)
+        return found.correlate(jobs, filled).scalar_subquery()
+
+    failed = _restrict_to_job(select(key), [key >= start, key < end], State.FAILED, hide_state=True)
+    query = select(
+        number,
+        uncounted.is_not(None),
+        failed.order_by(key).limit(1).correlate(jobs, filled).scalar_subquery().is_not(None),
+        aggregate(func.count(), None),
+        aggregate(func.sum(func.coalesce(executions.c.skipped_count, 1)), State.SKIPPED),
+        *(aggregate(func.count(), state) for state in _INDEXED_STATES),
+    )
+    return query.join_from(jobs, filled, true()).where(is_job)
+
+
 def _oldest_id_query(
     within: Sequence[ColumnElement[bool]], state: State | None, *around: object
 ) -> ScalarSelect[str]:
@@ -91,13 +157,22 @@ def _oldest_id_query(
 
 
 def _restrict_to_job(
-    found: Select[tuple[str]], within: Sequence[ColumnElement[bool]], state: State | None
+    found: Select[tuple[str]],
+    within: Sequence[ColumnElement[bool]],
+    state: State | None,
+    *,
+    hide_state: bool = False,
 ) -> Select[tuple[str]]:
-    """Restrict a query to one job's executions in an id range, with an index hint."""
+    """Restrict a query to one job's executions in an id range, with an index hint.
+
+    For a state that its statistics lack, PostgreSQL may read the executions of all jobs.
+    ``hide_state`` prevents that, by keeping the state from the planner.
+    """
     found = found.select_from(executions).where(executions.c.job_id == jobs.c.id, *within)
     index = "executions_job"
     if state is not None:
-        found = found.where(executions.c.state == state.value)
+        wanted = select(literal(state.value)).scalar_subquery() if hide_state else state.value
+        found = found.where(executions.c.state == wanted)
         condition, by_state = index_for_state(state, with_job=True)
         if condition is not None:
             found, index = found.where(text(condition)), by_state

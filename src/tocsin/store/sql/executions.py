@@ -26,7 +26,7 @@ from tocsin.store.port import (
 from tocsin.store.port.executions import KnownRetries
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_method, write_transaction
-from tocsin.store.sql.execution_buckets import count_by_bucket, jobs_with_executions
+from tocsin.store.sql.execution_buckets import count_by_bucket, jobs_with_executions, sample_buckets
 from tocsin.store.sql.execution_list import list_executions
 from tocsin.store.sql.ids import is_id, min_id_at_time
 from tocsin.store.sql.live import READ_JOB, lock_unfinished_executions, write_cancellations
@@ -90,6 +90,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
     list_retries = read_method(_list_retries)
     jobs_with_executions = read_method(jobs_with_executions)
     count_by_bucket = read_method(count_by_bucket)
+    sample_buckets = read_method(sample_buckets)
 
     @override
     @write_transaction
