@@ -8,7 +8,7 @@ from tests.support.process import Tocsin
 UNUSED = {
     # The other commands, and their output.
     "tocsin.cli.main", "rich", "pygments", "httpx", "yaml", "tocsin.importers",
-    # Migrations, when the schema is up to date.
+    # Migrations, when the schema is new or up to date.
     "alembic",
     # FastAPI loads it when it analyzes the first route that has parameters.
     "pydantic.v1",
@@ -21,10 +21,10 @@ UNUSED = {
 def test_an_idle_node_imports_nothing_that_it_does_not_use(tmp_path: Path) -> None:
     node = Tocsin(tmp_path)
     try:
-        node.start().terminate()
         node.env["PYTHONVERBOSE"] = "1"
+        node.start().terminate()
         node.start()
-        imported = set(re.findall(r"^import '([\w.]+)'", node.log(), re.MULTILINE))
+        imported = set(re.findall(r"^import '([\w.]+)'", node.log_path.read_text(), re.MULTILINE))
     finally:
         node.close()
     assert "tocsin.engine.engine" in imported

@@ -3,6 +3,7 @@
 import sqlite3
 import subprocess
 import sys
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -20,7 +21,6 @@ from tocsin.store import migrations
 from tocsin.store.port import NewJob
 from tocsin.store.sqlite import SqliteStore, check_schema, migrate
 from tocsin.store.sqlite.engine import connect, transaction
-from tocsin.store.sqlite.schema import create_tables
 from tocsin.store.sqlite.statements import SqliteStatements
 
 
@@ -35,6 +35,12 @@ def schema(path: Path) -> dict[str, str | None]:
     return {name: sql and " ".join(sql.split()) for name, sql in rows}
 
 
+def dump(path: Path) -> set[str]:
+    """The statements that recreate all tables, indexes and rows, with normalized spaces."""
+    with closing(sqlite3.connect(path)) as conn:
+        return {" ".join(statement.split()) for statement in conn.iterdump()}
+
+
 def set_revision(path: Path, revision: str) -> None:
     conn = sqlite3.connect(path)
     with conn:
@@ -44,12 +50,9 @@ def set_revision(path: Path, revision: str) -> None:
 
 def test_the_migrated_schema_is_that_of_the_tables(tmp_path: Path) -> None:
     migrated, made = tmp_path / "migrated.db", tmp_path / "made.db"
-    migrate(str(migrated))
-    conn = connect(str(made), "rwc")
-    with transaction(conn, "BEGIN IMMEDIATE"):
-        create_tables(conn)
-    conn.close()
-    assert schema(migrated) == schema(made)
+    upgrade_to("head", migrated)
+    migrate(str(made))
+    assert dump(migrated) == dump(made)
     assert len(schema(made)) > 20
 
 
@@ -120,9 +123,7 @@ async def test_a_file_of_an_older_program_is_told_to_be_migrated(
 
 def test_processes_that_start_at_once_migrate_once(tmp_path: Path) -> None:
     path = str(tmp_path / "tocsin.db")
-    # Alembic comes first: on a busy machine its import would hold the lock for too long.
-    program = "import alembic.config\n"
-    program += f"from tocsin.store.sqlite import migrate; print(migrate({path!r}))"
+    program = f"from tocsin.store.sqlite import migrate; print(migrate({path!r}))"
     racing = [
         subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE, text=True)
         for _ in range(4)

@@ -2,7 +2,8 @@
 
 ``versions/`` holds one file per migration, for both SQLite and PostgreSQL. ``REVISIONS`` lists the
 revision ids, so that startup can detect an up-to-date schema without loading Alembic. Tests check
-that the list matches the files, and that the migrations produce ``tables.metadata``.
+that the list matches the files, and that the migrations produce ``tables.metadata``. A new SQLite
+file is created from that metadata, so a migration must not add rows to an empty database.
 """
 
 from collections.abc import Sequence
@@ -109,6 +110,15 @@ def upgrade(conn: Connection, name: str, *, one_step: bool = False) -> bool:
     if legacy.is_behind(conn, HEAD) and not legacy.has_readers(conn):
         legacy.write_revision(conn, HEAD)
     return revision != HEAD
+
+
+def stamp_head(conn: Connection) -> None:
+    """Record that newly created tables are at the newest revision, as Alembic would."""
+    conn.exec_driver_sql(
+        f"CREATE TABLE IF NOT EXISTS {VERSION_TABLE} ( version_num VARCHAR(32) NOT NULL, "
+        f"CONSTRAINT {VERSION_TABLE}_pkc PRIMARY KEY (version_num) )"
+    )
+    conn.exec_driver_sql(f"INSERT INTO {VERSION_TABLE} VALUES ('{HEAD}')")  # noqa: S608  # constants
 
 
 def _run_migrations(conn: Connection, revision: str | None, target: str) -> None:

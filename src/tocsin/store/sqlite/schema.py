@@ -40,6 +40,10 @@ def migrate(path: str, report: FindingReporter = lambda _: None) -> bool:
                 report(finding)
             # A file used outside its cluster diverges, so it is no longer a replica.
             raw_connection(conn).execute("DROP TABLE IF EXISTS replica")
+            if migrations.current_revision(conn) is None:
+                create_tables(conn)
+                migrations.stamp_head(conn)
+                return True
             return migrations.upgrade(conn, path)
 
 
@@ -64,7 +68,7 @@ def check_schema(path: str) -> None:
 
 
 def create_tables(conn: Connection) -> None:
-    """Create all tables without Alembic, for an in-memory database."""
+    """Create all tables without Alembic, which would stay in memory."""
     for statement in _schema_ddl_statements():
         raw_connection(conn).execute(statement)
 
@@ -74,7 +78,8 @@ def _schema_ddl_statements() -> tuple[str, ...]:
     statements: list[DDLElement] = []
     for table in metadata.sorted_tables:
         statements.append(CreateTable(table))
-        statements += [CreateIndex(index) for index in table.indexes]
+        # The order decides between equally good indexes, so it must not be that of a set.
+        statements += map(CreateIndex, sorted(table.indexes, key=lambda index: str(index.name)))
     return tuple(str(statement.compile(dialect=dialect.dialect())) for statement in statements)
 
 
