@@ -1,5 +1,6 @@
 """Which edition of the time zone database is gone by."""
 
+import tracemalloc
 from datetime import datetime
 from pathlib import Path
 
@@ -76,3 +77,14 @@ def test_an_edition_comes_back_whole_from_its_text() -> None:
 def test_what_is_no_zone_is_not_read(name: str) -> None:
     with pytest.raises(KeyError):
         local_rules().read_tzif(name)
+
+
+def test_packing_the_rules_takes_little_memory() -> None:
+    rules = ZoneRules.unpack("2026a", system_rules().packed)
+    tracemalloc.start()
+    try:
+        assert len(rules.packed) > 50_000
+        _, peak = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert peak < 1_500_000

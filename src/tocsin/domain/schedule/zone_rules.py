@@ -6,7 +6,7 @@ import os
 import re
 import zlib
 from base64 import b85decode, b85encode
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cache, cached_property
 from importlib.util import find_spec
@@ -16,6 +16,7 @@ from zoneinfo import TZPATH, ZoneInfo, available_timezones
 _VERSION = re.compile(r"\d{4}[a-z]+")
 _NAME = re.compile(r"[A-Za-z0-9_+-]+(/[A-Za-z0-9_+-]+)*")
 _NOT_ZONES = frozenset({"localtime", "Factory"})  # what they mean differs between machines
+_BASE85_CHUNK = 4_096  # a multiple of 4, since Base85 encodes groups of four bytes
 
 
 class ZoneRules:
@@ -55,11 +56,22 @@ class ZoneRules:
     @cached_property
     def packed(self) -> str:
         """All zones as compressed text, about 130 kB."""
-        files = {}
+        # In one piece, this takes 5 MB that the process does not return to the system.
+        compressor = zlib.compressobj()
+        data = b"".join(compressor.compress(part.encode()) for part in self._json_parts())
+        data += compressor.flush()
+        chunks = (data[at : at + _BASE85_CHUNK] for at in range(0, len(data), _BASE85_CHUNK))
+        return b"".join(map(b85encode, chunks)).decode()
+
+    def _json_parts(self) -> Iterator[str]:
+        """Yield a JSON object that maps each zone's name to its TZif data in hexadecimal."""
+        yield "{"
+        separator = ""
         for name in sorted(self.names()):
             with suppress(KeyError):
-                files[name] = self.read_tzif(name).hex()
-        return b85encode(zlib.compress(json.dumps(files).encode())).decode()
+                yield f'{separator}{json.dumps(name)}: "{self.read_tzif(name).hex()}"'
+                separator = ", "
+        yield "}"
 
     @classmethod
     def unpack(cls, version: str, packed: str) -> "ZoneRules":
