@@ -6,22 +6,36 @@ Only ``tocsin serve`` does this: a program that embeds a node may need those par
 import sys
 from importlib import import_module
 
+_UNUSED_MODULES = (
+    "pydantic.v1",  # FastAPI loads it only to reject its models.
+    "pygments",  # Alembic loads it through Mako, which highlights error pages with it.
+)
+"""Optional modules that libraries would load later, and that a server process never needs."""
+
 
 def import_lean_libraries() -> None:
-    """Import structlog and FastAPI, with about 7 MB less than a plain import takes."""
-    _import_structlog_without_rich()
+    """Import structlog and FastAPI without their unused parts, and block ``_UNUSED_MODULES``."""
+    _block_imports(*_UNUSED_MODULES)
+    _import_structlog_without_extras()
     _import_fastapi_without_validators()
 
 
-def _import_structlog_without_rich() -> None:
-    """Structlog loads Rich if it can, for a console renderer that Tocsin does not use."""
-    if "rich" in sys.modules:
-        return
-    sys.modules["rich"] = None  # type: ignore[assignment]
+def _block_imports(*names: str) -> list[str]:
+    """Make the modules that are not loaded yet raise ``ImportError``, and return their names."""
+    blocked = [name for name in names if name not in sys.modules]
+    for name in blocked:
+        sys.modules[name] = None  # type: ignore[assignment]
+    return blocked
+
+
+def _import_structlog_without_extras() -> None:
+    """Structlog loads Rich and greenlet if it can, for features that Tocsin does not use."""
+    blocked = _block_imports("rich", "greenlet")
     try:
         import_module("structlog")
     finally:
-        del sys.modules["rich"]
+        for name in blocked:
+            del sys.modules[name]
 
 
 def _import_fastapi_without_validators() -> None:
