@@ -1,6 +1,7 @@
 """The OpenAPI document, with shared schemas and error responses."""
 
 from collections.abc import Mapping, Sequence
+from functools import cache
 from typing import Any
 
 import orjson
@@ -91,6 +92,7 @@ def response_docs(
     return found
 
 
+@cache  # All routes share the result.
 def _problem_docs(code: int) -> dict[str, Any]:
     content = {MEDIA_TYPE: {"schema": schema_ref("Problem")}}
     return {"description": _PROBLEMS[code], "content": content}
