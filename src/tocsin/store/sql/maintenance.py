@@ -67,7 +67,8 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
         limit: int,
     ) -> Sequence[UpcomingFire]:
         bounds = {"after": after, "until": until, "per_lane": per_lane, "limit": limit}
-        rows = conn.execute(UPCOMING, {**bounds, "skip": sorted(skip_lanes)}).all()
+        rows = UPCOMING.all(conn, {**bounds, "skip": sorted(skip_lanes)})
+        rows = sorted(rows, key=lambda row: row.due_at)
         if (
             any(row.exact for row in rows)
             and not self._only_leader_claims
@@ -82,7 +83,7 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
             versions.append((job_id, job.version if job is not None and fits else 0))
         found = self._cache.load(conn, self._statements, versions)
         fires = [
-            UpcomingFire(job=found[job_id], due_at=due_at, lane=lane, exact=exact)
+            UpcomingFire(job=found[job_id], due_at=due_at, lane=lane, exact=bool(exact))
             for job_id, due_at, lane, exact in rows
             if job_id in found
         ]

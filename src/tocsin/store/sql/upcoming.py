@@ -10,6 +10,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Overlap
 from tocsin.domain.planning import apply_overlap_policy
 from tocsin.store.port.maintenance import UpcomingFire
+from tocsin.store.sql.bulk_query import BulkQuery
 from tocsin.store.sql.pool_entries import load_pools_in_use
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import nodes, timers
@@ -42,15 +43,11 @@ _POSITION = func.row_number().over(
 _EARLIER_FIRES = func.rank().over(partition_by=_DUE.c.lane, order_by=_DUE.c.due_at)
 _EARLIER_INSTANTS = func.dense_rank().over(partition_by=_DUE.c.lane, order_by=_DUE.c.due_at)
 _RANKED = select(_DUE, (_POSITION - _EARLIER_FIRES + _EARLIER_INSTANTS).label("place")).subquery()
-_CHOSEN = (
-    select(_RANKED)
+UPCOMING = BulkQuery(
+    select(_RANKED.c.job_id, _RANKED.c.due_at, _RANKED.c.lane, _RANKED.c.exact)
     .where(_RANKED.c.place <= bindparam("per_lane"))
     .order_by(_RANKED.c.place, _RANKED.c.due_at)
     .limit(bindparam("limit"))
-    .subquery()
-)
-UPCOMING = select(_CHOSEN.c.job_id, _CHOSEN.c.due_at, _CHOSEN.c.lane, _CHOSEN.c.exact).order_by(
-    _CHOSEN.c.due_at
 )
 """Parameters: after, until, skip (lanes), per_lane, limit."""
 
