@@ -49,8 +49,8 @@ def compact(database: ServerDatabase = None) -> None:
 
     settings, path = _sqlite_database(
         database,
-        "PostgreSQL needs no compaction: Tocsin drops expired days of history, and autovacuum "
-        "reuses the rest. VACUUM FULL would stop all jobs while it runs.",
+        "PostgreSQL needs no compaction: autovacuum makes the space of expired history "
+        "reusable. VACUUM FULL would stop all jobs while it runs.",
     )
     with _failing_with("Nothing was changed."):
         if is_replica(settings.database):
