@@ -4,9 +4,9 @@ from collections import Counter
 from dataclasses import replace
 from itertools import chain
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-import pytest
 from tests.support.engine_lab import claim, many, target_job
 from tests.support.scale import examples
 

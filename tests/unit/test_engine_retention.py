@@ -47,6 +47,37 @@ def test_old_history_goes_in_small_batches_with_pauses_in_between() -> None:
     play(story)
 
 
+@pytest.mark.parametrize("method", ["delete_history", "trim_job_histories"])
+@pytest.mark.parametrize("rate", [0, 6_000])
+def test_deleting_overtakes_a_busy_node_and_stays_gentle_on_a_quiet_one(method, rate) -> None:
+    async def story() -> None:
+        store, clock, batches = InMemory(), asyncio.get_running_loop().time, []
+        began = clock()
+
+        def stored() -> int:
+            return int(rate * (clock() - began))
+
+        async def delete(*, limit, **_):
+            await asyncio.sleep(0.25)  # Behind a claim and a batch of results.
+            batches.append(min(limit, 200_000 + stored() - sum(batches)))
+            if method == "delete_history":
+                return batches[-1]
+            return "next" if batches[-1] == limit else None
+
+        setattr(store, method, delete)
+        retention = ExecutionRetention(store=store, keep=DAY, trusts=always, stored=stored)
+        await retention.step(NOW)
+        assert retention.is_behind
+        assert clock() - began < 60, "reports are updated between steps"
+        while retention.is_behind:
+            await retention.step(NOW)
+            assert clock() - began < 300
+        assert sum(batches) == 200_000 + stored()
+        assert rate or max(batches) == BATCH
+
+    play(story)
+
+
 def test_nothing_old_costs_one_look() -> None:
     async def story() -> None:
         store = Full(0)

@@ -186,6 +186,7 @@ class Engine:
             keep=options.retention,
             keep_successes=options.success_retention,
             visit_interval=60 * options.retention_interval,
+            stored=lambda: self.recorder.stored,
             trusts=trusts,
         )
         self.rollups = RollupUpdater(
@@ -285,7 +286,11 @@ class Engine:
                 has_work=self.dependencies.has_work,
                 step=self.dependencies.step,
             ),
-            MaintenanceTask(name="retention", interval=cleanup, step=self._expire_executions),
+            MaintenanceTask(
+                name="retention",
+                interval=lambda: min(cleanup, 1.0) if self.retention.is_behind else cleanup,
+                step=self._expire_executions,
+            ),
             MaintenanceTask(name="reorganize", interval=cleanup, step=self._reorganize),
             MaintenanceTask(name="reports", interval=cleanup, step=self.monitor_retention.step),
             MaintenanceTask(name="audit", interval=cleanup, step=self.audit_retention.step),

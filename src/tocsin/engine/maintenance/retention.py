@@ -1,7 +1,7 @@
 """Batched deletion of expired history and audit entries."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
 
 from tocsin.domain.access import ALL_NAMESPACES
@@ -13,7 +13,13 @@ from tocsin.store.port import Store
 from tocsin.store.port.documents import DocumentKind
 
 BATCH = 500
-"""Rows deleted in one transaction at most: a few milliseconds of the one writer."""
+"""Rows deleted in one transaction: a few milliseconds of the one writer."""
+
+MAX_BATCH = 5_000
+"""The largest batch of a busy node that is behind with deleting executions."""
+
+STEP_BATCHES = 100
+"""Batches after which a step ends, so that new results are counted for reports in between."""
 
 RUN_BATCH = 200
 """Rows of output, which are large, deleted in one transaction at most."""
@@ -26,6 +32,8 @@ class ExecutionRetention:
     """Deletes ended executions that are older than their retention.
 
     Each step applies the server's retention. Once in ``visit_interval`` it also visits every job.
+    After a step that left work, a batch has twice as many rows as the node stored during the last
+    one. With a fixed size, a busy node would store faster than it deletes.
     """
 
     def __init__(
@@ -36,7 +44,10 @@ class ExecutionRetention:
         trusts: Callable[[Millis], bool],
         keep_successes: Millis | None = None,
         visit_interval: Millis = HOUR,
+        stored: Callable[[], int] = lambda: 0,
     ) -> None:
+        """``stored`` returns how many results this node has stored so far."""
+        self._stored = stored
         self._store = store
         self._default = Retention(executions=keep, successes=keep_successes)
         self._trusts = trusts
@@ -44,29 +55,53 @@ class ExecutionRetention:
         self._visit_interval = visit_interval
         self._visited_at: Millis | None = None
         self._next_job: str | None = None
-        """Where a visit that failed continues."""
+        """Where an unfinished visit continues."""
+        self.is_behind = False
+        """Whether the last step left work, so that the next should follow soon."""
 
     async def step(self, now: Millis) -> int:
         """Delete expired executions; return how many the server's retention has examined."""
         if not self._trusts(now):
             return 0
-        store, before = self._store, now - self._default.executions
-        count = await _delete_in_batches(partial(store.delete_history, before=before), BATCH)
+        before = now - self._default.executions
+        count, has_more = 0, True
+        for limit in self._batch_sizes():
+            examined = await self._store.delete_history(before=before, limit=limit)
+            count += examined
+            if not (has_more := examined >= limit):
+                break
+            await asyncio.sleep(PAUSE)
         if self._visited_at is None:
-            await _delete_in_batches(partial(store.delete_run_history, before=before), RUN_BATCH)
-        if self._visited_at is None or abs(now - self._visited_at) >= self._visit_interval:
-            await self._visit_jobs(now)
-            self._visited_at = now
+            delete = partial(self._store.delete_run_history, before=before)
+            await _delete_in_batches(delete, RUN_BATCH)
+        await self._visit_jobs(now)
+        self.is_behind = has_more or self._next_job is not None
         return count
 
     async def _visit_jobs(self, now: Millis) -> None:
-        while True:
+        """Continue the visit to all jobs, or begin one if it is due."""
+        last = self._visited_at
+        if self._next_job is None and last is not None and abs(now - last) < self._visit_interval:
+            return
+        for limit in self._batch_sizes():
+            start = self._next_job
             self._next_job = await self._store.trim_job_histories(
-                now=now, default=self._default, start=self._next_job, limit=BATCH
+                now=now, default=self._default, start=start, limit=limit
             )
+            if start is None:
+                self._visited_at = now
             if self._next_job is None:
                 return
             await asyncio.sleep(PAUSE)
+
+    def _batch_sizes(self) -> Iterator[int]:
+        """Yield the sizes of one step's batches, each after the previous one has ended."""
+        size = BATCH
+        for _ in range(STEP_BATCHES):
+            stored = self._stored()
+            yield size
+            if self.is_behind:
+                size = min(max(BATCH, 2 * (self._stored() - stored)), MAX_BATCH)
 
 
 class MonitorRetention:
