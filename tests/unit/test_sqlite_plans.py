@@ -26,6 +26,7 @@ from tests.support.build import (
 from tests.support.build import request as keyed
 from tests.support.drive import by_overlap
 from tests.support.one_connection import Within
+from tests.unit.test_sqlite_migrations import upgrade_to
 
 from tocsin.domain.execution import ErrorKind, Reason, State, close_execution
 from tocsin.domain.job import JobStatus, Overlap
@@ -88,9 +89,11 @@ class Plans:
         return lines
 
 
-@pytest.fixture(scope="module")
-def empty(tmp_path_factory: pytest.TempPathFactory) -> Path:
+@pytest.fixture(scope="module", params=["new", "upgraded"])
+def empty(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("empty") / "tocsin.db"
+    if request.param == "upgraded":  # Its indexes are in another order, which breaks ties.
+        upgrade_to("0001", path)
     migrate(str(path))
     return path
 
