@@ -61,11 +61,13 @@ class ExecutionRetention:
 
     async def step(self, now: Millis) -> int:
         """Delete expired executions; return how many the server's retention has examined."""
+        largest = MAX_BATCH if self.is_behind else BATCH
+        self.is_behind = False  # After a failure, begin with small batches again.
         if not self._trusts(now):
             return 0
         before = now - self._default.executions
         count, has_more = 0, True
-        for limit in self._batch_sizes():
+        for limit in self._batch_sizes(largest):
             examined = await self._store.delete_history(before=before, limit=limit)
             count += examined
             if not (has_more := examined >= limit):
@@ -74,16 +76,16 @@ class ExecutionRetention:
         if self._visited_at is None:
             delete = partial(self._store.delete_run_history, before=before)
             await _delete_in_batches(delete, RUN_BATCH)
-        await self._visit_jobs(now)
+        await self._visit_jobs(now, largest)
         self.is_behind = has_more or self._next_job is not None
         return count
 
-    async def _visit_jobs(self, now: Millis) -> None:
+    async def _visit_jobs(self, now: Millis, largest: int) -> None:
         """Continue the visit to all jobs, or begin one if it is due."""
         last = self._visited_at
         if self._next_job is None and last is not None and abs(now - last) < self._visit_interval:
             return
-        for limit in self._batch_sizes():
+        for limit in self._batch_sizes(largest):
             start = self._next_job
             self._next_job = await self._store.trim_job_histories(
                 now=now, default=self._default, start=start, limit=limit
@@ -94,14 +96,13 @@ class ExecutionRetention:
                 return
             await asyncio.sleep(PAUSE)
 
-    def _batch_sizes(self) -> Iterator[int]:
+    def _batch_sizes(self, largest: int) -> Iterator[int]:
         """Yield the sizes of one step's batches, each after the previous one has ended."""
         size = BATCH
         for _ in range(STEP_BATCHES):
             stored = self._stored()
             yield size
-            if self.is_behind:
-                size = min(max(BATCH, 2 * (self._stored() - stored)), MAX_BATCH)
+            size = min(max(BATCH, 2 * (self._stored() - stored)), largest)
 
 
 class MonitorRetention:

@@ -15,7 +15,10 @@ AnySelect: TypeAlias = Select[*tuple[Any, ...]]
 
 
 class BulkQuery:
-    """A query of text and integer columns, built once, whose rows are fetched in one step."""
+    """A query of text and integer columns, built once, whose rows are fetched in one step.
+
+    SQLite returns a boolean as 0 or 1.
+    """
 
     def __init__(self, query: AnySelect) -> None:
         self._query = query

@@ -34,7 +34,7 @@ MOVING_UNTIL_KEY = "history_moving_until"
 """While a migration has some executions out of sight, an instant after their fire times."""
 
 OUTPUT_BATCH = 200
-"""Rows of output, which are large, deleted in one transaction at most."""
+"""Rows of output, which are large, deleted in one transaction per 500 executions at most."""
 
 
 def _of_mark(column: Any) -> Any:
@@ -194,18 +194,25 @@ def delete_executions(conn: Connection, ids: Sequence[str]) -> bool:
     If they have too much output for one transaction, deletes a part of it and returns ``False``.
     """
     parts = [{"ids": part} for part in sorted_chunks(ids)]
-    few = {"limit": OUTPUT_BATCH + 1}
-    output = [tuple(row) for part in parts for row in conn.execute(_OUTPUT, part | few)]
+    emptied = [_delete_output(conn, part) for part in parts]
+    if not all(emptied):
+        return False
+    for part in parts:
+        conn.execute(_DELETE_ATTEMPTS, part)
+        conn.execute(_DELETE_EXECUTIONS, part)
+    return True
+
+
+def _delete_output(conn: Connection, part: Mapping[str, object]) -> bool:
+    """Delete a batch of some executions' output; return whether none is left."""
+    output = conn.execute(_OUTPUT, {**part, "limit": OUTPUT_BATCH + 1}).all()
     if len(output) > OUTPUT_BATCH:
-        batch = output[:OUTPUT_BATCH]
+        batch = list(map(tuple, output[:OUTPUT_BATCH]))
         chunks = _DELETE_OUTPUT.where(tuple_(*output_chunks.primary_key).in_(batch))
         conn.execute(chunks, {"ids": sorted({execution_id for execution_id, _ in batch})})
         return False
-    for part in parts:
-        if output:
-            conn.execute(_DELETE_OUTPUT, part)
-        conn.execute(_DELETE_ATTEMPTS, part)
-        conn.execute(_DELETE_EXECUTIONS, part)
+    if output:
+        conn.execute(_DELETE_OUTPUT, part)
     return True
 
 

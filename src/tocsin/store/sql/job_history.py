@@ -32,6 +32,9 @@ from tocsin.store.sql.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.tables import FAILING, executions, health, jobs
 from tocsin.store.sql.upsert import upsert_rows
 
+MAX_JOBS = 500
+"""Jobs visited in one transaction at most, since each may need a statement."""
+
 _row = executions.c
 _JOBS = BulkQuery(
     JOB_RETENTIONS.add_columns(jobs.c.status, OLDEST_OF_JOB.scalar_subquery().label("oldest_id"))
@@ -93,9 +96,10 @@ def trim_job_histories(
 ) -> str | None:
     """Implement ``MaintenanceStore.trim_job_histories``."""
     position = lock_position(conn)
-    page = _JOBS.all(conn, {"start": start or FIRST_ID, "limit": limit + 1})
-    following = page[limit].id if len(page) > limit else None
-    page, room = page[:limit], limit
+    size = min(limit, MAX_JOBS)
+    page = _JOBS.all(conn, {"start": start or FIRST_ID, "limit": size + 1})
+    following = page[size].id if len(page) > size else None
+    page, room = page[:size], limit
     doomed: list[str] = []
     newest_deleted: dict[str, str] = {}
     marks: dict[str, dict[str, object]] = {}
