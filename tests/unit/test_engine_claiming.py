@@ -268,6 +268,23 @@ def test_a_backlog_that_clears_during_a_claim_is_refilled_before_the_next_poll(p
     play(story)
 
 
+def test_a_backlog_is_refilled_before_its_lane_has_a_free_slot() -> None:
+    async def story() -> None:
+        bench = FireBench(follows=True, max_in_flight=10, max_per_lane=1)
+        await bench.join(*jobs_at(NOW - 1, 2), after=NOW - 2)
+        await bench.step()
+        await bench.add(*jobs_at(NOW, 1))
+        bench.run()
+        await asyncio.sleep(0.05)
+        assert len(bench.rows()) == 2
+        bench.caller.succeed(bench.caller.ids[-1])
+        await asyncio.sleep(0.05)
+        assert len(bench.rows()) == 3
+        await bench.stop()
+
+    play(story)
+
+
 def test_more_than_one_batch_is_claimed_without_a_pause() -> None:
     async def story() -> None:
         bench = FireBench(max_held=100_000, max_in_flight=5_000, max_per_lane=5_000)

@@ -815,7 +815,10 @@ def test_room_is_told_of_when_there_is_some_of_the_kind_that_was_missing(by_room
         hangs, quick = claim(JOB), claim(OTHER)
         await bench.hold(hangs, quick)
         dispatcher.capacity.notify_when_free(
-            tell, available=lambda: dispatcher.capacity.free_slots, by_capacity=by_room
+            tell,
+            available=lambda: dispatcher.capacity.free_slots,
+            busy_lanes=dispatcher.capacity.full_lanes,
+            by_capacity=by_room,
         )
         await asyncio.sleep(0.1)
         assert told == []
@@ -824,7 +827,10 @@ def test_room_is_told_of_when_there_is_some_of_the_kind_that_was_missing(by_room
         # The lane of the other one was full as well: it is of use that it is not any more.
         assert len(told) == 1
         dispatcher.capacity.notify_when_free(
-            tell, available=lambda: dispatcher.capacity.free_slots, by_capacity=False
+            tell,
+            available=lambda: dispatcher.capacity.free_slots,
+            busy_lanes=dispatcher.capacity.full_lanes,
+            by_capacity=False,
         )
         await bench.hold(claim(OTHER, NOW + 1))
         bench.caller.succeed(bench.caller.ids[-1])
@@ -841,7 +847,10 @@ def test_looking_for_room_costs_nothing_while_there_is_none() -> None:
         await bench.hold(claim(JOB))
         dispatcher = bench.dispatcher
         dispatcher.capacity.notify_when_free(
-            print, available=lambda: dispatcher.capacity.free_slots, by_capacity=True
+            print,
+            available=lambda: dispatcher.capacity.free_slots,
+            busy_lanes=dispatcher.capacity.full_lanes,
+            by_capacity=True,
         )
         loop = asyncio.get_running_loop()
         await asyncio.sleep(0.1)

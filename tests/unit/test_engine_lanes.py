@@ -153,6 +153,7 @@ def test_a_lane_may_have_a_longer_backlog_while_most_slots_are_free(max_in_fligh
     lanes = LaneScheduler(max_in_flight=max_in_flight, max_per_lane=10, max_per_job=100, eager=2)
     held(lanes, ONE, limit - 1)
     take(lanes)
+    assert bool(lanes.saturated_lanes(has_room=False)) == (limit > 20)
     assert lanes.saturated_lanes() == frozenset()
     held(lanes, ONE, 1)
     assert lanes.saturated_lanes() == {ONE.spec.lane}

@@ -41,6 +41,8 @@ class CapacityWaiter:
 
     blocked: frozenset[int | str]
     """The lanes and jobs that were full."""
+    busy_lanes: Callable[[], frozenset[int]]
+    """Returns the lanes that the loop skips."""
     available: Callable[[], int]
     """Returns the free capacity; at zero the waiter is not notified."""
     by_capacity: bool
@@ -92,7 +94,8 @@ class ClaimCapacity:
 
         This keeps a hanging target from starving the others.
         """
-        return self._lanes.saturated_lanes() | self._claims.lanes_at_limit(self._max_held_per_lane)
+        backlogged = self._lanes.saturated_lanes(has_room=2 * len(self._claims) < self._max_held)
+        return backlogged | self._claims.lanes_at_limit(self._max_held_per_lane)
 
     def busy_jobs(self) -> frozenset[str]:
         """Return jobs at their concurrency limit, which the next claim request should skip."""
@@ -104,6 +107,7 @@ class ClaimCapacity:
         *,
         available: Callable[[], int],
         by_capacity: bool,
+        busy_lanes: Callable[[], frozenset[int]],
         skipped: frozenset[int | str] = frozenset(),
     ) -> None:
         """Register a one-time callback for when a full lane or job has capacity again.
@@ -111,13 +115,9 @@ class ClaimCapacity:
         If ``by_capacity`` is true, the callback runs as soon as ``available()`` is positive.
         ``skipped`` are the lanes and jobs that the last claim left out, which may be free by now.
         """
-        self._waiters[callback] = CapacityWaiter(
-            self._blocked_lanes_and_jobs() | skipped, available, by_capacity
-        )
+        blocked = skipped | busy_lanes() | self.busy_jobs()
+        self._waiters[callback] = CapacityWaiter(blocked, busy_lanes, available, by_capacity)
         self.schedule_check()
-
-    def _blocked_lanes_and_jobs(self) -> frozenset[int | str]:
-        return frozenset((*self._lanes.full_lanes(), *self.saturated_lanes(), *self.busy_jobs()))
 
     @contextmanager
     def track_fetch(self, *, all_owned: bool = False, expected: int = 0) -> Iterator[ClaimFetch]:
@@ -160,11 +160,9 @@ class ClaimCapacity:
 
     def _notify_waiters(self) -> None:
         self._check_timer = None
-        if not self._waiters:
-            return
-        blocked = self._blocked_lanes_and_jobs()
         for callback, waiter in tuple(self._waiters.items()):
-            if waiter.available() and (waiter.by_capacity or waiter.blocked - blocked):
+            freed = waiter.blocked - waiter.busy_lanes() - self.busy_jobs()
+            if waiter.available() and (waiter.by_capacity or freed):
                 del self._waiters[callback]
                 callback()
 

@@ -103,12 +103,21 @@ class ClaimLoop:
         """Send one claim request to the store; return ``None`` if there is no capacity."""
         raise NotImplementedError
 
-    def _wake_when_free(self, skipped: frozenset[int | str], available: Callable[[], int]) -> None:
+    def _wake_when_free(
+        self,
+        skipped: frozenset[int | str],
+        busy_lanes: Callable[[], frozenset[int]],
+        available: Callable[[], int],
+    ) -> None:
         """If a limit held back the last claim, claim again as soon as that limit allows."""
         is_full = not available()
         if skipped or is_full or self._capacity.busy_jobs():
             self._capacity.notify_when_free(
-                self._wake.set, available=available, by_capacity=is_full, skipped=skipped
+                self._wake.set,
+                available=available,
+                by_capacity=is_full,
+                busy_lanes=busy_lanes,
+                skipped=skipped,
             )
 
     async def run(self) -> None:
@@ -212,7 +221,7 @@ class DueClaimLoop(ClaimLoop):
             result = await self._claimer.claim(now, exact=slots, busy_lanes=full)
             self.record_result(now, result)
             claimed = result.claimed
-        self._wake_when_free(skipped, lambda: capacity.free_slots)
+        self._wake_when_free(skipped, capacity.full_lanes, lambda: capacity.free_slots)
         return claimed
 
 
@@ -252,7 +261,7 @@ class PrefetchLoop(ClaimLoop):
             self._was_empty = not claimed.claims and claimed.wake_at != claimed.exact_at
             if slots:
                 claimed = self._forward_to_due_loop(now, result)
-        self._wake_when_free(skipped, lambda: capacity.ahead_limit)
+        self._wake_when_free(skipped, capacity.saturated_lanes, lambda: capacity.ahead_limit)
         return claimed
 
     def _next_poll_time(self, now: Millis, wake_at: Millis | None) -> Millis:

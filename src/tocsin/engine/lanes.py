@@ -253,20 +253,22 @@ class LaneScheduler:
             if self._count_running_and_queued(lane) >= self._max_per_lane
         )
 
-    def saturated_lanes(self) -> frozenset[int]:
-        """Return the lane numbers of origins with so long a backlog that no more is claimed."""
+    def saturated_lanes(self, *, has_room: bool = True) -> frozenset[int]:
+        """Return the lane numbers of origins with so long a backlog that no more is claimed.
+
+        ``has_room`` is whether most of the node's buffer is free.
+        """
+        has_room = has_room and 2 * self.in_flight < self._max_in_flight
+
+        def limit(lane: int) -> int:
+            is_fast = has_room and 2 * self._calling.get(lane, 0) < self._max_per_lane
+            return self._max_per_lane * (FAST_BACKLOG if is_fast else BACKLOG)
+
         return frozenset(
             lane % LANES
             for lane in self._ready
-            if self._count_running_and_queued(lane) >= self._backlog_limit(lane)
+            if self._count_running_and_queued(lane) >= limit(lane)
         )
-
-    def _backlog_limit(self, lane: int) -> int:
-        has_slots = (
-            2 * self._calling.get(lane, 0) < self._max_per_lane
-            and 2 * self.in_flight < self._max_in_flight
-        )
-        return self._max_per_lane * (FAST_BACKLOG if has_slots else BACKLOG)
 
     def _count_running_and_queued(self, lane: int) -> int:
         return self._calling.get(lane, 0) + len(self._ready.get(lane, ()))
