@@ -17,8 +17,8 @@ from bench.report import Figure, Figures
 RATE = 500
 """Fires a second of each of two installations."""
 
-VISITED = 7_500
-"""Jobs a second that retention visits, after a start and then hourly; that is left out."""
+VISITED = 6_500
+"""Jobs a second that retention visits, a minute after a start and then hourly; left out."""
 
 REPEATS = 20
 """How often a request is timed."""
@@ -83,8 +83,8 @@ def active_jobs(bench: Bench, *, postgres: bool = False) -> list[Figure]:
             # A node remembers the jobs that it has created.
             cluster.first.terminate()
             cluster.first.start()
-        time.sleep(2 + sizes[0] / VISITED)
+        time.sleep(2 if bench.quick else 65 + sizes[0] / VISITED)
         for _ in range(bench.runs):
-            many, few = pairs.cpu_per_fire(pair, RATE, 5 if bench.quick else 30)
+            many, few = pairs.cpu_per_fire(pair, RATE, 5 if bench.quick else 60)
             figures.add("CPU per fire", "µs", many, baseline_name="1,000 jobs", baseline=few)
     return figures.all()
