@@ -29,6 +29,10 @@ SIZES: Final = (200, 100, 60, 40, 20)
 LARGE: Final = (1_000, *SIZES)
 """Sizes for bulk inserts; 1,000 jobs use 11,000 of SQLite's 32,766 parameters."""
 
+MAX_DOCUMENT: Final = 16_384
+"""With a longer JSON document among them, rows are fetched one by one, to save the copies."""
+
+_DOCUMENTS: Final = frozenset({"spec", "attempts"})
 _ROW = re.compile(r"VALUES (\([^()]+\))")
 
 
@@ -52,6 +56,31 @@ class BatchStatement:
             changed += driver.execute(self._text_for(size), values).rowcount
             start += size
         return changed
+
+
+def fetch_all(
+    driver: sqlite3.Connection, query: str, parameters: Sequence[Any], columns: tuple[str, ...]
+) -> list[Any]:
+    """Return the rows of a query of text and integer ``columns``, in one step if possible."""
+    try:
+        ((found, count),) = driver.execute(_aggregate(query, columns), parameters)
+    except sqlite3.OperationalError as error:
+        if "JSON" not in str(error):  # A damaged row may have a BLOB, which JSON cannot hold.
+            raise
+    else:
+        if len(rows := orjson.loads(found)) == count:
+            return list(map(tuple, rows))
+    return driver.execute(query, parameters).fetchall()
+
+
+@cache
+def _aggregate(query: str, columns: tuple[str, ...]) -> str:
+    names = ", ".join(f'"{name}"' for name in columns)
+    size = " + ".join(f"ifnull(length({name}), 0)" for name in columns if name in _DOCUMENTS) or "0"
+    return f"""
+        WITH bulk({names}) AS ({query})
+        SELECT json_group_array(json_array({names})) FILTER (WHERE {size} <= {MAX_DOCUMENT}),
+            count(*) FROM bulk"""  # noqa: S608  # from constants
 
 
 @compiles(InIdList, "sqlite")

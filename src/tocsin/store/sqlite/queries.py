@@ -58,11 +58,6 @@ def due_timers_sql(*, lanes: bool, jobs: bool, newest: bool) -> str:
         ORDER BY t.due_at {order}, t.job_id {order} LIMIT ?"""  # noqa: S608  # put together from constants
 
 
-TIMERS_AS_JSON = """
-    SELECT json_group_array(json_array(job_id, fire_at, due_at, lane, version)) FROM ({})"""
-"""Aggregates into one row, because the driver releases the GIL for each row."""
-
-
 def due_executions_sql(*, lanes: bool, jobs: bool, newest: bool) -> str:
     """Build the query for due pending executions.
 

@@ -18,6 +18,8 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.planning import LiveCounts, Timer
 from tocsin.store.sql.ids import duplicate_ids, min_id_at_time
 from tocsin.store.sql.rows import (
+    EXECUTION_COLUMNS,
+    READ_JOB_COLUMNS,
     Row,
     execution_row,
     first_claim_row,
@@ -32,7 +34,7 @@ from tocsin.store.sql.statements import (
     WriteOutcome,
     earliest_due,
 )
-from tocsin.store.sqlite.batches import LARGE, BatchStatement
+from tocsin.store.sqlite.batches import LARGE, BatchStatement, fetch_all
 from tocsin.store.sqlite.queries import (
     ADD_TO_COUNTER,
     APPEND_JOURNAL,
@@ -62,7 +64,6 @@ from tocsin.store.sqlite.queries import (
     SET_HEALTH,
     STORE_RESULTS,
     STORE_SUCCESSES,
-    TIMERS_AS_JSON,
     WRITE_MINUTE_COUNTS,
     due_executions_sql,
     due_queued_sql,
@@ -89,6 +90,8 @@ _BAD_ROW = (
 
 
 _FIRE_AT = itemgetter(1)
+_DUE_TIMER = ("job_id", "fire_at", "due_at", "lane", "version")
+_WITH_VERSION = (*EXECUTION_COLUMNS, "version")
 
 _ADD_TO_COUNTERS = BatchStatement(ADD_TO_COUNTER)
 _INSERT_AUDIT = BatchStatement(INSERT_AUDIT)
@@ -151,9 +154,9 @@ class SqliteStatements(SqliteReportStatements):
     ) -> Sequence[DueTimer]:
         """Return due timers of active jobs, oldest or ``newest`` first."""
         excluded, flags = _exclusion_params(busy)
-        statement = TIMERS_AS_JSON.format(due_timers_sql(**flags, newest=newest))
-        ((found,),) = raw_connection(conn).execute(statement, (exact, until, *excluded, limit))
-        return list(map(tuple, orjson.loads(found)))
+        statement = due_timers_sql(**flags, newest=newest)
+        parameters = (exact, until, *excluded, limit)
+        return fetch_all(raw_connection(conn), statement, parameters, _DUE_TIMER)
 
     def due_executions(
         self,
@@ -168,7 +171,8 @@ class SqliteStatements(SqliteReportStatements):
         """Return due, unqueued pending executions, oldest or ``newest`` first."""
         excluded, flags = _exclusion_params(busy)
         statement = due_executions_sql(**flags, newest=newest)
-        return raw_connection(conn).execute(statement, (exact, until, *excluded, limit)).fetchall()
+        parameters = (exact, until, *excluded, limit)
+        return fetch_all(raw_connection(conn), statement, parameters, _WITH_VERSION)
 
     def due_queued_executions(
         self, conn: Connection, *, now: Millis, busy: ClaimExclusions, limit: int
@@ -176,7 +180,7 @@ class SqliteStatements(SqliteReportStatements):
         """Return the oldest queued execution of each job that has none running."""
         excluded, flags = _exclusion_params(busy)
         statement = due_queued_sql(**flags)
-        return raw_connection(conn).execute(statement, (now, *excluded, limit)).fetchall()
+        return fetch_all(raw_connection(conn), statement, (now, *excluded, limit), _WITH_VERSION)
 
     def next_due(
         self, conn: Connection, *, after: Millis, busy: frozenset[int], kinds: Sequence[bool]
@@ -198,7 +202,7 @@ class SqliteStatements(SqliteReportStatements):
 
     def count_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
         """Count each job's running and queued executions."""
-        rows = raw_connection(conn).execute(LIVE_COUNTS, (_encode_json_array(job_ids),))
+        rows = _fetch_by_ids(conn, LIVE_COUNTS, job_ids, ("id", "running", "queued", "backfilling"))
         return {
             job_id: LiveCounts(running=running, queued=queued, backfilling=bool(backfilling))
             for job_id, running, queued, backfilling in rows
@@ -210,7 +214,7 @@ class SqliteStatements(SqliteReportStatements):
         """Return the fire times that already have an execution."""
         first_ids = {job_id: min_id_at_time(instant) for job_id, instant in since.items()}
         parameters = (orjson.dumps(first_ids).decode(), min_id_at_time(until + 1))
-        return raw_connection(conn).execute(PLANNED_FIRES, parameters)
+        return fetch_all(raw_connection(conn), PLANNED_FIRES, parameters, ("job_id", "fire_time"))
 
     def insert_executions(self, conn: Connection, executions: Sequence[Execution]) -> set[str]:
         """Insert executions in bulk; return the ids of those that already existed."""
@@ -254,7 +258,7 @@ class SqliteStatements(SqliteReportStatements):
 
     def lock_executions(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
         """Return execution rows, with the job version last; the single writer needs no locks."""
-        return raw_connection(conn).execute(READ_EXECUTIONS, (_encode_json_array(ids),)).fetchall()
+        return _fetch_by_ids(conn, READ_EXECUTIONS, ids, _WITH_VERSION)
 
     def mark_deferred(self, conn: Connection, ids: Sequence[str]) -> None:
         """Remove the owner of claimed executions, whose work continues outside the nodes."""
@@ -304,7 +308,7 @@ class SqliteStatements(SqliteReportStatements):
 
     def one_off_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
         """Return the id and definition of each given job that fires once, even if deleted."""
-        return raw_connection(conn).execute(ONE_OFF_JOBS, (_encode_json_array(ids),)).fetchall()
+        return _fetch_by_ids(conn, ONE_OFF_JOBS, ids, ("id", "spec"))
 
     def set_health(self, conn: Connection, rows: Sequence[JobHealth]) -> None:
         """Store whether each job last succeeded or failed, and its consecutive failures."""
@@ -314,7 +318,7 @@ class SqliteStatements(SqliteReportStatements):
 
     def load_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
         """Return job rows by id, including deleted jobs."""
-        return raw_connection(conn).execute(READ_JOBS, (_encode_json_array(ids),)).fetchall()
+        return _fetch_by_ids(conn, READ_JOBS, ids, READ_JOB_COLUMNS)
 
     def insert_jobs(self, conn: Connection, rows: Sequence[Row]) -> bool:
         """Insert job rows atomically; return ``False`` if an id or name is taken."""
@@ -358,6 +362,12 @@ def raw_connection(conn: Connection) -> sqlite3.Connection:
     driver: Any = conn.connection.driver_connection
     assert isinstance(driver, sqlite3.Connection)  # noqa: S101  # narrows the type
     return driver
+
+
+def _fetch_by_ids(
+    conn: Connection, query: str, ids: Sequence[str], columns: tuple[str, ...]
+) -> list[Row]:
+    return fetch_all(raw_connection(conn), query, (_encode_json_array(ids),), columns)
 
 
 def _store_results_row_by_row(
