@@ -5,6 +5,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import count, repeat, zip_longest
 from operator import itemgetter
+from typing import TypeVar
 
 from msgspec import Struct, field
 from msgspec.structs import astuple
@@ -12,6 +13,8 @@ from msgspec.structs import astuple
 from tocsin.domain.reliability.counts import Counts, CountsBySubject
 from tocsin.domain.reliability.period import Day
 from tocsin.domain.reliability.subjects import MAX_GROUPS, group_key, group_label
+
+_T = TypeVar("_T")
 
 _MAX_INSERTED = 200
 """The most zeros that ``select`` inserts into a column; for more, it rebuilds the column."""
@@ -41,6 +44,26 @@ class CountTable(Struct, array_like=True):
         """Sum the counts of all keys."""
         return Counts(*map(sum, self.columns))
 
+    def add(self, other: "CountTable") -> None:
+        """Add another table's counts, without examining the rows that it lacks."""
+        places = [bisect_left(self.keys, key) for key in other.keys]
+        new = [
+            (place, key)
+            for place, key in zip(places, other.keys, strict=True)
+            if place == len(self.keys) or self.keys[place] != key
+        ]
+        if new:
+            zeros = [(place, 0) for place, _ in new]
+            self.keys = _with_inserted(self.keys, new)
+            self.columns = [column and _with_inserted(column, zeros) for column in self.columns]
+            places = [bisect_left(self.keys, key) for key in other.keys]
+        self.columns += [[] for _ in other.columns[len(self.columns) :]]
+        for column, values in zip(self.columns, other.columns, strict=False):
+            if values and not column:
+                column.extend(repeat(0, len(self.keys)))
+            for place, value in zip(places, values, strict=False):
+                column[place] += value
+
     def select(self, keys: list[str]) -> "CountTable":
         """Return a table with one row for each of the sorted ``keys``; missing rows are zero."""
         if keys == self.keys:
@@ -61,6 +84,18 @@ class CountTable(Struct, array_like=True):
         # The extra position makes the result a tuple even for one key.
         pick = itemgetter(*positions, -1)
         return CountTable(keys, [one and list(pick([*one, 0])[:-1]) for one in self.columns])
+
+
+def _with_inserted(values: list[_T], new: Iterable[tuple[int, _T]]) -> list[_T]:
+    """Return a copy with each new value before its position; the positions are sorted."""
+    result: list[_T] = []
+    start = 0
+    for place, value in new:
+        result += values[start:place]
+        result.append(value)
+        start = place
+    result += values[start:]
+    return result
 
 
 class WeeklyCounts(Struct, array_like=True):

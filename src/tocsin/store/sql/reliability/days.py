@@ -71,7 +71,8 @@ def merge_daily_counts(conn: Connection, counts: DailyCounts) -> list[DayRow]:
         for shard, new in shards.items():
             table = CountTable.from_counts(new)
             if shard in stored and (before := _TABLE.try_load(stored[shard])) is not None:
-                table = sum_tables(all_keys([before, table]), [before, table])
+                before.add(table)
+                table = before
             if shard == _GROUPS_SHARD:
                 table = merge_excess_groups(namespace, table)
             rows.append(_day_row(namespace, shard, day, _TABLE.dump(table)))
