@@ -166,6 +166,24 @@ async def test_an_old_connection_is_not_used_again() -> None:
 
 
 @on_both_loops
+async def test_connections_of_the_same_age_are_not_retired_together() -> None:
+    async with serving() as server, calling(max_age=300, idle_timeout=999) as client:
+
+        async def kept_after_calls(count: int) -> int:
+            calls = [client.call(request(server.url())) for _ in range(count)]
+            for outcome in await asyncio.gather(*calls):
+                answered(outcome)
+            return client.idle_connections
+
+        with manual_clock(pool) as clock:
+            kept = [await kept_after_calls(50)]
+            for seconds in (140, 85, 140):
+                await clock.advance(seconds)
+                kept.append(await kept_after_calls(kept[-1]))
+        assert kept[0] == kept[1] > kept[2] > kept[3] == 0
+
+
+@on_both_loops
 async def test_the_longest_idle_gives_way_above_the_limit_of_idle_ones() -> None:
     async with (
         serving() as one,

@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import Callable
 from itertools import takewhile
 from math import inf
+from random import uniform
 from time import monotonic
 
 from tocsin.delivery.http.connection import Connection
@@ -58,7 +59,8 @@ class Pool:
         self._reserved: dict[Connection, float] = {}
         """Idle connections that upcoming calls need. They expire too, but are not evicted."""
         self._on_lost: dict[Connection, Callable[[], None]] = {}
-        self._open: set[Connection] = set()
+        self._open: dict[Connection, float] = {}
+        """All connections, each with the time after which it is not reused."""
         self._closing_servers: dict[str, None] = {}
         """Servers that closed their last new connection after one response, oldest first."""
         self._sweep_at = inf
@@ -209,7 +211,9 @@ class Pool:
 
     def opened(self, connection: Connection) -> None:
         """Register an open connection."""
-        self._open.add(connection)
+        # At random, or connections that were opened together would all need a handshake at once.
+        lifetime = uniform(self._max_age / 2, self._max_age)  # noqa: S311
+        self._open[connection] = connection.opened_at + lifetime
 
     def release_slot(self, key: str) -> None:
         """Free the capacity reserved for one connection, passing it to a waiting call if any."""
@@ -229,7 +233,7 @@ class Pool:
         now = monotonic()
         if connection.used == 1:
             self._note_first_response(connection)
-        if self.closed or not connection.reusable or now - connection.opened_at > self._max_age:
+        if self.closed or not connection.reusable or now > self._open.get(connection, -inf):
             self._close_connection(connection)
         else:
             self._hand_over_or_store(connection, self._idle, now + self._idle_timeout)
@@ -259,7 +263,7 @@ class Pool:
 
     def lost(self, connection: Connection) -> None:
         """Unregister a closed connection."""
-        self._open.discard(connection)
+        self._open.pop(connection, None)
         on_lost, reserved = self._on_lost.pop(connection, None), connection in self._reserved
         if reserved or connection in self._idle:
             self._close_idle_connection(connection)
