@@ -128,10 +128,10 @@ def _samples_query(buckets: int) -> Select[*tuple[Any, ...]]:
 
     def aggregate(value: ColumnElement[Any], state: State | None) -> ScalarSelect[Any]:
         counted = [key > func.coalesce(uncounted, start), key < end]
-        found = _restrict_to_job(select(value), counted, state, hide_state=True)
+        found = _restrict_to_job(select(value), counted, state)
         return found.correlate(jobs, filled).scalar_subquery()
 
-    failed = _restrict_to_job(select(key), [key >= start, key < end], State.FAILED, hide_state=True)
+    failed = _restrict_to_job(select(key), [key >= start, key < end], State.FAILED)
     query = select(
         number,
         uncounted.is_not(None),
@@ -157,22 +157,17 @@ def _oldest_id_query(
 
 
 def _restrict_to_job(
-    found: Select[tuple[str]],
-    within: Sequence[ColumnElement[bool]],
-    state: State | None,
-    *,
-    hide_state: bool = False,
+    found: Select[tuple[str]], within: Sequence[ColumnElement[bool]], state: State | None
 ) -> Select[tuple[str]]:
     """Restrict a query to one job's executions in an id range, with an index hint.
 
-    For a state that its statistics lack, PostgreSQL may read the executions of all jobs.
-    ``hide_state`` prevents that, by keeping the state from the planner.
+    A subquery hides the state from the planner. For a state that its statistics lack, PostgreSQL
+    might otherwise read the executions of all jobs.
     """
     found = found.select_from(executions).where(executions.c.job_id == jobs.c.id, *within)
     index = "executions_job"
     if state is not None:
-        wanted = select(literal(state.value)).scalar_subquery() if hide_state else state.value
-        found = found.where(executions.c.state == wanted)
+        found = found.where(executions.c.state == select(literal(state.value)).scalar_subquery())
         condition, by_state = index_for_state(state, with_job=True)
         if condition is not None:
             found, index = found.where(text(condition)), by_state
