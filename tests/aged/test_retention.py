@@ -12,9 +12,11 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.drive import executions
 from tocsin.domain.execution import State, TriggerKind, execution_id
 from tocsin.domain.instant import format_instant
+from tocsin.domain.retention import Retention
 from tocsin.engine.maintenance import retention, rollups
 from tocsin.engine.maintenance.retention import ExecutionRetention
 from tocsin.engine.maintenance.rollups import RollupUpdater
+from tocsin.store.sql import job_history
 
 NEWEST_KEPT = 50
 ONCE = {"retry": {"max_attempts": 1}}
@@ -56,6 +58,19 @@ async def run(api, count, step, *, fails=lambda: False):
         await api.record(*ended)
         results += ended
     return results
+
+
+async def test_a_large_batch_visits_a_bounded_number_of_jobs(api, monkeypatch):
+    monkeypatch.setattr(job_history, "MAX_JOBS", 2)
+    for number in range(5):
+        await api.create(name=f"job-{number}", schedule={"every": "1h"})
+    await run(api, 1, HOUR)
+    options = {"now": api.clock.now + 2 * DAY, "default": Retention(executions=DAY), "limit": 5_000}
+    start = None
+    for left in (3, 1, 0):
+        start = await api.store.trim_job_histories(start=start, **options)
+        assert len(await executions(api.store)) == left
+    assert start is None
 
 
 SETTINGS = {

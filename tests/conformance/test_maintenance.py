@@ -99,6 +99,12 @@ async def test_no_more_than_the_limit_are_deleted_the_oldest_first(store: Store)
     assert deleted == [4, 1, 0]
 
 
+async def test_a_large_batch_deletes_as_many_as_its_limit(store: Store) -> None:
+    rows = await history(store, job(), *range(NOW, NOW + 1_210))
+    assert await store.delete_history(before=FAR, limit=1_200) == 1_200
+    assert ids(await executions(store)) == ids(rows[1_200:])
+
+
 async def test_live_executions_are_never_deleted(store: Store) -> None:
     of = job(schedule=every(HOUR))
     await add(store, of)

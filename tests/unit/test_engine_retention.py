@@ -1,6 +1,8 @@
 """Forgetting old history."""
 
 import asyncio
+from itertools import count
+from unittest.mock import patch
 
 import pytest
 from tests.support.access import build_audit
@@ -74,6 +76,23 @@ def test_deleting_overtakes_a_busy_node_and_stays_gentle_on_a_quiet_one(method, 
             assert clock() - began < 300
         assert sum(batches) == 200_000 + stored()
         assert rate or max(batches) == BATCH
+
+    play(story)
+
+
+def test_batches_are_small_again_after_a_failure() -> None:
+    async def story() -> None:
+        store, stored = Full(10**9), count(step=2 * BATCH).__next__
+        retention = ExecutionRetention(store=store, keep=DAY, trusts=always, stored=stored)
+        for _ in range(2):
+            await retention.step(NOW)
+        assert store.asked[-1][1] > BATCH
+        timeout = patch.object(store, "delete_history", side_effect=TimeoutError)
+        with timeout, pytest.raises(TimeoutError):
+            await retention.step(NOW)
+        store.asked.clear()
+        await retention.step(NOW)
+        assert {limit for _, limit in store.asked} == {BATCH}
 
     play(story)
 

@@ -1,8 +1,9 @@
 """Batched deletion of expired history and audit entries."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from functools import partial
+from itertools import repeat
 
 from tocsin.domain.access import ALL_NAMESPACES
 from tocsin.domain.alerts.codec import silence_from_json
@@ -66,16 +67,11 @@ class ExecutionRetention:
         if not self._trusts(now):
             return 0
         before = now - self._default.executions
-        count, has_more = 0, True
-        for limit in self._batch_sizes(largest):
-            examined = await self._store.delete_history(before=before, limit=limit)
-            count += examined
-            if not (has_more := examined >= limit):
-                break
-            await asyncio.sleep(PAUSE)
+        delete = partial(self._store.delete_history, before=before)
+        count, has_more = await _delete_in_batches(delete, self._batch_sizes(largest))
         if self._visited_at is None:
             delete = partial(self._store.delete_run_history, before=before)
-            await _delete_in_batches(delete, RUN_BATCH)
+            await _delete_in_batches(delete, repeat(RUN_BATCH))
         await self._visit_jobs(now, largest)
         self.is_behind = has_more or self._next_job is not None
         return count
@@ -124,7 +120,9 @@ class MonitorRetention:
             after=self._after, now=now, keep=self._keep, limit=BATCH
         )
         await self._delete_silences(before)
-        return await _delete_in_batches(partial(self._store.purge_incidents, before=before), BATCH)
+        delete = partial(self._store.purge_incidents, before=before)
+        count, _ = await _delete_in_batches(delete, repeat(BATCH))
+        return count
 
     async def _delete_silences(self, before: Millis) -> None:
         for document in await self._store.list_documents(None, DocumentKind.SILENCE):
@@ -172,15 +170,22 @@ class AuditRetention:
             )
             return await self._store.delete_audit(before=before, limit=limit, entry=entry)
 
-        return await _delete_in_batches(delete, BATCH)
+        count, _ = await _delete_in_batches(delete, repeat(BATCH))
+        return count
 
 
-async def _delete_in_batches(delete: Callable[..., Awaitable[int]], limit: int) -> int:
+async def _delete_in_batches(
+    delete: Callable[..., Awaitable[int]], sizes: Iterable[int]
+) -> tuple[int, bool]:
+    """Return the number of rows in all batches, and whether the last one was full."""
     count = 0
-    while (deleted := await delete(limit=limit)) >= limit:
+    for limit in sizes:
+        deleted = await delete(limit=limit)
         count += deleted
+        if deleted < limit:
+            return count, False
         await asyncio.sleep(PAUSE)
-    return count + deleted
+    return count, True
 
 
 async def repeat_until_done(batch: Callable[[], Awaitable[bool]]) -> None:
