@@ -32,7 +32,7 @@ LARGE: Final = (1_000, *SIZES)
 MAX_DOCUMENT: Final = 16_384
 """With a longer JSON document among them, rows are fetched one by one, to save the copies."""
 
-_DOCUMENTS: Final = frozenset({"spec", "attempts"})
+_DOCUMENTS: Final = frozenset({"spec", "attempts", "input", "context"})
 _ROW = re.compile(r"VALUES (\([^()]+\))")
 
 
@@ -64,23 +64,28 @@ def fetch_all(
     """Return the rows of a query of text and integer ``columns``, in one step if possible."""
     try:
         ((found, count),) = driver.execute(_aggregate(query, columns), parameters)
-    except sqlite3.OperationalError as error:
-        if "JSON" not in str(error):  # A damaged row may have a BLOB, which JSON cannot hold.
-            raise
-    else:
         if len(rows := orjson.loads(found)) == count:
             return list(map(tuple, rows))
+    except (sqlite3.OperationalError, orjson.JSONDecodeError) as error:
+        # A damaged row may have a value that JSON cannot hold. Other failures have their own code.
+        if getattr(error, "sqlite_errorcode", sqlite3.SQLITE_ERROR) != sqlite3.SQLITE_ERROR:
+            raise
     return driver.execute(query, parameters).fetchall()
 
 
 @cache
 def _aggregate(query: str, columns: tuple[str, ...]) -> str:
     names = ", ".join(f'"{name}"' for name in columns)
-    size = " + ".join(f"ifnull(length({name}), 0)" for name in columns if name in _DOCUMENTS) or "0"
+    # Since version 3.45, SQLite would read some BLOBs as binary JSON.
+    fits = " AND ".join(
+        f"typeof({name}) <> 'blob' AND ifnull(length({name}), 0) <= {MAX_DOCUMENT}"
+        for name in columns
+        if name in _DOCUMENTS
+    )
     return f"""
         WITH bulk({names}) AS ({query})
-        SELECT json_group_array(json_array({names})) FILTER (WHERE {size} <= {MAX_DOCUMENT}),
-            count(*) FROM bulk"""  # noqa: S608  # from constants
+        SELECT json_group_array(json_array({names})) FILTER (WHERE {fits or "true"}), count(*)
+        FROM bulk"""  # noqa: S608  # from constants
 
 
 @compiles(InIdList, "sqlite")
