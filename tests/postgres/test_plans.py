@@ -475,7 +475,7 @@ def test_a_list_of_executions_is_read_in_its_order(
     assert all(each["Node Type"] != "Seq Scan" for each in scans(plan)), plan
 
 
-@pytest.mark.parametrize("state", [None, State.FAILED, State.CLAIMED])
+@pytest.mark.parametrize("state", [None, *State])
 def test_executions_are_counted_step_by_step_within_the_index_of_their_job(
     plans: Plans, state: State | None
 ) -> None:
@@ -494,8 +494,7 @@ def test_executions_are_counted_step_by_step_within_the_index_of_their_job(
     ]
     assert looks
     for each in looks:
-        # Of what is claimed there is little, in indexes of its own.
-        assert state is State.CLAIMED or "job_id = jobs" in each["Index Cond"], each
+        assert "job_id = jobs" in each["Index Cond"], each
 
 
 def test_a_calendar_is_counted_within_the_indexes_of_its_job(plans: Plans) -> None:
