@@ -47,6 +47,9 @@ GROWTH = 250
 WARM_UP = 10
 """Seconds of load before anything counts: connections open, and each job runs once."""
 
+HTTPS_WARM_UP = 40
+"""Longer, so that a scheduler can work off the backlog from its first handshakes with 500 hosts."""
+
 PROBE = 15
 """Seconds that a probe counts."""
 
@@ -136,7 +139,7 @@ def highest(attempt: Callable[[int, int], Trial], *, probe: int, seconds: int) -
 
 
 def judge(
-    load: Steady, calls: Iterable[tuple[int, int, int | None]]
+    load: Steady, calls: Iterable[tuple[int, int, int | None]], warm_up: int = WARM_UP
 ) -> tuple[str | None, dict[str, float]]:
     """Why the calls that arrived do not sustain the load, and their start delays.
 
@@ -150,7 +153,7 @@ def judge(
         if delays[number] != math.inf:
             raise PeerError(f"job {job} was called twice for one scheduled time")
         delays[number] = arrived - load.due(number)
-    counted = delays[WARM_UP * load.rate :]
+    counted = delays[warm_up * load.rate :]
     values = {"p50": percentile(counted, 0.5), "p99": percentile(counted, 0.99)}
     tenth = len(counted) // 10
     growth = median(counted[-tenth:]) - median(counted[:tenth])
@@ -171,6 +174,7 @@ class _Trials:
     ) -> None:
         self._peer, self._bench, self._options, self._https = peer, bench, options, https
         self._creation_rate = float(peer.creation_rate)
+        self._warm_up = HTTPS_WARM_UP if https and not bench.quick else WARM_UP
 
     def run(self, rate: int, seconds: int) -> Trial:
         for _ in range(3):
@@ -204,13 +208,13 @@ class _Trials:
                 aged=True,
             )
             with self._peer.open(setup) as running:
-                load = self._create(running, rate, WARM_UP + seconds, origins)
+                load = self._create(running, rate, self._warm_up + seconds, origins)
                 if load is None:
                     return None
                 trial = self._watch(running, served, load)
             if trial.failure:
                 return trial
-            failure, delays = judge(load, served.calls())
+            failure, delays = judge(load, served.calls(), self._warm_up)
             return Trial(failure=failure, achieved=trial.achieved, values=trial.values | delays)
 
     def _create(
@@ -227,18 +231,18 @@ class _Trials:
 
     def _watch(self, running: Running, served: Nginx | Hosts, load: Steady) -> Trial:
         if not isinstance(running, OwnRunning):
-            return _follow(running, served, load)
+            return _follow(running, served, load, self._warm_up)
         past = aged.history(self._bench)
         before = past.expiring(running.cluster)
         with browsing.session(running.cluster.first):
-            trial = _follow(running, served, load)
+            trial = _follow(running, served, load, self._warm_up)
         trial.values["deleted"] = before - past.expiring(running.cluster)
         return trial
 
 
-def _follow(running: Running, served: Nginx | Hosts, load: Steady) -> Trial:
+def _follow(running: Running, served: Nginx | Hosts, load: Steady, warm_up: int) -> Trial:
     """Count CPU time and arrivals, and give up as soon as too many calls are late."""
-    begin = load.start + 1_000 * WARM_UP
+    begin = load.start + 1_000 * warm_up
     sleep_until(begin)
     cpu, store, first = running.cpu_seconds(), running.store_cpu_seconds(), served.logged()
     arrived, failure = first, None

@@ -42,6 +42,12 @@ def test_a_rate_holds_while_calls_are_on_time(delay: Callable[[int], int], failu
     assert judge(LOAD, one_off(delay))[0] == failure
 
 
+def test_a_longer_warm_up_excludes_a_slow_start() -> None:
+    calls = one_off(lambda n: 3_000 * (n < 2_000))
+    assert judge(LOAD, calls, warm_up=19)[0] == "the start delay is 3,000 ms at p99"
+    assert judge(LOAD, calls, warm_up=20)[0] is None
+
+
 @pytest.mark.parametrize("capacity", [400, 3_000, 8_100, 30_000])
 @pytest.mark.parametrize("lasting", [1, 0.85])
 def test_the_search_ends_just_below_what_lasts(capacity: int, lasting: float) -> None:
