@@ -74,11 +74,8 @@ class CountTable(Struct, array_like=True):
             # The usual day lacks a few jobs of the period. Inserting those is four times as fast.
             missing = set(keys).difference(self.keys)
             if len(missing) == len(keys) - len(self.keys):
-                columns = [one.copy() for one in self.columns]
-                gaps = sorted(bisect_left(keys, key) for key in missing)
-                for column in filter(None, columns):
-                    for position in gaps:
-                        column.insert(position, 0)
+                zeros = sorted((bisect_left(self.keys, key), 0) for key in missing)
+                columns = [one and _with_inserted(one, zeros) for one in self.columns]
                 return CountTable(keys, columns)
         positions = map(dict(zip(self.keys, count())).get, keys, repeat(-1))
         # The extra position makes the result a tuple even for one key.
