@@ -5,18 +5,20 @@ from dataclasses import replace
 
 import pytest
 
+from tests.api.dependencies import Site, instant
 from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.drive import executions
-from tocsin.domain.execution import State, TriggerKind, execution_id
+from tocsin.domain.execution import Reason, State, TriggerKind, close_execution, execution_id
 from tocsin.domain.instant import format_instant
 from tocsin.domain.retention import Retention
 from tocsin.engine.maintenance import retention, rollups
 from tocsin.engine.maintenance.retention import ExecutionRetention
 from tocsin.engine.maintenance.rollups import RollupUpdater
 from tocsin.store.sql import job_history
+from tocsin.store.sql.deferred_tables import output_chunks
 
 NEWEST_KEPT = 50
 ONCE = {"retry": {"max_attempts": 1}}
@@ -229,6 +231,65 @@ async def test_alerts_and_health_do_not_change(api, failures):
     api.clock.now += 30 * MINUTE
     assert await observe() == (status, down)
     assert desk.news() == []
+
+
+async def add_ended(api, job_id, times, state, reason=None):
+    job = (await api.store.get_jobs([job_id]))[job_id]
+    rows = [close_execution(build.execution(job, at), state, reason, at + 1) for at in times]
+    await api.store._db.write(lambda conn: api.store._statements.insert_executions(conn, rows))
+    return rows
+
+
+@pytest.mark.parametrize("state", [one for one in State if one.final and one != State.SUCCEEDED])
+async def test_the_last_success_stays_whatever_follows_it(api, state):
+    job = await api.create(name="pay", schedule={"every": "1h"}, success_retention="1d")
+    *_, last = await run(api, 3, HOUR)
+    await add_ended(
+        api, job["id"], range(NOW + 4 * HOUR, NOW + 4 * DAY, HOUR), state, Reason.UPSTREAM
+    )
+    for days in (4, 9):
+        api.clock.now = NOW + days * DAY
+        await expire(api)
+        assert (await api.get(f"{JOBS}/pay/status"))["last_succeeded"]["id"] == last.id
+        assert len(await executions(api.store, states=(State.SUCCEEDED,))) == 1
+
+
+@pytest.mark.parametrize("ok", [True, False], ids=["succeeded", "failed"])
+@pytest.mark.parametrize("fields", [{}, {"retention": "7d"}], ids=["server", "job"])
+async def test_a_run_for_an_old_period_is_kept_as_long_as_any_other(api, fields, ok):
+    api.clock.now = instant("11T12:00")
+    site = Site(api)
+    await site.job("load")
+    await site.job("report", after=["load"], **ONCE, **fields)
+
+    async def load():
+        await api.ask("POST", f"{JOBS}/load/trigger", status=202, json={"fire_time": "2027-01-03"})
+        await site.go()
+        return await site.end("load") + await site.go()
+
+    assert await load() == ["report"]
+    await site.end("report", ok=ok)
+    await site.go("18T10:00")
+    await expire(api, days=7)
+    assert await load() == []
+    assert len(await site.runs("report")) == 1
+    await site.go("18T13:00")
+    await expire(api, days=7)
+    assert await site.runs("report") == []
+
+
+@pytest.mark.parametrize(("size", "transactions"), [(80, 1), (8_192, 2)])
+async def test_only_long_output_takes_further_transactions(api, size, transactions):
+    job = await api.create()
+    rows = await add_ended(api, job["id"], range(NOW, NOW + 450), State.SUCCEEDED)
+    chunk = {"start_offset": 0, "end_offset": size, "attempt": 1, "data": b"x" * size}
+    chunks = [chunk | {"execution_id": one.id} for one in rows]
+    await api.store._db.write(lambda conn: conn.execute(output_chunks.insert(), chunks).close())
+    for _ in range(transactions):
+        assert await executions(api.store)
+        await api.store.delete_history(before=NOW + DAY, limit=500)
+    assert await executions(api.store) == []
+    assert await api.store._db.read(lambda conn: conn.execute(output_chunks.select()).all()) == []
 
 
 async def test_a_deleted_job_keeps_its_own_retention_but_no_newest_successes(api):

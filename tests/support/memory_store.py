@@ -951,7 +951,7 @@ class MemoryStore(pools.MemoryPools, Unwatched):
             old = sorted(
                 execution.id
                 for execution in state.executions.values()
-                if execution.state.final and position < execution.id < end
+                if _has_expired(execution, before) and position < execution.id
             )[:limit]
             for one in old:
                 state.drop(state.executions, one)
@@ -971,7 +971,7 @@ class MemoryStore(pools.MemoryPools, Unwatched):
         """The model knows only the server's retention of all executions."""
         async with self._transaction("trim_job_histories") as state:
             for one in list(state.executions.values()):
-                if one.state.final and one.fire_time < now - default.executions:
+                if _has_expired(one, now - default.executions):
                     state.drop(state.executions, one.id)
             state.drop_tombstones()
 
@@ -980,6 +980,7 @@ class MemoryStore(pools.MemoryPools, Unwatched):
         *,
         since: Millis,
         now: Millis,
+        until: Millis | None = None,
         next_fires: int = 10,
         namespace: str | None = None,
     ) -> Stats:
@@ -989,6 +990,8 @@ class MemoryStore(pools.MemoryPools, Unwatched):
             minutes: dict[Millis, ExecutionCounters] = {}
             whole = ExecutionCounters()
             for (minute, inside), tally in sorted(state.tallies.items()):
+                if until is not None and minute >= until:
+                    break
                 if minute >= floor_to_minute(since) and namespace in {None, inside}:
                     minutes.setdefault(minute, ExecutionCounters()).merge(tally)
                     whole.merge(tally)
@@ -1534,6 +1537,10 @@ def _store_request(state: MemoryState, request: IdempotentRequest | None) -> Non
     if request is not None:
         key = (request.namespace, request.operation, request.key)
         state.put(state.requests, key, deepcopy(request))
+
+
+def _has_expired(one: Execution, before: Millis) -> bool:
+    return one.state.final and one.fire_time < before and one.finished_at < before + 3_600_000
 
 
 def _is_dated_later(execution: Execution, now: Millis) -> bool:

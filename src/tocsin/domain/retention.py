@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.instant import DAY, HOUR, Millis
 
 SHORTEST_RETENTION: Millis = DAY
 """The limit for jobs and for successes.
@@ -13,6 +13,12 @@ again if the clock is set back.
 
 LONGEST_RETENTION: Millis = 3_660 * DAY
 
+LATE_END: Millis = HOUR
+"""An execution's age counts from its fire time, or from this long before its end if that is later.
+
+So a run for an old period does not expire as it ends, and ordinary runs expire in order of id.
+"""
+
 NEWEST_KEPT = 50
 """How many of a job's newest executions, besides backfills, the retention of successes spares.
 
@@ -22,7 +28,7 @@ Alerts, the last result and the recent success rate read no further back, and so
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Retention:
-    """How long finished executions are kept after their fire time."""
+    """How long finished executions are kept."""
 
     executions: Millis
     successes: Millis | None = None

@@ -25,7 +25,7 @@ class BulkQuery:
         self._row: Any = namedtuple("Row", query.subquery().c.keys(), rename=True)  # type: ignore[misc]
 
     def all(self, conn: Connection, parameters: Mapping[str, object]) -> Sequence[Any]:
-        """Return the rows as named tuples, sorted by the first column, which must be unique."""
+        """Return the rows as named tuples, sorted by their first columns, which must be a key."""
         return sorted(map(self._row._make, fetch_rows(conn.dialect, conn, self._query, parameters)))
 
 

@@ -13,6 +13,7 @@ from sqlalchemy import Connection, bindparam, case, delete, select, text, tuple_
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.execution import State, fire_time_from_id
 from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.retention import LATE_END
 from tocsin.store.sql.backfill_tables import backfills
 from tocsin.store.sql.bulk_query import BulkQuery
 from tocsin.store.sql.deferred_tables import deferred_attempts, output_chunks
@@ -33,8 +34,12 @@ POSITION_KEY = "retention_position"
 MOVING_UNTIL_KEY = "history_moving_until"
 """While a migration has some executions out of sight, an instant after their fire times."""
 
-OUTPUT_BATCH = 200
-"""Rows of output, which are large, deleted in one transaction per 500 executions at most."""
+OUTPUT_BATCH = 1_000
+OUTPUT_BYTES = 2_000_000
+"""Rows and bytes of output deleted in one transaction per 500 executions at most."""
+
+ENDED_BEFORE = executions.c.finished_at - LATE_END < bindparam("before")
+"""Of the executions fired before an instant, matches those that count as older than it."""
 
 
 def _of_mark(column: Any) -> Any:
@@ -58,14 +63,15 @@ _EXPIRED = BulkQuery(
     .where(
         executions.c.id > bindparam("after"),
         executions.c.id < bindparam("end"),
-        executions.c.finished_at.is_not(None),
+        ENDED_BEFORE,
     )
     .order_by(executions.c.id)
     .limit(bindparam("limit"))
 )
-_OUTPUT = (
-    select(*output_chunks.primary_key)
+_OUTPUT = BulkQuery(
+    select(*output_chunks.primary_key, output_chunks.c.end_offset)
     .where(in_ids(output_chunks.c.execution_id))
+    .order_by(*output_chunks.primary_key)
     .limit(bindparam("limit"))
 )
 _DELETE_OUTPUT = delete(output_chunks).where(in_ids(output_chunks.c.execution_id))
@@ -146,7 +152,7 @@ def _first_position(conn: Connection) -> str:
 def delete_history(conn: Connection, *, before: Millis, limit: int) -> int:
     """Implement ``MaintenanceStore.delete_history``."""
     position, end = lock_position(conn), min_id_at_time(before)
-    old = _EXPIRED.all(conn, {"after": position, "end": end, "limit": limit})
+    old = _EXPIRED.all(conn, {"after": position, "end": end, "before": before, "limit": limit})
     found = [
         job
         for ids in sorted_chunks(row.job_id for row in old)
@@ -205,12 +211,15 @@ def delete_executions(conn: Connection, ids: Sequence[str]) -> bool:
 
 def _delete_output(conn: Connection, part: Mapping[str, object]) -> bool:
     """Delete a batch of some executions' output; return whether none is left."""
-    output = conn.execute(_OUTPUT, {**part, "limit": OUTPUT_BATCH + 1}).all()
-    if len(output) > OUTPUT_BATCH:
-        batch = list(map(tuple, output[:OUTPUT_BATCH]))
-        chunks = _DELETE_OUTPUT.where(tuple_(*output_chunks.primary_key).in_(batch))
-        conn.execute(chunks, {"ids": sorted({execution_id for execution_id, _ in batch})})
-        return False
+    output = _OUTPUT.all(conn, {**part, "limit": OUTPUT_BATCH + 1})
+    size = 0
+    for count, (execution_id, start, end) in enumerate(output):
+        if count == OUTPUT_BATCH or size >= OUTPUT_BYTES:
+            earlier = tuple_(*output_chunks.primary_key) < (execution_id, start)
+            ids = sorted({row.execution_id for row in output[:count]})
+            conn.execute(_DELETE_OUTPUT.where(earlier), {"ids": ids})
+            return False
+        size += end - start
     if output:
         conn.execute(_DELETE_OUTPUT, part)
     return True

@@ -16,6 +16,7 @@ from tocsin.store.sql.backfill_tables import NO_BACKFILL
 from tocsin.store.sql.bulk_query import BulkQuery
 from tocsin.store.sql.columns import Id
 from tocsin.store.sql.history import (
+    ENDED_BEFORE,
     EXAMINED_ID,
     JOB_RETENTIONS,
     OLDEST_OF_JOB,
@@ -29,7 +30,7 @@ from tocsin.store.sql.history import (
 from tocsin.store.sql.history_tables import history_marks
 from tocsin.store.sql.id_lists import in_ids
 from tocsin.store.sql.ids import FIRST_ID, min_id_at_time, sorted_chunks
-from tocsin.store.sql.tables import FAILING, executions, health, jobs
+from tocsin.store.sql.tables import executions, jobs
 from tocsin.store.sql.upsert import upsert_rows
 
 MAX_JOBS = 500
@@ -43,31 +44,23 @@ _JOBS = BulkQuery(
     .limit(bindparam("limit"))
 )
 _first_unexamined = OLDEST_OF_JOB.where(_row.id > func.coalesce(EXAMINED_ID, literal(FIRST_ID, Id)))
-_oldest_spared = (
+_newest = (
     select(_row.id)
     .where(_row.job_id == jobs.c.id, _row.id < bindparam("present"), text(NO_BACKFILL))
     .order_by(_row.id.desc())
-    .offset(NEWEST_KEPT - 1)
-    .limit(1)
+    .correlate(jobs)
+)
+_spared = _newest.add_columns(_row.state, _row.original_fire_time).limit(NEWEST_KEPT).subquery()
+_spared_success = select(_spared.c.id).where(
+    _spared.c.state == State.SUCCEEDED.value, _spared.c.original_fire_time.is_(None)
 )
 _SUCCESS_RANGES = BulkQuery(
     select(
         jobs.c.id,
         _first_unexamined.scalar_subquery().label("first"),
-        _oldest_spared.scalar_subquery().label("spared"),
-        select(health.c.since).where(health.c.job_id == jobs.c.id, text(FAILING)).scalar_subquery(),
+        _newest.offset(NEWEST_KEPT - 1).limit(1).scalar_subquery().label("spared"),
+        _spared_success.limit(1).scalar_subquery().label("spared_success"),
     ).where(in_ids(jobs.c.id))
-)
-_LAST_SUCCESS = (
-    select(_row.id)
-    .where(
-        _row.job_id == bindparam("of"),
-        _row.id.between(bindparam("first"), bindparam("last")),
-        _row.state == State.SUCCEEDED.value,
-        text(NO_BACKFILL),
-    )
-    .order_by(_row.id.desc())
-    .limit(1)
 )
 _RANGE = BulkQuery(
     select(_row.id, _row.state, _row.retry_of, _row.trigger)
@@ -75,7 +68,7 @@ _RANGE = BulkQuery(
         _row.job_id == bindparam("of"),
         _row.id >= bindparam("first"),
         _row.id < bindparam("end"),
-        _row.finished_at.is_not(None),
+        ENDED_BEFORE,
     )
     .order_by(_row.id)
     .limit(bindparam("limit"))
@@ -88,7 +81,11 @@ class _Range(NamedTuple):
     job: Any
     first: str
     end: str
+    before: Millis
+    """The start of the time that the retention keeps."""
     only_successes: bool
+    keeps_last: bool = False
+    """Whether the last success stays, because the job's newest executions have none."""
 
 
 def trim_job_histories(
@@ -103,8 +100,9 @@ def trim_job_histories(
     doomed: list[str] = []
     newest_deleted: dict[str, str] = {}
     marks: dict[str, dict[str, object]] = {}
-    for job, first, end, only_successes in _expired_ranges(conn, page, default, now):
-        bounds = {"of": job.id, "first": first, "end": end, "limit": room}
+    ranges = _expired_ranges(conn, page, default, now)
+    for job, first, end, before, only_successes, keeps_last in ranges:
+        bounds = {"of": job.id, "first": first, "end": end, "before": before, "limit": room}
         if not (rows := _RANGE.all(conn, bounds)):
             continue
         successes = [
@@ -112,6 +110,8 @@ def trim_job_histories(
             for row in rows
             if row.state == State.SUCCEEDED.value and not (only_successes and _may_repair(row))
         ]
+        if keeps_last:
+            del successes[-1:]
         doomed += successes if only_successes else [row.id for row in rows]
         examined = rows[-1].id if only_successes else None
         if successes:
@@ -146,24 +146,22 @@ def _expired_ranges(
         keep = default.for_job(
             own_retention(job.spec, "retention"), own_retention(job.spec, "success_retention")
         )
-        horizon = min_id_at_time(now - keep.executions)
+        before = now - keep.executions
+        horizon = min_id_at_time(before)
         if job.oldest_id < horizon:
-            ranges.append(_Range(job, job.oldest_id, horizon, only_successes=False))
+            ranges.append(_Range(job, job.oldest_id, horizon, before, only_successes=False))
         if keep.successes and job.oldest_id < (end := min_id_at_time(now - keep.successes)):
-            windows[job.id] = _Range(job, horizon, end, only_successes=True)
+            windows[job.id] = _Range(job, horizon, end, now - keep.successes, only_successes=True)
     if windows and moving_until(conn):
         windows.clear()  # Each success is examined once, so none may be out of sight.
     for ids in sorted_chunks(windows):
         parameters = {"ids": ids, "present": min_id_at_time(now + 1)}
-        for job_id, first, spared, failing_since in _SUCCESS_RANGES.all(conn, parameters):
+        for job_id, first, spared, spared_success in _SUCCESS_RANGES.all(conn, parameters):
             window = windows[job_id]
             is_deleted = window.job.status == JobStatus.DELETED.value
             end = window.end if is_deleted else min(window.end, spared or FIRST_ID)
             if first is None or (first := max(first, window.first)) >= end:
                 continue
-            if failing_since is not None and not is_deleted:
-                # Starting at the first failure avoids a scan of all later ones.
-                before = {"of": job_id, "first": first, "last": min_id_at_time(failing_since)}
-                end = min(end, conn.scalar(_LAST_SUCCESS, before) or end)
-            ranges.append(window._replace(first=first, end=end))
+            keeps_last = spared_success is None and not is_deleted
+            ranges.append(window._replace(first=first, end=end, keeps_last=keeps_last))
     return sorted(ranges, key=lambda one: (one.job.id, one.first))
