@@ -154,12 +154,11 @@ class TimelineService(ScopedService):
     async def _count_runs(self, since: Millis, until: Millis, step: Millis) -> RunCounts:
         steps: dict[Millis, ExecutionCounters] = {}
         stats = await self._store.stats(
-            since=since, now=self._now(), next_fires=0, namespace=self._scope.namespace
+            since=since, until=until, now=self._now(), next_fires=0, namespace=self._scope.namespace
         )
         for minute, counters in stats.minutes:
-            if minute < until:
-                start = since + max(0, minute - since) // step * step
-                steps.setdefault(start, ExecutionCounters()).merge(counters)
+            start = since + max(0, minute - since) // step * step
+            steps.setdefault(start, ExecutionCounters()).merge(counters)
         return RunCounts(steps=steps, complete_since=since)
 
     async def _count_runs_by_tags(self, since: Millis, until: Millis, step: Millis) -> RunCounts:

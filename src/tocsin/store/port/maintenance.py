@@ -118,8 +118,9 @@ class MaintenanceStore(Protocol):
     async def delete_history(self, *, before: Millis, limit: int) -> int:
         """Delete up to ``limit`` finished executions fired before an instant, oldest first.
 
-        Continues where the last call ended, and passes over jobs with their own ``retention``;
-        what it leaves is for ``trim_job_histories``. Output is deleted with its execution.
+        Continues where the last call ended, and passes over jobs with their own ``retention``
+        and executions that ended ``LATE_END`` after the instant. What it leaves is for
+        ``trim_job_histories``. Output is deleted with its execution.
         Returns ``limit`` if more may remain, and else the number of executions that it examined.
 
         Also deletes old per-minute counts, and idempotency keys 24 h older than ``before`` or the
@@ -134,7 +135,7 @@ class MaintenanceStore(Protocol):
 
         Begins with the job id ``start``, and returns where to continue, or ``None`` at the end.
         The retention of successes spares retries and backfills. Of a job that is not deleted, it
-        also spares the ``NEWEST_KEPT`` other executions and the last success before its failures.
+        also spares the ``NEWEST_KEPT`` other executions and the last success.
         """
 
     async def successes_complete_since(self, job_id: str) -> Millis:
@@ -157,7 +158,8 @@ class MaintenanceStore(Protocol):
         *,
         since: Millis,
         now: Millis,
+        until: Millis | None = None,
         next_fires: int = 10,
         namespace: str | None = None,
     ) -> Stats:
-        """Return the data for ``/stats``, for one namespace or all."""
+        """Return the data for ``/stats``, for one namespace or all; counts end at ``until``."""

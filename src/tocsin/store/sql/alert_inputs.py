@@ -1,10 +1,10 @@
 """Loading of the jobs, monitors, incidents and policies needed to evaluate alerts."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 import structlog
-from sqlalchemy import Connection, func, or_, select, text
+from sqlalchemy import Connection, bindparam, func, or_, select, text
 
 from tocsin.domain.alerts.blocked_runs import upstream_key
 from tocsin.domain.alerts.grouping import GroupingInput
@@ -14,12 +14,14 @@ from tocsin.domain.alerts.state import REOPEN_WITHIN, IncidentMembership, Incide
 from tocsin.domain.alerts.subjects import SubjectInfo, job_info, monitor_info
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis, format_instant
+from tocsin.store.sql.id_lists import in_ids
 from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.incidents import query_incidents
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.monitoring_rows import INCIDENT, PROBLEM, SUBJECT, monitor_from_row
 from tocsin.store.sql.monitoring_tables import (
     OPEN,
+    STILL_DOWN,
     component_problems,
     incident_subjects,
     incidents,
@@ -41,6 +43,11 @@ RECENT: Millis = 7 * DAY
 JOIN_CANDIDATES = 100
 """How many of the newest open incidents with the same cause a subject may join."""
 
+_INCIDENTS = select(incident_subjects.c.incident_id).where(in_ids(incident_subjects.c.subject_id))
+_RECENT_INCIDENTS = _INCIDENTS.where(text(STILL_DOWN)).union(
+    _INCIDENTS.where(incident_subjects.c.recovered_at >= bindparam("since"))
+)
+
 
 def load_grouping_input(
     conn: Connection, statements: Statements, cache: JobCache, signals: Sequence[Signal]
@@ -53,20 +60,21 @@ def load_grouping_input(
     ids = {signal.id for signal in signals} | {one.parent for one in infos.values() if one.parent}
     blockers = {parent_id for one in signals for parent_id in one.blocked_by}
     within = max((one.reopen_within for one in infos.values()), default=REOPEN_WITHIN)
-    states, memberships = _load_memberships(conn, ids | blockers, now - within)
     causes = {infos[one.id].grouping_key(one) for one in signals if one.id in infos}
     causes |= {one.parent_grouping_key for one in infos.values()}
     causes.update(map(upstream_key, blockers.union(one.id for one in signals if one.trouble)))
     if any(one.late is not None for one in signals):
         causes.add(Trouble.LATE.value)  # An overrun by one rule may only be late by its own.
+    joinable: dict[str, IncidentState] = {}
     for part in sorted_chunks(filter(None, causes)):
         query = select(incidents.c.data).where(text(OPEN), incidents.c.cause.in_(part))
         newest = query.order_by(incidents.c.id.desc()).limit(JOIN_CANDIDATES + len(part))
-        states.update((state.id, state) for state in query_incidents(conn, newest))
+        joinable.update((state.id, state) for state in query_incidents(conn, newest))
+    states, memberships = _load_memberships(conn, ids | blockers, now - within, joinable)
     return GroupingInput(
         subjects=infos,
         memberships=memberships,
-        incidents=list(states.values()),
+        incidents=list((states | joinable).values()),
         policies=load_policies(conn),
     )
 
@@ -150,10 +158,22 @@ def _load_component_subjects(conn: Connection, ids: Sequence[str]) -> dict[str, 
     return {one.problem.id: one.subject_info() for one in PROBLEM.load_readable(rows)}
 
 
+def _find_recent_incidents(conn: Connection, ids: Collection[str], since: Millis) -> Iterator[str]:
+    """Yield the ids of the incidents in which these subjects have been down since an instant."""
+    for part in sorted_chunks(ids):
+        yield from conn.scalars(_RECENT_INCIDENTS, {"ids": part, "since": since})
+
+
 def _load_memberships(
-    conn: Connection, ids: Collection[str], since: Millis
+    conn: Connection, ids: Collection[str], since: Millis, joinable: Collection[str]
 ) -> tuple[dict[str, IncidentState], list[IncidentMembership]]:
-    """Load the incidents of these jobs and monitors, except those closed before ``since``."""
+    """Load the incidents of these jobs and monitors, except those closed before ``since``.
+
+    Reads no further back than the oldest incident that one of them is in, or may join or reopen.
+    """
+    oldest = min([*joinable, *_find_recent_incidents(conn, ids, since)], default=None)
+    if oldest is None:
+        return {}, []
     states: dict[str, IncidentState] = {}
     memberships = []
     recent = or_(incidents.c.closed_at.is_(None), incidents.c.closed_at >= since)
@@ -164,7 +184,7 @@ def _load_memberships(
         member.incident_id.label("id"),
         data.scalar_subquery().label("data"),
         member.data.label("subject"),
-    ).where(data.scalar_subquery().is_not(None))
+    ).where(member.incident_id >= oldest, data.scalar_subquery().is_not(None))
     for part in sorted_chunks(ids):
         for row in conn.execute(found.where(incident_subjects.c.subject_id.in_(part))):
             state = states.get(row.id) or INCIDENT.try_load(row.data)

@@ -23,7 +23,12 @@ from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.job_deadlines import lost_periods
 from tocsin.store.sql.monitoring_rows import SUBJECT
-from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects, job_deadlines
+from tocsin.store.sql.monitoring_tables import (
+    NOT_RECOVERED,
+    STILL_DOWN,
+    incident_subjects,
+    job_deadlines,
+)
 from tocsin.store.sql.policies import load_policies
 from tocsin.store.sql.pool_alerts import PoolWaits
 from tocsin.store.sql.statements import Statements
@@ -75,7 +80,8 @@ _DOWN = select(_member.data).where(_member.subject_id.in_(_IDS), text(STILL_DOWN
 # Only the column has the time if the incident closed while the subject was down.
 _DISMISSED = (
     select(_member.subject_id, func.max(_member.recovered_at))
-    .where(_member.subject_id.in_(_IDS), ~_member.data.contains('"recovered_at":'))
+    .where(_member.subject_id.in_(_IDS), text(NOT_RECOVERED))
+    .with_hint(incident_subjects, "INDEXED BY incident_subjects_dismissed", "sqlite")
     .group_by(_member.subject_id)
 )
 

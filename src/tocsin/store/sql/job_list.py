@@ -30,6 +30,7 @@ from tocsin.store.sql.live import READ_JOB, STATUS
 from tocsin.store.sql.rows import Row, sanitize_text
 from tocsin.store.sql.search import contains_text
 from tocsin.store.sql.tables import (
+    DELETED,
     FAILING,
     NOT_DELETED,
     PAUSED_OR_CANCELLED,
@@ -263,6 +264,9 @@ def _build_filter(conn: Connection, query: JobQuery) -> _JobFilter:
     hints: list[str] = []
     if JobStatus.DELETED not in statuses:
         conditions.append(text(NOT_DELETED))
+        if (few := _find_few_among_deleted(conn, query.namespace)) is not None:
+            conditions.append(jobs.c.id.in_(few))
+            hints.append(_BY_ID)
     if statuses and set(statuses) != set(JobStatus):
         counts, shown = _count_by_status(conn, query)
         conditions.append(shown.in_([status.value for status in statuses]))
@@ -293,9 +297,11 @@ def _build_filter(conn: Connection, query: JobQuery) -> _JobFilter:
         tagged = select(job_tags.c.job_id).where(
             job_tags.c.tag.in_(map(sanitize_text, query.any_tags))
         )
-        conditions.append(jobs.c.id.in_(tagged))
         if _is_small_enough_to_sort(conn, tagged):
+            conditions.append(jobs.c.id.in_(tagged))
             hints.append(_BY_ID)
+        else:
+            conditions.append(tagged.where(job_tags.c.job_id == jobs.c.id).exists())
     if query.kind is not None:
         conditions.append(jobs.c.kind == query.kind)
     if query.last_state is not None:
@@ -305,6 +311,16 @@ def _build_filter(conn: Connection, query: JobQuery) -> _JobFilter:
     if query.text:
         conditions.append(contains_text(conn, jobs.c.search, query.text))
     return _JobFilter(conditions=conditions, hint=hints[-1] if hints else None)
+
+
+def _find_few_among_deleted(conn: Connection, namespace: str) -> Sequence[str] | None:
+    """Return a namespace's job ids, if sorting them costs less than a scan past deleted jobs."""
+    deleted = select(jobs.c.id).where(text(DELETED)).order_by(jobs.c.updated_at)
+    existing = select(jobs.c.id).where(jobs.c.namespace == namespace, text(NOT_DELETED))
+    existing = existing.order_by(jobs.c.name)  # Both orders select a partial index.
+    if _is_small_enough_to_sort(conn, deleted) or not _is_small_enough_to_sort(conn, existing):
+        return None
+    return conn.scalars(existing).all()
 
 
 def _count_by_status(
@@ -349,4 +365,4 @@ def _last_state_conditions(
 
 
 def _is_small_enough_to_sort(conn: Connection, found: Select[Any]) -> bool:
-    return len(conn.execute(found.limit(MAX_SORTED_JOBS + 1)).all()) <= MAX_SORTED_JOBS
+    return conn.scalar(found.offset(MAX_SORTED_JOBS).limit(1)) is None

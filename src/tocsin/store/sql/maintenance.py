@@ -28,8 +28,8 @@ from tocsin.store.sql.stats import (
     count_executions,
     count_waiting_for_runner,
     counts_by_minute,
+    has_all_jobs,
     load_next_fires,
-    other_namespaces_have_deleted_jobs,
 )
 from tocsin.store.sql.tables import CLAIMED, LIVE
 from tocsin.store.sql.upcoming import (
@@ -141,6 +141,7 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
         *,
         since: Millis,
         now: Millis,
+        until: Millis | None = None,
         next_fires: int = 10,
         namespace: str | None = None,
     ) -> Stats:
@@ -149,15 +150,12 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
             by_status = counters.load_storage_usage(conn).by_status
             is_only_namespace = True
         else:
-            by_namespace = counters.count_jobs_by_namespace(conn)
-            by_status = by_namespace.get(namespace, {})
+            by_status = counters.count_jobs_by_namespace(conn).get(namespace, {})
             # With a single namespace, live executions are counted from indexes alone.
-            is_only_namespace = set(by_namespace) <= {
-                namespace
-            } and not other_namespaces_have_deleted_jobs(conn, namespace)
+            is_only_namespace = has_all_jobs(conn, namespace)
         live = count_executions(conn, LIVE, None if is_only_namespace else namespace)
         claimed = count_executions(conn, CLAIMED, None if is_only_namespace else namespace)
-        minutes = counts_by_minute(conn, since, namespace)
+        minutes = counts_by_minute(conn, since, until, namespace)
         totals = ExecutionCounters()
         for _, counts in minutes:
             totals.merge(counts)

@@ -153,6 +153,8 @@ partial_index("incidents_look", incidents.c.look_at, where=CHECK_SCHEDULED)
 
 STILL_DOWN = "recovered_at IS NULL"
 """Matches the unrecovered subjects of open incidents."""
+NOT_RECOVERED = """data NOT LIKE '%"recovered_at":%'"""
+"""Also matches subjects whose incident closed while they were down."""
 
 incident_subjects = Table(
     "incident_subjects",
@@ -165,6 +167,9 @@ incident_subjects = Table(
 )
 partial_index("incident_subjects_down", incident_subjects.c.subject_id, where=STILL_DOWN)
 Index("incident_subjects_subject", incident_subjects.c.subject_id, incident_subjects.c.incident_id)
+_BY_END = (incident_subjects.c.subject_id, incident_subjects.c.recovered_at)
+Index("incident_subjects_end", *_BY_END)
+partial_index("incident_subjects_dismissed", *_BY_END, where=NOT_RECOVERED)
 
 HAS_PENDING = "wanted > told"
 """The entry has a pending message."""

@@ -1,12 +1,12 @@
 """Storage of idempotency keys and the results of their API requests."""
 
-from sqlalchemy import Connection, bindparam, delete, func, insert, or_, select
+from sqlalchemy import Connection, bindparam, delete, func, insert, select, text
 
-from tocsin.domain.hooks import DELIVERY, DELIVERY_RETENTION
+from tocsin.domain.hooks import DELIVERY_RETENTION
 from tocsin.domain.instant import DAY, Millis
 from tocsin.store.port import IdempotentRequest
 from tocsin.store.sql.rows import request_from_row, request_row, sanitize_text
-from tocsin.store.sql.tables import requests
+from tocsin.store.sql.tables import NO_DELIVERY, requests
 
 RETENTION: Millis = DAY
 
@@ -15,6 +15,8 @@ _IS_KEY = tuple(requests.c[name] == bindparam(name) for name in ("namespace", "o
 _BY_KEY = select(requests).where(*_IS_KEY)
 _DROP = delete(requests).where(*_IS_KEY)
 _INSERT = insert(requests)
+_PURGE_ALL = delete(requests).where(requests.c.created_at < bindparam("before"))
+_PURGE_KEYS = _PURGE_ALL.where(text(NO_DELIVERY))
 
 
 def find_duplicate_request(
@@ -54,9 +56,9 @@ def purge_requests(conn: Connection, before: Millis) -> None:
     """
     newest = conn.execute(select(func.max(requests.c.created_at))).scalar()
     if newest is not None:
-        created_at, latest = requests.c.created_at, max(newest, before)
-        expired = or_(requests.c.operation != DELIVERY, created_at < latest - DELIVERY_RETENTION)
-        conn.execute(delete(requests).where(created_at < latest - RETENTION, expired))
+        latest = max(newest, before)
+        conn.execute(_PURGE_KEYS, {"before": latest - RETENTION})
+        conn.execute(_PURGE_ALL, {"before": latest - DELIVERY_RETENTION})
 
 
 def _key_params(namespace: str, operation: str, key: str) -> dict[str, str]:

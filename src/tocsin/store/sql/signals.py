@@ -33,7 +33,11 @@ FULL_SWEEP_AT = "full_sweep_at"
 _PAUSE = Codec(JobPauseRequest)
 _PAUSING = "pause"
 
-_DOWN = select(incident_subjects.c.subject_id).where(text(STILL_DOWN))
+_DOWN = (
+    select(incident_subjects.c.subject_id)
+    .where(text(STILL_DOWN))
+    .with_hint(incident_subjects, "INDEXED BY incident_subjects_down", "sqlite")
+)
 _ALERTING = _DOWN.where(in_ids(incident_subjects.c.subject_id)).union_all(
     select(signals.c.subject_id).where(in_ids(signals.c.subject_id))
 )

@@ -14,13 +14,17 @@ from tocsin.store.sql.deferred_tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.live import READ_JOB
 from tocsin.store.sql.rows import decode_execution_counts
-from tocsin.store.sql.tables import DELETED, executions, jobs, tallies, timers
+from tocsin.store.sql.tables import executions, jobs, tallies, timers
+
+_FIRST_AND_LAST_NAMESPACE = select(
+    select(func.min(jobs.c.namespace)).scalar_subquery(),
+    select(func.max(jobs.c.namespace)).scalar_subquery(),
+)
 
 
-def other_namespaces_have_deleted_jobs(conn: Connection, namespace: str) -> bool:
-    """Return whether another namespace has deleted jobs, which may still be running."""
-    others = select(jobs.c.id).where(text(DELETED), jobs.c.namespace != namespace)
-    return conn.execute(others.limit(1)).first() is not None
+def has_all_jobs(conn: Connection, namespace: str) -> bool:
+    """Return whether no other namespace has jobs; deleted ones count, as they may be running."""
+    return set(conn.execute(_FIRST_AND_LAST_NAMESPACE).one()) <= {namespace, None}
 
 
 def count_executions(conn: Connection, condition: str, namespace: str | None) -> int:
@@ -40,13 +44,14 @@ def count_waiting_for_runner(conn: Connection, namespace: str | None) -> int:
 
 
 def counts_by_minute(
-    conn: Connection, since: Millis, namespace: str | None
+    conn: Connection, since: Millis, until: Millis | None, namespace: str | None
 ) -> Sequence[tuple[Millis, ExecutionCounters]]:
     """Return per-minute counts of finished executions, oldest first."""
     by_minute: dict[Millis, ExecutionCounters] = {}
     rows = conn.execute(
         select(tallies.c.minute, tallies.c.data, tallies.c.node)
         .where(tallies.c.minute >= floor_to_minute(since))
+        .where(true() if until is None else tallies.c.minute < until)
         .order_by(tallies.c.minute)
     )
     for minute, data, counter in rows:

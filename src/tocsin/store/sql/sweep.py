@@ -82,9 +82,10 @@ def last_incident_end(subject_id: Any) -> Any:
 
     The value is 0 if there was no incident, and ``FOREVER`` if the incident is ongoing.
     """
-    last = func.max(func.coalesce(incident_subjects.c.recovered_at, FOREVER))
-    query = select(func.coalesce(last, 0)).where(incident_subjects.c.subject_id == subject_id)
-    return query.scalar_subquery()
+    end, is_own = incident_subjects.c.recovered_at, incident_subjects.c.subject_id == subject_id
+    ongoing = select(func.coalesce(end, FOREVER)).where(is_own, end.is_(None)).limit(1)
+    last = select(end).where(is_own, end.is_not(None)).order_by(end.desc()).limit(1)
+    return func.coalesce(ongoing.scalar_subquery(), last.scalar_subquery(), 0)
 
 
 def _select_unchecked_work(*conditions: Any) -> Any:

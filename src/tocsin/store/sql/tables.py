@@ -247,6 +247,9 @@ requests = Table(
     sqlite_with_rowid=False,
 )
 Index("requests_created", requests.c.created_at)
+NO_DELIVERY = "operation <> 'hooks.deliver'"
+"""Matches idempotency keys, which expire sooner than the ids of webhook deliveries."""
+partial_index("requests_keys", requests.c.created_at, where=NO_DELIVERY)
 
 counters = Table(
     "counters",
