@@ -1,6 +1,6 @@
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import { api, unwrap, unwrapResponse } from "../api/client";
-import { readFullPage } from "../api/pages";
+import { canRefetch, readPage } from "../api/pages";
 import { isMissing } from "../api/problem";
 import type { IncidentRetriesIn, operations, SilenceIn } from "../api/schema";
 
@@ -30,7 +30,7 @@ export function closedIncidentsQuery(query: IncidentQuery) {
   return infiniteQueryOptions({
     queryKey: ["incidents", "closed", query],
     queryFn: ({ pageParam, signal }) =>
-      readFullPage(25, pageParam, (page) =>
+      readPage(25, pageParam, (page) =>
         unwrap(
           api.GET("/api/v1/incidents", {
             params: { query: { ...query, open: false, ...page } },
@@ -40,6 +40,7 @@ export function closedIncidentsQuery(query: IncidentQuery) {
       ),
     initialPageParam: null as string | null,
     getNextPageParam: (page) => page.next_cursor,
+    enabled: ({ state }) => canRefetch(state.data),
     placeholderData: keepPreviousData,
   });
 }

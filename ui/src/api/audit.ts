@@ -1,7 +1,7 @@
 import { infiniteQueryOptions, keepPreviousData } from "@tanstack/react-query";
 import { parse } from "lossless-json";
 import { fetchBlob, fetchJson } from "./client";
-import { readFullPage } from "./pages";
+import { canRefetch, readPage } from "./pages";
 import type { ListOf } from "./queries";
 import type { AuditEntryOut } from "./schema";
 
@@ -21,7 +21,7 @@ export function auditQuery({ namespace, params }: AuditFilter) {
   return infiniteQueryOptions({
     queryKey: ["audit", namespace, params],
     queryFn: ({ pageParam }) =>
-      readFullPage(200, pageParam, ({ limit, cursor }) => {
+      readPage(200, pageParam, ({ limit, cursor }) => {
         const query = new URLSearchParams({
           ...params,
           limit: String(limit),
@@ -38,6 +38,7 @@ export function auditQuery({ namespace, params }: AuditFilter) {
       }),
     initialPageParam: null as string | null,
     getNextPageParam: (page) => page.next_cursor,
+    enabled: ({ state }) => canRefetch(state.data),
     placeholderData: keepPreviousData,
   });
 }

@@ -1,10 +1,14 @@
-import { hashKey, useQueries, useQueryClient } from "@tanstack/react-query";
+import { hashKey, useMutation, useQueries, useQueryClient } from "@tanstack/react-query";
 import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "react";
 import { type CursorChain, chunksFor, EMPTY_CHAIN, rowCount, withChunk } from "../lib/cursorChain";
 
 export interface Chunk<T> {
   items: T[];
   next_cursor: string | null;
+  /** Whether the search stopped before the chunk was full, and before the end of the list. */
+  stopped?: boolean;
+  /** Whether the user continued the search for this chunk. */
+  extended?: boolean;
 }
 
 /** A cursor-paginated list: its query key, its chunk size, and a function that fetches a chunk. */
@@ -14,6 +18,8 @@ export interface ChunkSource<T> {
   /** The polling interval in milliseconds, for lists whose changes cause no events. */
   pollIntervalMs?: number;
   read: (cursor: string | null, signal: AbortSignal) => Promise<Chunk<T>>;
+  /** Looks for the `limit` items that a stopped chunk lacks. */
+  search?: (cursor: string | null, limit: number, signal: AbortSignal) => Promise<Chunk<T>>;
 }
 
 export interface Chunks<T> {
@@ -31,6 +37,13 @@ export interface Chunks<T> {
   stale: boolean;
   error: Error | null;
   retry: () => void;
+  /** Whether the rows end because the search stopped. `searchOlder` continues it. */
+  stopped: boolean;
+  searchOlder: () => void;
+  searching: boolean;
+  /** Whether the user continued the search. The list is then not refetched until `restart`. */
+  extended: boolean;
+  restart: () => void;
 }
 
 const RANGE_STEP = 25;
@@ -53,18 +66,58 @@ interface View<T> {
   rowsByChunk: ReadonlyMap<number, readonly T[]>;
 }
 
+/** Continues the search of a stopped chunk, and adds what it finds to the cached chunk. */
+function useSearch<T>(source: ChunkSource<T>, hash: string) {
+  const client = useQueryClient();
+  const controller = useRef<AbortController>(null);
+  const { mutate, reset, isPending, error } = useMutation({
+    mutationFn: async (queryKey: readonly unknown[]) => {
+      controller.current = new AbortController();
+      const { signal } = controller.current;
+      // A refetch that is under way would overwrite the result.
+      await client.cancelQueries({ queryKey: source.key });
+      const chunk = client.getQueryData<Chunk<T>>(queryKey);
+      if (!chunk?.stopped || !source.search) return;
+      const older = await source.search(
+        chunk.next_cursor,
+        source.size - chunk.items.length,
+        signal,
+      );
+      const items = [...chunk.items, ...older.items];
+      client.setQueryData<Chunk<T>>(queryKey, { ...older, items, extended: true });
+    },
+  });
+  const cancel = useCallback(() => {
+    controller.current?.abort();
+    reset();
+  }, [reset]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a search ends when the query changes
+  useEffect(() => cancel, [cancel, hash]);
+  return { start: mutate, cancel, isPending, error };
+}
+
 /**
  * Loads the chunks of a paginated list that cover the visible rows. An invalidation refetches only
  * those chunks, however far the user has scrolled.
  */
-export function useChunks<T>(source: ChunkSource<T>, { still: frozen = false } = {}): Chunks<T> {
+export function useChunks<T>(source: ChunkSource<T>, { still = false } = {}): Chunks<T> {
   const client = useQueryClient();
   const hash = hashKey(source.key);
   const [range, setRange] = useState<readonly [number, number]>([0, 0]);
   const [, forceRender] = useState({});
   const chain = chains.get(hash) ?? EMPTY_CHAIN;
-  const chunkIndexes = chunksFor(chain, source.size, range[0], range[1]);
   const keyOf = (chunkIndex: number) => [...source.key, chain.cursors[chunkIndex] ?? null];
+  const cached = (chunkIndex: number) => client.getQueryData<Chunk<T>>(keyOf(chunkIndex));
+  const lastChunk = chain.cursors.length - 1;
+
+  const search = useSearch(source, hash);
+  const extendedChunks = [...chain.cursors.keys()].filter((index) => cached(index)?.extended);
+  const extended = extendedChunks.length > 0;
+  const frozen = still || extended || search.isPending;
+  // Extended chunks stay in use while they are out of view, so that the cache keeps them.
+  const chunkIndexes = [
+    ...new Set([...chunksFor(chain, source.size, range[0], range[1]), ...extendedChunks]),
+  ].sort((a, b) => a - b);
 
   const results = useQueries({
     queries: chunkIndexes.map((chunkIndex) => ({
@@ -72,7 +125,7 @@ export function useChunks<T>(source: ChunkSource<T>, { still: frozen = false } =
       queryFn: ({ signal }: { signal: AbortSignal }) =>
         source.read(chain.cursors[chunkIndex] ?? null, signal),
       // A frozen list fetches missing chunks, but does not refetch loaded ones.
-      enabled: !frozen || client.getQueryData(keyOf(chunkIndex)) === undefined,
+      enabled: !frozen || cached(chunkIndex) === undefined,
       gcTime: 120_000,
       refetchInterval: frozen ? false : (source.pollIntervalMs ?? false),
     })),
@@ -95,7 +148,8 @@ export function useChunks<T>(source: ChunkSource<T>, { still: frozen = false } =
     forceRender({});
   });
 
-  const noData = rowsByChunk.size === 0 && chain === EMPTY_CHAIN;
+  const noData =
+    rowsByChunk.size === 0 && (chain === EMPTY_CHAIN || rowCount(chain, source.size) === 0);
   const currentView: View<T> = {
     hash,
     count: noData ? 0 : rowCount(chain, source.size),
@@ -127,9 +181,19 @@ export function useChunks<T>(source: ChunkSource<T>, { still: frozen = false } =
       ),
     pending: noData && !failed && !stale,
     stale,
-    error: (failed?.error as Error | undefined) ?? null,
+    error: (failed?.error as Error | undefined) ?? search.error,
     retry: () => {
       for (const result of results) if (result.isError) void result.refetch();
+      if (search.error) search.start(keyOf(lastChunk));
+    },
+    stopped: cached(lastChunk)?.stopped ?? false,
+    searchOlder: () => search.start(keyOf(lastChunk)),
+    searching: search.isPending,
+    extended,
+    restart: () => {
+      search.cancel();
+      chains.delete(hash);
+      void client.resetQueries({ queryKey: source.key });
     },
   };
 }

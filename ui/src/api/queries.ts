@@ -3,7 +3,7 @@ import { BASE } from "../lib/base";
 import { randomUuid } from "../lib/uuid";
 import type { ChunkSource } from "./chunks";
 import { api, fetchJson, unwrap, unwrapResponse } from "./client";
-import { readFullPage } from "./pages";
+import { readPage, SEARCH_REQUESTS } from "./pages";
 import { ApiError } from "./problem";
 import type {
   ErrorKind,
@@ -177,12 +177,23 @@ export function executionChunks(filter: HistoryFilter): ChunkSource<ExecutionOut
     key: [queryKeys.executions, "chunks", filter],
     size: PAGE_SIZE,
     read: (cursor, signal) => readExecutions({ ...filter, limit: PAGE_SIZE }, cursor, signal),
+    search: (cursor, limit, signal) =>
+      readExecutions({ ...filter, limit }, cursor, signal, SEARCH_REQUESTS),
   };
 }
 
-function readExecutions(query: ExecutionQuery, cursor: string | null, signal: AbortSignal) {
-  return readFullPage(query.limit ?? PAGE_SIZE, cursor, (page) =>
-    unwrap(api.GET("/api/v1/executions", { params: { query: { ...query, ...page } }, signal })),
+function readExecutions(
+  query: ExecutionQuery,
+  cursor: string | null,
+  signal: AbortSignal,
+  maxRequests?: number,
+) {
+  return readPage(
+    query.limit ?? PAGE_SIZE,
+    cursor,
+    (page) =>
+      unwrap(api.GET("/api/v1/executions", { params: { query: { ...query, ...page } }, signal })),
+    maxRequests,
   );
 }
 

@@ -1,7 +1,7 @@
 import { Button } from "@mantine/core";
 import { IconArrowUp } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { memo, type RefObject, useEffect, useMemo, useRef, useState } from "react";
+import { memo, type ReactNode, type RefObject, useEffect, useMemo, useRef, useState } from "react";
 import { useNavigate } from "react-router";
 import { type Chunks, useChunks } from "../api/chunks";
 import { useLiveEvents } from "../api/liveContext";
@@ -15,6 +15,7 @@ import { count } from "../lib/text";
 import { formatMillis } from "../lib/time";
 import { Bands, BandsAbove, BandsBelow } from "./Bands";
 import { ErrorNote } from "./ErrorNote";
+import { LoadMore, UpdatesPaused } from "./LoadMore";
 import { NameLink } from "./NameLink";
 import { StateBadge } from "./State";
 import { ClockTime } from "./Time";
@@ -73,8 +74,13 @@ export function ExecutionRows({
       aria-rowcount={list.count + 1}
     >
       <HeaderRow grid={grid} withJob={withJob} sticky={sticky} />
+      {list.extended && (
+        <NoteRow>
+          <UpdatesPaused restart={list.restart} />
+        </NoteRow>
+      )}
       <BandsAbove bands={beganBetween(bands, Number.POSITIVE_INFINITY, newestAt)} />
-      {scrolledDown && newCount > 0 && (
+      {scrolledDown && !list.extended && newCount > 0 && (
         <div style={{ position: "sticky", top: 40, zIndex: 4, height: 0, textAlign: "center" }}>
           <Button
             radius="xl"
@@ -104,7 +110,18 @@ export function ExecutionRows({
           />
         )}
       />
-      {!list.pending && <BandsBelow bands={bandsAfter(list, bands)} />}
+      {list.stopped && (
+        <NoteRow>
+          <LoadMore
+            noun="executions"
+            stopped
+            empty={list.count === 0}
+            loading={list.searching}
+            onClick={list.searchOlder}
+          />
+        </NoteRow>
+      )}
+      {!list.pending && !list.stopped && <BandsBelow bands={bandsAfter(list, bands)} />}
       {list.error && <ErrorNote error={list.error} retry={list.retry} />}
     </div>
   );
@@ -179,6 +196,14 @@ function useNewCount(scrolledDown: boolean, job: string | undefined): number {
     if (ended.length) setNewCount((previous) => previous + ended.length);
   });
   return newCount;
+}
+
+function NoteRow({ children }: { children: ReactNode }) {
+  return (
+    <div role="row">
+      <div role="cell">{children}</div>
+    </div>
+  );
 }
 
 function HeaderRow({ grid, withJob, sticky }: { grid: string; withJob: boolean; sticky: boolean }) {

@@ -44,7 +44,9 @@ export function WindowRows<T>({
       onClick={onLinkClick}
     >
       {list.pending && <SkeletonLines count={8} />}
-      {!list.pending && !list.error && list.count === 0 && <div className="blank">{empty}</div>}
+      {!list.pending && !list.error && !list.stopped && list.count === 0 && (
+        <div className="blank">{empty}</div>
+      )}
       {rows.map(({ index, start, size }) => {
         const position = { index, top: start - margin, height: size };
         const item = list.at(index);

@@ -40,6 +40,17 @@ describe("a list in chunks", () => {
     });
   });
 
+  it("ends at a chunk whose search stopped, until that chunk is full", () => {
+    const chain = withChunk(known("a"), 1, {
+      items: { length: 2 },
+      next_cursor: "b",
+      stopped: true,
+    });
+    expect(rowCount(chain, SIZE)).toBe(102);
+    expect(chunksFor(chain, SIZE, 100, 900)).toEqual([1]);
+    expect(withChunk(chain, 1, full("c"))).toEqual(known("a", "c"));
+  });
+
   it("ignores a chunk whose cursor was dropped during the fetch", () => {
     const chain = known("a");
     expect(withChunk(chain, 5, full("z"))).toBe(chain);

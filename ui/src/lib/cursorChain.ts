@@ -7,7 +7,7 @@
 export interface CursorChain {
   /** The cursor of each known chunk. The first is `null`. */
   readonly cursors: readonly (string | null)[];
-  /** The number of rows in the final chunk; `null` until the end of the list has been reached. */
+  /** The number of rows in the final chunk; `null` until the list ends or its search stops. */
   readonly tail: number | null;
 }
 
@@ -20,12 +20,12 @@ export const PLACEHOLDER_ROWS = 30;
 export function withChunk(
   chain: CursorChain,
   chunkIndex: number,
-  chunk: { items: { length: number }; next_cursor: string | null },
+  chunk: { items: { length: number }; next_cursor: string | null; stopped?: boolean },
 ): CursorChain {
   if (chunkIndex >= chain.cursors.length) return chain;
   const next = chunk.next_cursor;
   const isLast = chunkIndex === chain.cursors.length - 1;
-  if (next === null) {
+  if (next === null || chunk.stopped) {
     if (isLast && chain.tail === chunk.items.length) return chain;
     return { cursors: chain.cursors.slice(0, chunkIndex + 1), tail: chunk.items.length };
   }

@@ -1,7 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "react-router";
+import { Link, useNavigate } from "react-router";
 import { clusterQuery, executionPageQuery } from "../api/queries";
 import type { ExecutionOut, NextFire } from "../api/schema";
+import { LoadMore } from "../components/LoadMore";
 import { NodeList } from "../components/Nodes";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { StateMark } from "../components/State";
@@ -11,6 +12,7 @@ import { count } from "../lib/text";
 import { formatDuration } from "../lib/time";
 
 export const LIST_LENGTH = 8;
+export const SKIPPED_RUNS_PATH = "/executions?state=skipped&state=cancelled";
 
 /** The next scheduled runs, each with a countdown. */
 export function NextRuns({ runs }: { runs: readonly NextFire[] }) {
@@ -44,36 +46,51 @@ function Countdown({ at }: { at: string }) {
 
 /** Recent skipped and cancelled executions, with their reasons. */
 export function SkippedRuns() {
+  const navigate = useNavigate();
   const skipped = useQuery(
     executionPageQuery({ state: ["skipped", "cancelled"], limit: LIST_LENGTH }),
   );
   if (!skipped.data) return <SkeletonLines count={4} />;
-  if (skipped.data.items.length === 0) {
-    return <div className="blank">No runs were skipped or cancelled.</div>;
+  const { items, stopped } = skipped.data;
+  const more = stopped && (
+    <LoadMore
+      noun="executions"
+      stopped
+      empty={items.length === 0}
+      onClick={() => void navigate(SKIPPED_RUNS_PATH)}
+    />
+  );
+  if (items.length === 0) {
+    return more || <div className="blank">No runs were skipped or cancelled.</div>;
   }
   return (
-    <ul className="rows">
-      {skipped.data.items.map((execution: ExecutionOut) => (
-        <li key={execution.id}>
-          <StateMark state={execution.state} />
-          <Link className="name wrap" to={`/executions/${execution.id}`}>
-            {execution.job_name}
-          </Link>
-          <span
-            className="dim cut beside"
-            data-tip={`${execution.skipped_count && execution.skipped_count > 1 ? `${count(execution.skipped_count, "run")}: ` : ""}${describeReason(execution.reason)}`}
-          >
-            {execution.skipped_count && execution.skipped_count > 1
-              ? `${execution.skipped_count}× `
-              : ""}
-            {execution.reason ? reasonLabel(execution.reason) : stateDisplay(execution.state).label}
-          </span>
-          <span className="end">
-            <RelTime at={execution.fire_time} />
-          </span>
-        </li>
-      ))}
-    </ul>
+    <>
+      <ul className="rows">
+        {items.map((execution: ExecutionOut) => (
+          <li key={execution.id}>
+            <StateMark state={execution.state} />
+            <Link className="name wrap" to={`/executions/${execution.id}`}>
+              {execution.job_name}
+            </Link>
+            <span
+              className="dim cut beside"
+              data-tip={`${execution.skipped_count && execution.skipped_count > 1 ? `${count(execution.skipped_count, "run")}: ` : ""}${describeReason(execution.reason)}`}
+            >
+              {execution.skipped_count && execution.skipped_count > 1
+                ? `${execution.skipped_count}× `
+                : ""}
+              {execution.reason
+                ? reasonLabel(execution.reason)
+                : stateDisplay(execution.state).label}
+            </span>
+            <span className="end">
+              <RelTime at={execution.fire_time} />
+            </span>
+          </li>
+        ))}
+      </ul>
+      {more}
+    </>
   );
 }
 

@@ -1,11 +1,13 @@
 import { Button, Menu } from "@mantine/core";
 import { IconDownload } from "@tabler/icons-react";
-import { useInfiniteQuery, useMutation } from "@tanstack/react-query";
+import { useInfiniteQuery, useMutation, useQueryClient } from "@tanstack/react-query";
 import { useEffect, useMemo, useState } from "react";
 import { AUDIT_FORMATS, auditQuery, exportAudit } from "../api/audit";
+import { canRefetch, requestCount, SEARCH_REQUESTS } from "../api/pages";
 import { AuditRows } from "../audit/AuditRows";
 import { AuditToolbar, useAuditFilter } from "../audit/AuditToolbar";
 import { ErrorNote } from "../components/ErrorNote";
+import { LoadMore, UpdatesPaused } from "../components/LoadMore";
 import { SkeletonLines } from "../components/Panel";
 import { ScrollX } from "../components/ScrollX";
 import { groupEntries } from "../lib/audit";
@@ -14,11 +16,12 @@ import { useTitle } from "../lib/useTitle";
 
 /** If grouping leaves fewer new rows than this, further pages are loaded, up to a limit. */
 const MIN_ROWS = 20;
-const MAX_PAGES_AT_ONCE = 25;
-const NOTHING_LOADED = { rows: 0, pages: 0 };
+/** Without a click, no further page is loaded after this many requests. */
+const AUTOMATIC_REQUESTS = 5;
 
 export default function Audit() {
   useTitle("Audit log");
+  const client = useQueryClient();
   const filter = useAuditFilter();
   const audit = useInfiniteQuery(auditQuery(filter));
   const entries = useMemo(
@@ -26,19 +29,29 @@ export default function Audit() {
     [audit.data],
   );
   const groups = useMemo(() => groupEntries(entries), [entries]);
-  const pages = audit.data?.pages.length ?? 0;
+  const requests = requestCount(audit.data);
+  const stopped = audit.data?.pages.at(-1)?.stopped ?? false;
 
   const filterKey = JSON.stringify(filter);
-  const [lastClick, setLastClick] = useState({ filterKey, ...NOTHING_LOADED });
-  const before = lastClick.filterKey === filterKey ? lastClick : NOTHING_LOADED;
-  const wantsMore =
-    groups.length < before.rows + MIN_ROWS && pages < before.pages + MAX_PAGES_AT_ONCE;
+  const [lastClick, setLastClick] = useState<{
+    filterKey: string;
+    rows: number;
+    requests: number;
+  }>();
+  if (lastClick && lastClick.filterKey !== filterKey) setLastClick(undefined);
+  const wantsMore = lastClick
+    ? groups.length < lastClick.rows + MIN_ROWS && requests < lastClick.requests + SEARCH_REQUESTS
+    : groups.length < MIN_ROWS && requests < AUTOMATIC_REQUESTS && !stopped;
   const canLoad = audit.hasNextPage && !audit.isFetching && !audit.error;
   const { fetchNextPage } = audit;
   // biome-ignore lint/correctness/useExhaustiveDependencies: runs again after each page
   useEffect(() => {
     if (wantsMore && canLoad) void fetchNextPage();
-  }, [wantsMore, canLoad, pages]);
+  }, [wantsMore, canLoad, requests]);
+  const restart = () => {
+    setLastClick(undefined);
+    void client.resetQueries({ queryKey: auditQuery(filter).queryKey, exact: true });
+  };
 
   const save = useMutation({
     mutationFn: async (format: keyof typeof AUDIT_FORMATS) =>
@@ -80,14 +93,17 @@ export default function Audit() {
           <ErrorNote error={audit.error} retry={() => void audit.refetch()} />
         ) : (
           <ScrollX panel label="Audit log">
-            {!audit.data ? (
+            {!canRefetch(audit.data) && <UpdatesPaused restart={restart} />}
+            {!audit.data || (audit.isPlaceholderData && entries.length === 0) ? (
               <SkeletonLines />
             ) : entries.length === 0 ? (
-              <div className="blank">
-                {Object.keys(filter.params).length > 0
-                  ? "No entries match. Names must match exactly."
-                  : "No audit entries yet."}
-              </div>
+              !stopped && (
+                <div className="blank">
+                  {Object.keys(filter.params).length > 0
+                    ? "No entries match. Names must match exactly."
+                    : "No audit entries yet."}
+                </div>
+              )
             ) : (
               <table className="table stacked" aria-busy={audit.isPlaceholderData || undefined}>
                 <thead>
@@ -108,15 +124,13 @@ export default function Audit() {
               </table>
             )}
             {audit.hasNextPage && (
-              <div className="blank">
-                <Button
-                  variant="default"
-                  loading={audit.isFetchingNextPage}
-                  onClick={() => setLastClick({ filterKey, rows: groups.length, pages })}
-                >
-                  Load more
-                </Button>
-              </div>
+              <LoadMore
+                noun="entries"
+                stopped={stopped}
+                empty={entries.length === 0}
+                loading={audit.isFetchingNextPage}
+                onClick={() => setLastClick({ filterKey, rows: groups.length, requests })}
+              />
             )}
           </ScrollX>
         )}

@@ -5,6 +5,7 @@ import {
   type UseInfiniteQueryResult,
   useInfiniteQuery,
   useQuery,
+  useQueryClient,
 } from "@tanstack/react-query";
 import { useState } from "react";
 import { useNavigate } from "react-router";
@@ -13,8 +14,10 @@ import { byUrgency, SEVERITIES } from "../alerts/format";
 import { IncidentRow } from "../alerts/IncidentRow";
 import { closedIncidentsQuery, type IncidentQuery, incidentsQuery } from "../alerts/queries";
 import { SeverityBadge } from "../alerts/Severity";
-import type { IncidentOut, IncidentPage } from "../api/schema";
+import { canRefetch, type Page } from "../api/pages";
+import type { IncidentOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
+import { LoadMore, UpdatesPaused } from "../components/LoadMore";
 import { NameFilter } from "../components/NameFilter";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { usePageShortcuts } from "../components/shortcuts";
@@ -35,6 +38,9 @@ export default function Incidents() {
   const open = useQuery(incidentsQuery({ ...filter, open: true, limit: MAX_OPEN_INCIDENTS }));
   const filtered = Boolean(subject || severity);
   const closed = useInfiniteQuery(closedIncidentsQuery(filter));
+  const client = useQueryClient();
+  const restart = () =>
+    void client.resetQueries({ queryKey: closedIncidentsQuery(filter).queryKey, exact: true });
   const rows = [
     ...(open.data?.items.toSorted(byUrgency) ?? []),
     ...(closed.data?.pages.flatMap((page) => page.items) ?? []),
@@ -106,7 +112,7 @@ export default function Incidents() {
             <div className="blank">More incidents are open. Filter by severity to see them.</div>
           )}
         </Panel>
-        <ClosedIncidents closed={closed} current={current} />
+        <ClosedIncidents closed={closed} restart={restart} current={current} />
       </div>
     </>
   );
@@ -136,20 +142,24 @@ function useKeyboardSelection(rows: readonly IncidentOut[]): string | undefined 
 
 function ClosedIncidents({
   closed,
+  restart,
   current,
 }: {
-  closed: UseInfiniteQueryResult<InfiniteData<IncidentPage>>;
+  closed: UseInfiniteQueryResult<InfiniteData<Page<IncidentOut>>>;
+  restart: () => void;
   current: string | undefined;
 }) {
   const items = closed.data?.pages.flatMap((page) => page.items) ?? [];
+  const stopped = closed.data?.pages.at(-1)?.stopped ?? false;
   return (
     <Panel title="Closed" flush>
+      {!canRefetch(closed.data) && <UpdatesPaused restart={restart} />}
       {closed.error && !closed.data ? (
         <ErrorNote error={closed.error} retry={() => void closed.refetch()} />
-      ) : !closed.data ? (
+      ) : !closed.data || (closed.isPlaceholderData && items.length === 0) ? (
         <SkeletonLines />
       ) : items.length === 0 ? (
-        <div className="blank">No closed incidents.</div>
+        !stopped && <div className="blank">No closed incidents.</div>
       ) : (
         <ul className="entries">
           {items.map((incident) => (
@@ -157,16 +167,15 @@ function ClosedIncidents({
           ))}
         </ul>
       )}
+      {closed.isFetchNextPageError && <ErrorNote error={closed.error} />}
       {closed.hasNextPage && (
-        <div className="blank">
-          <Button
-            variant="default"
-            loading={closed.isFetchingNextPage}
-            onClick={() => void closed.fetchNextPage()}
-          >
-            Load more
-          </Button>
-        </div>
+        <LoadMore
+          noun="incidents"
+          stopped={stopped}
+          empty={items.length === 0}
+          loading={closed.isFetchingNextPage}
+          onClick={() => void closed.fetchNextPage()}
+        />
       )}
     </Panel>
   );

@@ -28,7 +28,7 @@ import { monitorCountQuery } from "../monitors/queries";
 import { CurrentProblems } from "../overview/CurrentProblems";
 import { ResultsChart, StartDelayChart } from "../overview/charts";
 import { Figures } from "../overview/Figures";
-import { LIST_LENGTH, NextRuns, Nodes, SkippedRuns } from "../overview/lists";
+import { LIST_LENGTH, NextRuns, Nodes, SKIPPED_RUNS_PATH, SkippedRuns } from "../overview/lists";
 import { MonitorCounts } from "../overview/MonitorCounts";
 import { collectProblems } from "../overview/problems";
 
@@ -199,7 +199,7 @@ export default function Overview() {
               title="Skipped and cancelled"
               flush
               aside={
-                <Link className="link" to="/executions?state=skipped&state=cancelled">
+                <Link className="link" to={SKIPPED_RUNS_PATH}>
                   View all
                 </Link>
               }
