@@ -233,9 +233,10 @@ async def test_alerts_and_health_do_not_change(api, failures):
     assert desk.news() == []
 
 
-async def add_ended(api, job_id, times, state, reason=None):
+async def add_ended(api, job_id, times, state, reason=None, *, after=1, **fields):
     job = (await api.store.get_jobs([job_id]))[job_id]
-    rows = [close_execution(build.execution(job, at), state, reason, at + 1) for at in times]
+    rows = [close_execution(build.execution(job, at), state, reason, at + after) for at in times]
+    rows = [replace(row, **fields) for row in rows]
     await api.store._db.write(lambda conn: api.store._statements.insert_executions(conn, rows))
     return rows
 
@@ -243,7 +244,8 @@ async def add_ended(api, job_id, times, state, reason=None):
 @pytest.mark.parametrize("state", [one for one in State if one.final and one != State.SUCCEEDED])
 async def test_the_last_success_stays_whatever_follows_it(api, state):
     job = await api.create(name="pay", schedule={"every": "1h"}, success_retention="1d")
-    *_, last = await run(api, 3, HOUR)
+    *_, last = await add_ended(api, job["id"], range(NOW, NOW + 60), State.SUCCEEDED)
+    await add_ended(api, job["id"], [NOW + HOUR], State.SUCCEEDED, original_fire_time=NOW - DAY)
     await add_ended(
         api, job["id"], range(NOW + 4 * HOUR, NOW + 4 * DAY, HOUR), state, Reason.UPSTREAM
     )
@@ -252,6 +254,25 @@ async def test_the_last_success_stays_whatever_follows_it(api, state):
         await expire(api)
         assert (await api.get(f"{JOBS}/pay/status"))["last_succeeded"]["id"] == last.id
         assert len(await executions(api.store, states=(State.SUCCEEDED,))) == 1
+
+
+async def test_long_runs_of_a_job_with_its_own_retention_do_not_count_as_deleted(api):
+    job = await api.create(retention="400d")
+    await add_ended(api, job["id"], [NOW], State.SUCCEEDED, after=3 * HOUR)
+    api.clock.now = NOW + 30 * DAY + MINUTE
+    await expire(api)
+    assert await api.store.successes_complete_since(job["id"]) == 0
+
+
+async def test_a_long_success_expires_after_the_runs_that_it_made_skip(api):
+    job = await api.create(success_retention="1d")
+    (long,) = await add_ended(api, job["id"], [NOW], State.SUCCEEDED, after=4 * HOUR)
+    await add_ended(api, job["id"], [NOW + HOUR], State.SKIPPED, Reason.OVERLAP)
+    await add_ended(api, job["id"], range(NOW + DAY, NOW + DAY + NEWEST_KEPT), State.SUCCEEDED)
+    for hours, expected in ((2, long), (4, None)):
+        api.clock.now = NOW + DAY + hours * HOUR
+        await expire(api)
+        assert await api.store.get_execution(long.id) == expected
 
 
 @pytest.mark.parametrize("ok", [True, False], ids=["succeeded", "failed"])

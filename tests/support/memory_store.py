@@ -951,10 +951,11 @@ class MemoryStore(pools.MemoryPools, Unwatched):
             old = sorted(
                 execution.id
                 for execution in state.executions.values()
-                if _has_expired(execution, before) and position < execution.id
+                if execution.state.final and position < execution.id < end
             )[:limit]
             for one in old:
-                state.drop(state.executions, one)
+                if _has_expired(state.executions[one], before):
+                    state.drop(state.executions, one)
             reached = old[-1] if len(old) == limit else end
             state.put(state.facts, "retention_position", max(position, reached))
             for place in [place for place in state.tallies if place[0] < before]:

@@ -59,11 +59,11 @@ JOB_RETENTIONS = select(
 
 _RETENTIONS_BY_ID = BulkQuery(JOB_RETENTIONS.where(in_ids(jobs.c.id)))
 _EXPIRED = BulkQuery(
-    select(executions.c.id, executions.c.job_id, executions.c.state)
+    select(executions.c.id, executions.c.job_id, executions.c.state, ENDED_BEFORE.label("is_old"))
     .where(
         executions.c.id > bindparam("after"),
         executions.c.id < bindparam("end"),
-        ENDED_BEFORE,
+        executions.c.finished_at.is_not(None),
     )
     .order_by(executions.c.id)
     .limit(bindparam("limit"))
@@ -159,7 +159,7 @@ def delete_history(conn: Connection, *, before: Millis, limit: int) -> int:
         for job in _RETENTIONS_BY_ID.all(conn, {"ids": ids})
     ]
     exempt = {job.id for job in found if own_retention(job.spec, "retention")}
-    expired = [row for row in old if row.job_id not in exempt]
+    expired = [row for row in old if row.is_old and row.job_id not in exempt]
     if not delete_executions(conn, [row.id for row in expired]):
         return limit
     newest_success = {row.job_id: row.id for row in expired if row.state == State.SUCCEEDED.value}

@@ -4,6 +4,7 @@ A job without anything to delete costs a few index lookups, whatever the size of
 """
 
 from collections.abc import Sequence
+from itertools import takewhile
 from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, bindparam, func, literal, select, text
@@ -50,10 +51,11 @@ _newest = (
     .order_by(_row.id.desc())
     .correlate(jobs)
 )
-_spared = _newest.add_columns(_row.state, _row.original_fire_time).limit(NEWEST_KEPT).subquery()
-_spared_success = select(_spared.c.id).where(
-    _spared.c.state == State.SUCCEEDED.value, _spared.c.original_fire_time.is_(None)
-)
+# A run for an earlier period does not replace a job's last success.
+_IS_REGULAR_SUCCESS = (_row.state == State.SUCCEEDED.value) & _row.original_fire_time.is_(None)
+_is_regular_success = _IS_REGULAR_SUCCESS.label("is_regular_success")
+_spared = _newest.add_columns(_is_regular_success).limit(NEWEST_KEPT).subquery()
+_spared_success = select(_spared.c.id).where(_spared.c.is_regular_success)
 _SUCCESS_RANGES = BulkQuery(
     select(
         jobs.c.id,
@@ -62,16 +64,25 @@ _SUCCESS_RANGES = BulkQuery(
         _spared_success.limit(1).scalar_subquery().label("spared_success"),
     ).where(in_ids(jobs.c.id))
 )
-_RANGE = BulkQuery(
-    select(_row.id, _row.state, _row.retry_of, _row.trigger)
+_range = (
+    select(_row.id, _row.state)
     .where(
-        _row.job_id == bindparam("of"),
-        _row.id >= bindparam("first"),
-        _row.id < bindparam("end"),
-        ENDED_BEFORE,
+        _row.job_id == bindparam("of"), _row.id >= bindparam("first"), _row.id < bindparam("end")
     )
     .order_by(_row.id)
     .limit(bindparam("limit"))
+)
+_EXPIRED = BulkQuery(_range.where(ENDED_BEFORE))
+_FINISHED = BulkQuery(
+    _range.where(_row.finished_at.is_not(None)).add_columns(
+        _row.retry_of, _row.trigger, _is_regular_success, ENDED_BEFORE.label("is_old")
+    )
+)
+_NEXT_SUCCESS = (
+    select(_row.id)
+    .where(_row.job_id == bindparam("of"), _row.id > bindparam("after"), _IS_REGULAR_SUCCESS)
+    .order_by(_row.id)
+    .limit(1)
 )
 
 
@@ -84,8 +95,8 @@ class _Range(NamedTuple):
     before: Millis
     """The start of the time that the retention keeps."""
     only_successes: bool
-    keeps_last: bool = False
-    """Whether the last success stays, because the job's newest executions have none."""
+    may_hold_last: bool = False
+    """Whether the job's last success, which stays, is not among its newest executions."""
 
 
 def trim_job_histories(
@@ -100,20 +111,12 @@ def trim_job_histories(
     doomed: list[str] = []
     newest_deleted: dict[str, str] = {}
     marks: dict[str, dict[str, object]] = {}
-    ranges = _expired_ranges(conn, page, default, now)
-    for job, first, end, before, only_successes, keeps_last in ranges:
-        bounds = {"of": job.id, "first": first, "end": end, "before": before, "limit": room}
-        if not (rows := _RANGE.all(conn, bounds)):
-            continue
-        successes = [
-            row.id
-            for row in rows
-            if row.state == State.SUCCEEDED.value and not (only_successes and _may_repair(row))
-        ]
-        if keeps_last:
-            del successes[-1:]
-        doomed += successes if only_successes else [row.id for row in rows]
-        examined = rows[-1].id if only_successes else None
+    for expired in _expired_ranges(conn, page, default, now):
+        job = expired.job
+        rows, deletable = _examine(conn, expired, room)
+        doomed += [row.id for row in deletable]
+        successes = [row.id for row in deletable if row.state == State.SUCCEEDED.value]
+        examined = rows[-1].id if rows and expired.only_successes else None
         if successes:
             newest_deleted[job.id] = successes[-1]
         if successes or examined:
@@ -129,9 +132,27 @@ def trim_job_histories(
     return following
 
 
-def _may_repair(success: Any) -> bool:
-    """Whether a success may be all that keeps a failed period from being run again."""
-    return success.retry_of is not None or success.trigger == TriggerKind.BACKFILL.value
+def _examine(conn: Connection, expired: _Range, limit: int) -> tuple[Sequence[Any], Sequence[Any]]:
+    """Return the first rows of a range, and those of them to delete."""
+    job, first, end, before, only_successes, may_hold_last = expired
+    bounds = {"of": job.id, "first": first, "end": end, "before": before, "limit": limit}
+    if not only_successes:
+        rows = _EXPIRED.all(conn, bounds)
+        return rows, rows
+    # Each row is examined once, so stop at a success that ended too recently.
+    finished = _FINISHED.all(conn, bounds)
+    rows = list(takewhile(lambda row: row.is_old or not _expires_early(row), finished))
+    successes = list(filter(_expires_early, rows))
+    regular = [row for row in successes if row.is_regular_success] if may_hold_last else []
+    if regular and conn.scalar(_NEXT_SUCCESS, {"of": job.id, "after": regular[-1].id}) is None:
+        successes.remove(regular[-1])
+    return rows, successes
+
+
+def _expires_early(row: Any) -> bool:
+    """Whether a run succeeded, and cannot be all that keeps a failed period from running again."""
+    may_repair = row.retry_of is not None or row.trigger == TriggerKind.BACKFILL.value
+    return row.state == State.SUCCEEDED.value and not may_repair
 
 
 def _expired_ranges(
@@ -162,6 +183,6 @@ def _expired_ranges(
             end = window.end if is_deleted else min(window.end, spared or FIRST_ID)
             if first is None or (first := max(first, window.first)) >= end:
                 continue
-            keeps_last = spared_success is None and not is_deleted
-            ranges.append(window._replace(first=first, end=end, keeps_last=keeps_last))
+            may_hold_last = spared_success is None and not is_deleted
+            ranges.append(window._replace(first=first, end=end, may_hold_last=may_hold_last))
     return sorted(ranges, key=lambda one: (one.job.id, one.first))
