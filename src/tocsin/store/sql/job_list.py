@@ -9,6 +9,7 @@ from sqlalchemy import (
     Connection,
     Select,
     and_,
+    bindparam,
     exists,
     func,
     literal_column,
@@ -22,6 +23,7 @@ from tocsin.domain.execution import State
 from tocsin.domain.job import JobStatus
 from tocsin.store.port import Cursor, JobQuery, JobSort, JobView, Page, ScheduledJobList
 from tocsin.store.sql import counters
+from tocsin.store.sql.bulk_query import BulkQuery
 from tocsin.store.sql.finishing_jobs import SHOWN_STATUS, count_as_active, count_finishing_jobs
 from tocsin.store.sql.ids import is_id
 from tocsin.store.sql.job_cache import JobCache
@@ -52,6 +54,15 @@ _BY_FIRE = "INDEXED BY timers_fire"
 _BY_FAILURE = "INDEXED BY health_failing"
 
 _IDLE = ~exists().where(timers.c.job_id == jobs.c.id)
+
+# Both are in the order of a partial index.
+_DELETED_IDS = select(jobs.c.id).where(text(DELETED)).order_by(jobs.c.updated_at)
+_EXISTING_IDS = BulkQuery(
+    select(jobs.c.id)
+    .where(jobs.c.namespace == bindparam("namespace"), text(NOT_DELETED))
+    .order_by(jobs.c.name)
+    .limit(bindparam("limit"))
+)
 
 _RANKS = (FAILING, "last_state <> 'failed'")
 """The conditions that rank jobs by last result; each group is read in id order."""
@@ -86,7 +97,7 @@ def list_jobs(conn: Connection, cache: JobCache, query: JobQuery) -> Page[JobVie
 
 def list_scheduled_jobs(conn: Connection, cache: JobCache, query: JobQuery) -> ScheduledJobList:
     """List jobs by next fire time, then jobs without a timer, newest first."""
-    filters = _build_filter(conn, query)
+    filters = _build_filter(conn, replace(query, sort=JobSort.NEXT_FIRE))
     if filters.none:
         return ScheduledJobList(jobs=[], total=0)
     first = replace(query, descending=False, cursor=None)
@@ -264,7 +275,7 @@ def _build_filter(conn: Connection, query: JobQuery) -> _JobFilter:
     hints: list[str] = []
     if JobStatus.DELETED not in statuses:
         conditions.append(text(NOT_DELETED))
-        if (few := _find_few_among_deleted(conn, query.namespace)) is not None:
+        if (few := _find_few_among_deleted(conn, query)) is not None:
             conditions.append(jobs.c.id.in_(few))
             hints.append(_BY_ID)
     if statuses and set(statuses) != set(JobStatus):
@@ -313,14 +324,15 @@ def _build_filter(conn: Connection, query: JobQuery) -> _JobFilter:
     return _JobFilter(conditions=conditions, hint=hints[-1] if hints else None)
 
 
-def _find_few_among_deleted(conn: Connection, namespace: str) -> Sequence[str] | None:
-    """Return a namespace's job ids, if sorting them costs less than a scan past deleted jobs."""
-    deleted = select(jobs.c.id).where(text(DELETED)).order_by(jobs.c.updated_at)
-    existing = select(jobs.c.id).where(jobs.c.namespace == namespace, text(NOT_DELETED))
-    existing = existing.order_by(jobs.c.name)  # Both orders select a partial index.
-    if _is_small_enough_to_sort(conn, deleted) or not _is_small_enough_to_sort(conn, existing):
+def _find_few_among_deleted(conn: Connection, query: JobQuery) -> list[str] | None:
+    """Return a namespace's job ids, if sorting them costs less than a scan past deleted jobs.
+
+    Only the index by name omits deleted jobs.
+    """
+    if query.sort is JobSort.NAME or _is_small_enough_to_sort(conn, _DELETED_IDS):
         return None
-    return conn.scalars(existing).all()
+    found = _EXISTING_IDS.all(conn, {"namespace": query.namespace, "limit": MAX_SORTED_JOBS + 1})
+    return [row.id for row in found] if len(found) <= MAX_SORTED_JOBS else None
 
 
 def _count_by_status(
