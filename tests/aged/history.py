@@ -4,6 +4,7 @@ import re
 
 from sqlalchemy import select
 
+from tests.aged.tables import HISTORY
 from tests.api.harness import JOB, JOBS
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
@@ -12,21 +13,6 @@ from tocsin.domain.execution import Reason, State, close_execution
 from tocsin.store.sql.all_tables import metadata
 
 QUIET = {"Tocsin-Namespace": "quiet"}
-
-HISTORY = {
-    "executions": ["id"],
-    "audit": ["id"],
-    "incidents": ["id"],
-    "incident_subjects": ["incident_id"],
-    "notices": ["incident_id"],
-    "deliveries": ["id"],
-    "reports": ["id"],
-    "tallies": [],
-}
-"""The tables that grow with time, and their ids that begin with a time.
-
-A monitor's transitions are limited by number.
-"""
 
 INSTANTS = (
     "fire_time",
@@ -37,7 +23,15 @@ INSTANTS = (
     "recovered_at",
     "due_at",
     "minute",
+    "started_at",
+    "ended_at",
+    "deleted_at",
 )
+_INSTANTS_IN_DATA = {
+    "incidents": ("opened_at", "closed_at"),
+    "reliability_incidents": ("opened_at",),
+    "transitions": ("at",),
+}
 
 NEWEST_COPY = 100
 """Days before now. Routes with a window of time may read all of it, and no window is as long."""
@@ -50,13 +44,31 @@ class Installation:
         self.api = api
         self.desk = AlertDesk(api.store)
         self.days = 0
-        self._template = {}
+        self.template = {}
+        """One day's rows of each table that has history."""
 
     async def open(self):
         api, desk = self.api, self.desk
+        await self.add_history()
+        for name in HISTORY:
+            if rows := await self._run(lambda conn, name=name: conn.execute(_all(name)).all()):
+                self.template[name] = [row._asdict() for row in rows]
+        # Older than all the rest, and never finished.
+        await self._insert_executions(
+            [build.execution(self._job, NOW - 900 * DAY, available_at=NOW + DAY)]
+        )
+        await api.ask("POST", f"{JOBS}/busy/trigger", status=202, headers=QUIET)
+        await api.run()
+        await desk.wait(api.clock.now - desk.clock.now())
+        await desk.fail("down")
+        return self
+
+    async def add_history(self):
+        """Make the day that ``age_to`` repeats."""
+        api, desk = self.api, self.desk
         await api.ask("PUT", "/api/v1/channels/ops", status=201, json=_CHANNEL)
         for name in ("watched", "down"):
-            await desk.monitor(name, schedule=build.every(DAY))
+            await desk.monitor(name, schedule=build.every(DAY), tags=("busy",))
         await desk.fail("watched")
         await desk.succeed("watched")
         await desk.wait(20 * MINUTE)
@@ -70,31 +82,18 @@ class Installation:
         for _ in range(3):
             api.clock.now += MINUTE
             await api.run()
-        job = (await api.store.get_jobs([self.busy["id"]]))[self.busy["id"]]
+        job = self._job = (await api.store.get_jobs([self.busy["id"]]))[self.busy["id"]]
         ended = [
             close_execution(build.execution(job, NOW + number), state, reason, NOW + 9, **fields)
             for number, (state, reason, fields) in enumerate(_UNSUCCESSFUL, 1)
         ]
         await self._insert_executions(ended)
-        for name in HISTORY:
-            rows = await self._run(lambda conn, name=name: conn.execute(_all(name)).all())
-            assert rows, name
-            self._template[name] = [row._asdict() for row in rows]
-        # Older than all the rest, and never finished.
-        await self._insert_executions(
-            [build.execution(job, NOW - 900 * DAY, available_at=NOW + DAY)]
-        )
-        await api.ask("POST", f"{JOBS}/busy/trigger", status=202, headers=QUIET)
-        await api.run()
-        await desk.wait(api.clock.now - desk.clock.now())
-        await desk.fail("down")
-        return self
 
     async def age_to(self, days):
         """Repeat the history on earlier days until there are so many."""
 
         def copy(conn):
-            for name, rows in self._template.items():
+            for name, rows in self.template.items():
                 new = range(NEWEST_COPY + self.days, NEWEST_COPY + days)
                 copies = [_earlier(name, row, back) for back in new for row in rows]
                 conn.execute(metadata.tables[name].insert(), copies)
@@ -105,8 +104,8 @@ class Installation:
         self.days = days
 
     async def oldest(self, name):
-        table = metadata.tables[name]
-        return await self._run(lambda conn: conn.scalar(select(table.c.id).order_by(table.c.id)))
+        key = metadata.tables[name].c[HISTORY[name][0]]
+        return await self._run(lambda conn: conn.scalar(select(key).order_by(key).limit(1)))
 
     async def _insert_executions(self, rows):
         await self._run(lambda conn: self.api.store._statements.insert_executions(conn, rows))
@@ -133,12 +132,14 @@ def _earlier(table, row, days):
         old = row[name]
         time = f"{int(old[:8] + old[9:13], 16) - days * DAY:012x}"
         copy[name] = f"{time[:8]}-{time[8:]}{old[13:]}"
-        if copy.get("data"):
+        if isinstance(copy.get("data"), str):
             copy["data"] = copy["data"].replace(old, copy[name])
+    if table == "reliability_days":
+        copy["day"] -= days
     if table == "incidents":
         copy["number"] += 1_000 * days
-        for field in ("opened_at", "closed_at"):
-            copy["data"] = _shift_field(copy["data"], field, days)
+    for field in _INSTANTS_IN_DATA.get(table, ()):
+        copy["data"] = _shift_field(copy["data"], field, days)
     return copy
 
 

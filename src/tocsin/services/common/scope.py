@@ -1,6 +1,7 @@
 """The caller's scope in a service: namespace, visible jobs, and the actor for the audit log."""
 
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Self
 
 from msgspec.structs import replace
@@ -140,21 +141,23 @@ class AuditedService(ScopedService):
         If the pause was repeated, that is the last one with a note, or else the first.
         """
         pause = f"{subject_type}.pause"
-        query = ActionQuery(
+        query = partial(
+            ActionQuery,
             namespace=self._scope.namespace,
             subject_type=subject_type,
             subjects=[key],
             actions=(pause, f"{subject_type}.resume"),
-            limit=MAX_PAUSE_ENTRIES,
         )
         found = None
-        for entry in await self._store.list_actions(query):
-            if entry.action != pause:
-                break
-            found = entry
-            # A pause can end without an entry, but each begins with a change of status.
-            if entry.note or (isinstance(entry.before, dict) and "status" in entry.before):
-                break
+        # The newest entry usually decides. A search for more reads all edits of the subject.
+        for limit in (1, MAX_PAUSE_ENTRIES):
+            for entry in await self._store.list_actions(query(limit=limit)):
+                if entry.action != pause:
+                    return found
+                found = entry
+                # A pause can end without an entry, but each begins with a change of status.
+                if entry.note or (isinstance(entry.before, dict) and "status" in entry.before):
+                    return found
         return found
 
     def _new_audit_entry(

@@ -74,11 +74,12 @@ def find_actions(conn: Connection, query: ActionQuery) -> list[AuditEntry]:
     page = (
         select(audit)
         .where(
-            text(indexed),
             table.namespace == query.namespace,
             table.subject_type == query.subject_type,
             table.action.in_(query.actions),
             table.id >= min_id_at_time(query.since),
+            # Last, or SQLite searches the index for each type that this condition lists.
+            text(indexed),
         )
         .order_by(table.id.desc())
         .limit(query.limit)

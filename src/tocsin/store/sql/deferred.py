@@ -99,8 +99,11 @@ _OPEN_OF_JOB = select(_c.data).where(
     ),
     text(OPEN_ATTEMPT),
 )
-_LAST_OUTAGE_END = select(func.max(outages.c.ended_at)).where(
-    outages.c.ended_at <= bindparam("now")
+_LAST_OUTAGE_END = (
+    select(outages.c.ended_at)
+    .where(outages.c.ended_at <= bindparam("now"))
+    .order_by(outages.c.started_at.desc())
+    .limit(1)
 )
 
 

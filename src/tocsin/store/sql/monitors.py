@@ -50,6 +50,7 @@ from tocsin.store.sql.monitoring_tables import (
     outages,
     watches,
 )
+from tocsin.store.sql.outages import outage_ended_since
 from tocsin.store.sql.reliability.uptime import archive_monitor
 from tocsin.store.sql.reports import (
     add_reports,
@@ -342,7 +343,7 @@ class SqlMonitors(StoreBase, MonitorStore):
     @override
     @read_transaction
     def outages(self, conn: Connection, since: Millis) -> Sequence[Outage]:
-        return load_outages(conn, _OUTAGES.where(outages.c.ended_at >= since).limit(10_000))[::-1]
+        return load_outages(conn, _OUTAGES.where(outage_ended_since(since)).limit(10_000))[::-1]
 
     list_reports = read_method(list_reports)
     load_report_body = read_method(load_report_body)

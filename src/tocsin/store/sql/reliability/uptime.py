@@ -13,6 +13,7 @@ from tocsin.domain.reliability.counts import DailyCounts, count_uptime
 from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.sql.monitoring_rows import TRANSITION, parse_monitor_retention
 from tocsin.store.sql.monitoring_tables import monitors, outages, transitions, watches
+from tocsin.store.sql.outages import outage_ended_since
 from tocsin.store.sql.reliability.days import merge_daily_counts
 from tocsin.store.sql.reliability.labels import archive_monitor_label
 from tocsin.store.sql.reliability.progress import lock_progress, save_progress
@@ -45,7 +46,16 @@ _CHANGES = (
     .where(_OF_MONITOR, transitions.c.id >= _FIRST_ID, transitions.c.id < bindparam("last"))
     .order_by(transitions.c.id)
 )
-_KEPT = select(func.count(), func.count(case((transitions.c.id < _FIRST_ID, 1)))).where(_OF_MONITOR)
+_EARLIER = (
+    select(transitions.c.id)
+    .where(_OF_MONITOR, transitions.c.id < _FIRST_ID)
+    .order_by(transitions.c.id)
+    .limit(literal_column("1"))
+)
+_COUNT = select(func.count()).where(_OF_MONITOR)
+_MAY_BE_TRIMMED = select(
+    case((_EARLIER.scalar_subquery().is_(None), _COUNT.scalar_subquery() >= bindparam("kept")))
+)
 
 
 def count_monitor_uptime(
@@ -55,7 +65,7 @@ def count_monitor_uptime(
     counts: DailyCounts = defaultdict(dict)
     if start >= end:
         return counts
-    overlapping = select(outages).where(outages.c.ended_at > start, outages.c.started_at < end)
+    overlapping = select(outages).where(outage_ended_since(start + 1), outages.c.started_at < end)
     downtime = [Outage(start=first, end=last) for first, last in conn.execute(overlapping)]
     query = page = _PAGE.where(*conditions)
     while rows := conn.execute(page, {"first": min_id_at_time(start)}).all():
@@ -78,8 +88,7 @@ def _load_history(
     if not following:
         return Health(row.health), (), known_since
     bounds = {"of": row.id, "first": min_id_at_time(start), "last": min_id_at_time(end)}
-    stored, earlier = conn.execute(_KEPT, bounds).one()
-    if stored >= REPORTS_KEPT and not earlier:  # Older changes may have been trimmed.
+    if conn.scalar(_MAY_BE_TRIMMED, {**bounds, "kept": REPORTS_KEPT}):
         known_since = max(known_since, following.at)
     return following.before, TRANSITION.load_readable(conn.scalars(_CHANGES, bounds)), known_since
 

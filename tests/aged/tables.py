@@ -1,0 +1,39 @@
+"""Which tables grow with time. Every table must be named here."""
+
+HISTORY = {
+    "executions": ["id"],
+    "deferred_attempts": ["execution_id"],
+    "output_chunks": ["execution_id"],
+    "backfills": ["id"],
+    "tallies": [],
+    "audit": ["id"],
+    "incidents": ["id"],
+    "incident_subjects": ["incident_id"],
+    "notices": ["incident_id"],
+    "deliveries": ["id"],
+    "reports": ["id"],
+    "report_bodies": ["id"],
+    "transitions": ["id"],
+    "outages": [],
+    "reliability_days": [],
+    "reliability_incidents": ["id"],
+    "reliability_labels": ["id"],
+}
+"""The tables that ``Installation.age_to`` fills, and their ids that begin with a time."""
+
+NOT_AGED = {
+    "filled by test_leftovers.py": "jobs job_tags health requests",
+    "rows of a job, deleted with it": (
+        "timers job_capabilities job_deadlines job_hooks job_parents job_windows history_marks"
+    ),
+    "rows of another resource, deleted with it": (
+        "monitors monitor_tags watches documents secrets runners channel_states pool_buckets "
+        "pool_states reliability_digests"
+    ),
+    "unfinished work": (
+        "signals output_messages parent_waits pool_entries component_problems reliability_journal"
+    ),
+    "expired rows are deleted, whatever the retention": "nodes sessions api_keys parent_results",
+    "a fixed set of names": "counters facts",
+}
+"""The names of the other tables, by reason."""
