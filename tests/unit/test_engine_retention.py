@@ -80,6 +80,26 @@ def test_deleting_overtakes_a_busy_node_and_stays_gentle_on_a_quiet_one(method, 
     play(story)
 
 
+def test_batches_stay_short_where_deleting_cannot_keep_up() -> None:
+    async def story() -> None:
+        store, clock, seconds = InMemory(), asyncio.get_running_loop().time, []
+
+        async def trim(*, limit, **_):
+            seconds.append(limit / 3_000)
+            await asyncio.sleep(seconds[-1])
+            return "next"
+
+        store.trim_job_histories = trim
+        retention = ExecutionRetention(
+            store=store, keep=DAY, trusts=always, stored=lambda: int(4_000 * clock())
+        )
+        for _ in range(2):
+            await retention.step(NOW)
+        assert 0.3 < max(seconds) <= 0.5
+
+    play(story)
+
+
 def test_batches_are_small_again_after_a_failure() -> None:
     async def story() -> None:
         store, stored = Full(10**9), count(step=2 * BATCH).__next__

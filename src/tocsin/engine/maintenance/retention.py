@@ -19,6 +19,9 @@ BATCH = 500
 MAX_BATCH = 5_000
 """The largest batch of a busy node that is behind with deleting executions."""
 
+BATCH_SECONDS = 0.5
+"""How long a larger batch may take. Claims wait for it, and run only a second ahead."""
+
 STEP_BATCHES = 100
 """Batches after which a step ends, so that new results are counted for reports in between."""
 
@@ -34,7 +37,8 @@ class ExecutionRetention:
 
     Each step applies the server's retention. Once in ``visit_interval`` it also visits every job.
     After a step that left work, a batch has twice as many rows as the node stored during the last
-    one. With a fixed size, a busy node would store faster than it deletes.
+    one. With a fixed size, a busy node would store faster than it deletes. Punctuality comes
+    first, so slow batches shrink again.
     """
 
     def __init__(
@@ -94,11 +98,12 @@ class ExecutionRetention:
 
     def _batch_sizes(self, largest: int) -> Iterator[int]:
         """Yield the sizes of one step's batches, each after the previous one has ended."""
-        size = BATCH
+        size, clock = BATCH, asyncio.get_running_loop().time
         for _ in range(STEP_BATCHES):
-            stored = self._stored()
+            stored, began = self._stored(), clock()
             yield size
-            size = min(max(BATCH, 2 * (self._stored() - stored)), largest)
+            in_time = int(size * BATCH_SECONDS / max(clock() - began, 0.001))
+            size = max(BATCH, min(2 * (self._stored() - stored), in_time, largest))
 
 
 class MonitorRetention:
