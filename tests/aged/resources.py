@@ -18,6 +18,7 @@ _DEFINITIONS = {
     },
     "boards/busy": {"channel": "chat"},
     "calendars/busy": {},
+    "silences/busy": {"when": {"names": ["kept"]}},
     "credentials/busy": {
         "type": "oauth2",
         "origins": ["https://example.com"],
@@ -36,12 +37,6 @@ _SCHEDULER = {"scheduler_id": "busy", "service_name": "billing", "job_name": "in
 
 class FullInstallation(Installation):
     """Adds a pool with a queue, a dependency, a command, a backfill and daily counts."""
-
-    async def open(self):
-        await super().open()
-        # Not aged: an incident's timeline reads the audit index entries of all silences.
-        await self._post("/api/v1/silences", name="busy", when={"names": ["kept"]})
-        return self
 
     async def add_history(self):
         await self.api.store.begin_rollups(now=NOW)

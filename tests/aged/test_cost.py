@@ -149,17 +149,10 @@ def require_same_cost(young, old):
 
 
 @pytest.mark.parametrize("pairs", [False, pytest.param(True, marks=pytest.mark.exhaustive)])
-async def test_no_request_costs_more_with_more_history(installation, store_kind, pairs):
+async def test_no_request_costs_more_with_more_history(installation, pairs):
     meter = Meter(installation.api.store)
     await installation.add_waiting_runs()
     requests = await list_requests(installation, pairs=pairs)
-    if store_kind == "postgres":
-        # Known growth: the generic plan for unfinished executions scans all history by id.
-        requests = [
-            (path, params)
-            for path, params in requests
-            if "error_kind" not in params and params.get("state") not in ("pending", "claimed")
-        ]
     await installation.age_to(YOUNG)
     young = await measure_requests(installation, meter, requests)
     require_all_measured(requests, young)

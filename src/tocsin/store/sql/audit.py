@@ -14,7 +14,7 @@ from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.rows import sanitize_text
 from tocsin.store.sql.scans import build_page, find_scan_end
 from tocsin.store.sql.statements import Statements
-from tocsin.store.sql.tables import KNOWN_BY_ID, KNOWN_BY_NAME, PAUSING, audit
+from tocsin.store.sql.tables import KNOWN_BY_ID, KNOWN_BY_NAME, OF_SILENCE, PAUSING, audit
 
 
 def write_audit(conn: Connection, statements: Statements, entries: Sequence[AuditEntry]) -> None:
@@ -69,6 +69,8 @@ def find_actions(conn: Connection, query: ActionQuery) -> list[AuditEntry]:
     table = audit.c
     if query.subject_type in {"job", "monitor", "incident"}:
         key, indexed, index = table.subject_id, KNOWN_BY_ID, "audit_subject_id"
+    elif query.subject_type == "silence" and query.subjects is None:
+        key, indexed, index = table.subject_name, OF_SILENCE, "audit_silences"
     else:
         key, indexed, index = table.subject_name, KNOWN_BY_NAME, "audit_subject_name"
     page = (

@@ -18,6 +18,7 @@ from sqlalchemy import (
     and_,
     bindparam,
     exists,
+    func,
     literal,
     select,
     text,
@@ -205,7 +206,7 @@ def _index_order(
     found = select(_row.id)
     if job_id is not None:
         found = found.where(_row.job_id == job_id)
-    order = [_row.id]
+    order: list[ColumnElement[Any]] = [_row.id]
     condition, index = index_for_state(state, with_job=job_id is not None)
     if state is not None and condition is not None:
         # Without the hint, SQLite scans by id instead of sorting the few live rows.
@@ -216,7 +217,10 @@ def _index_order(
         key = tuple_(*order)
         found = found.where(key >= (state.value, low), key <= (state.value, high))
     else:
-        found = found.where(_row.id >= low, _row.id <= high)
+        if condition is not None and job_id is None:
+            # An expression, or PostgreSQL's generic plan scans all history by id for live rows.
+            order = [func.coalesce(_row.id, _row.id)]
+        found = found.where(order[0] >= low, order[0] <= high)
         if state is not None and condition is not None:
             found = found.where(_row.state == state.value)
     return found.order_by(*(order if query.ascending else (one.desc() for one in order)))

@@ -349,6 +349,8 @@ partial_index(
     audit.c.id,
     where=KNOWN_BY_NAME,
 )
+OF_SILENCE = "subject_type = 'silence'"
+partial_index("audit_silences", audit.c.namespace, audit.c.id, where=OF_SILENCE)
 
 # --- secrets ------------------------------------------------------------------------------------
 

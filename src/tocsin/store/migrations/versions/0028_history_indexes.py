@@ -1,4 +1,4 @@
-"""Index the ends of a subject's incidents, and idempotency keys apart from webhook deliveries."""
+"""Index by time a subject's incidents, idempotency keys, and the audit entries of silences."""
 
 import sqlalchemy as sa
 from alembic import op
@@ -11,16 +11,12 @@ depends_on = None
 
 def upgrade() -> None:
     by_end = ["subject_id", "recovered_at"]
+    not_recovered = """data NOT LIKE '%"recovered_at":%'"""
     op.create_index("incident_subjects_end", "incident_subjects", by_end)
-    not_recovered = sa.text("""data NOT LIKE '%"recovered_at":%'""")
-    op.create_index(
-        "incident_subjects_dismissed",
-        "incident_subjects",
-        by_end,
-        sqlite_where=not_recovered,
-        postgresql_where=not_recovered,
-    )
-    keys = sa.text("operation <> 'hooks.deliver'")
-    op.create_index(
-        "requests_keys", "requests", ["created_at"], sqlite_where=keys, postgresql_where=keys
-    )
+    for name, table, columns, condition in (
+        ("incident_subjects_dismissed", "incident_subjects", by_end, not_recovered),
+        ("requests_keys", "requests", ["created_at"], "operation <> 'hooks.deliver'"),
+        ("audit_silences", "audit", ["namespace", "id"], "subject_type = 'silence'"),
+    ):
+        where = sa.text(condition)
+        op.create_index(name, table, columns, sqlite_where=where, postgresql_where=where)
