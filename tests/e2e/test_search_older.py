@@ -20,8 +20,9 @@ JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
     ],
     ids=["executions", "audit", "incidents"],
 )
+@pytest.mark.parametrize("restart", ["button", "shortcut"])
 def test_a_search_stops_until_the_user_continues_it(
-    visit, node, path, request_url, noun, requests, result
+    visit, node, path, request_url, noun, requests, result, restart
 ):
     after_one_click, total = requests
     call(node, "default", "PUT", "/jobs/sitemap", JOB)
@@ -69,6 +70,9 @@ def test_a_search_stops_until_the_user_continues_it(
     assert look.violations() == []
     assert cursors == []
 
-    page.get_by_role("button", name="Back to the latest").click()
+    if restart == "button":
+        page.get_by_role("button", name="Back to the latest").click()
+    else:
+        page.keyboard.press("r")
     expect(note).to_be_visible()
     assert set(cursors) == {0, 1, 2}

@@ -111,12 +111,12 @@ export function useChunks<T>(source: ChunkSource<T>, { still = false } = {}): Ch
   const lastChunk = chain.cursors.length - 1;
 
   const search = useSearch(source, hash);
-  const extendedChunks = [...chain.cursors.keys()].filter((index) => cached(index)?.extended);
-  const extended = extendedChunks.length > 0;
+  const extended = chain.cursors.some((_, index) => cached(index)?.extended);
   const frozen = still || extended || search.isPending;
-  // Extended chunks stay in use while they are out of view, so that the cache keeps them.
+  // Chunks in use stay cached. Refetching one could change the cursor of an extended one.
+  const kept = extended ? [...chain.cursors.keys()].filter(cached) : [];
   const chunkIndexes = [
-    ...new Set([...chunksFor(chain, source.size, range[0], range[1]), ...extendedChunks]),
+    ...new Set([...chunksFor(chain, source.size, range[0], range[1]), ...kept]),
   ].sort((a, b) => a - b);
 
   const results = useQueries({

@@ -47,3 +47,9 @@ export function requestCount(data: Pages): number {
 export function canRefetch(data: Pages): boolean {
   return requestCount(data) <= REFETCH_REQUESTS;
 }
+
+/** Whether a query's data is that of a long search, which an invalidation does not refetch. */
+export function isLongSearch(data: unknown): boolean {
+  const { extended, pages } = (data ?? {}) as Partial<Chunk<unknown> & NonNullable<Pages>>;
+  return extended === true || (Array.isArray(pages) && requestCount({ pages }) > REFETCH_REQUESTS);
+}

@@ -46,6 +46,7 @@ import { Link, Outlet, ScrollRestoration, useLocation } from "react-router";
 import { OpenIncidentCount } from "../alerts/OpenIncidentCount";
 import { openIncidentsQuery } from "../alerts/queries";
 import { useLiveState } from "../api/liveContext";
+import { isLongSearch } from "../api/pages";
 import { features, serverVersion, useSession } from "../api/session";
 import { BASE } from "../lib/base";
 import { ALL_NAMESPACES, isCurrent, type NavItem, navFor } from "../lib/nav";
@@ -98,7 +99,10 @@ export function Shell() {
     items,
     openPalette: () => setPalette(true),
     openHelp: () => setHelp(true),
-    refresh: () => void client.invalidateQueries(),
+    refresh: () => {
+      void client.invalidateQueries();
+      void client.resetQueries({ predicate: (query) => isLongSearch(query.state.data) });
+    },
   });
   useFaviconStatus();
 

@@ -38,7 +38,7 @@ export default function Audit() {
     rows: number;
     requests: number;
   }>();
-  if (lastClick && lastClick.filterKey !== filterKey) setLastClick(undefined);
+  if (lastClick && (lastClick.filterKey !== filterKey || !audit.isFetched)) setLastClick(undefined);
   const wantsMore = lastClick
     ? groups.length < lastClick.rows + MIN_ROWS && requests < lastClick.requests + SEARCH_REQUESTS
     : groups.length < MIN_ROWS && requests < AUTOMATIC_REQUESTS && !stopped;
@@ -90,7 +90,12 @@ export default function Audit() {
       <div className="grid">
         {save.error && <ErrorNote error={save.error} />}
         {audit.error ? (
-          <ErrorNote error={audit.error} retry={() => void audit.refetch()} />
+          <ErrorNote
+            error={audit.error}
+            retry={() =>
+              void (audit.isFetchNextPageError ? audit.fetchNextPage() : audit.refetch())
+            }
+          />
         ) : (
           <ScrollX panel label="Audit log">
             {!canRefetch(audit.data) && <UpdatesPaused restart={restart} />}
