@@ -191,7 +191,7 @@ def _rounds(
                 continue
             bench.say(f"{number + 1}/{bench.runs} {name}: {workload}")
             given = options.settings.get(name, {})
-            chosen = peer.options(given, https="https" in workload)
+            chosen = peer.options(given, workload)
             with _noted(result, f"{workload}, run {number + 1}"):
                 result.add(WORKLOADS[workload](peer, bench, chosen))
             took[name, workload] = time.monotonic() - began

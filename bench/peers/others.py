@@ -210,6 +210,10 @@ class GraphileWorker(_OnNode):
     https_defaults: ClassVar[dict[str, Any]] = {
         "concurrency": 1_000, "connections": 250, "local_queue": 1_000,
     }  # fmt: skip
+    # With the options for bursts, steady calls stall for about a second again and again.
+    workload_defaults: ClassVar[dict[str, dict[str, Any]]] = {
+        "sustained-https": {"concurrency": 500, "local_queue": 500, "poll_ms": 20}
+    }
     note = "keeps no record of what ran; cron by the minute"
 
     def versions(self) -> str:

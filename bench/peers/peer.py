@@ -180,6 +180,8 @@ class Peer(ABC):
     """Options, as they are best; ``--set`` tries others."""
     https_defaults: ClassVar[dict[str, Any]] = {}
     """The options that differ for targets that take 100 ms: 1,000 calls in flight, as Tocsin."""
+    workload_defaults: ClassVar[dict[str, dict[str, Any]]] = {}
+    """The options that differ for single workloads."""
     note: ClassVar[str] = ""
 
     @abstractmethod
@@ -190,7 +192,7 @@ class Peer(ABC):
     def versions(self) -> str:
         """Of it and its store."""
 
-    def options(self, given: dict[str, Any], *, https: bool = False) -> dict[str, Any]:
+    def options(self, given: dict[str, Any], workload: str = "") -> dict[str, Any]:
         """Its options, some of them replaced."""
         unknown = given.keys() - self.defaults.keys()
         if unknown:
@@ -198,4 +200,5 @@ class Peer(ABC):
                 f"{self.name} has no option {', '.join(sorted(unknown))}; "
                 f"it has {', '.join(self.defaults) or 'none'}"
             )
-        return {**self.defaults, **(self.https_defaults if https else {}), **given}
+        https = self.https_defaults if "https" in workload else {}
+        return self.defaults | https | self.workload_defaults.get(workload, {}) | given
