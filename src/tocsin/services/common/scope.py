@@ -158,6 +158,8 @@ class AuditedService(ScopedService):
                 # A pause can end without an entry, but each begins with a change of status.
                 if entry.note or (isinstance(entry.before, dict) and "status" in entry.before):
                     return found
+            if found is None:
+                break
         return found
 
     def _new_audit_entry(
