@@ -105,7 +105,7 @@ def _scan_state(conn: Connection, query: ExecutionQuery, state: State | None) ->
     is_exact = query.job_id is not None and state is not State.SUCCEEDED and not query.error_kind
     if is_live or is_exact:
         return _scan_through(conn, query, state, None)
-    indexed = _index_order(query, state, query.job_id)
+    indexed = select_in_index_order(query, state, query.job_id)
     # A short scan fills most pages.
     scan = _scan_through(conn, query, state, find_scan_end(conn, indexed, 2 * (query.limit + 1)))
     if scan.end is not None:
@@ -123,7 +123,7 @@ def _scan_through(
     conn: Connection, query: ExecutionQuery, state: State | None, end: str | None
 ) -> _Scan:
     """Find the first matches between the cursor and the id ``end``."""
-    indexed = _index_order(query, state, query.job_id, through=end)
+    indexed = select_in_index_order(query, state, query.job_id, through=end)
     page = indexed.with_only_columns(executions).where(*_other_conditions(query, state))
     rows: list[Row] = list(conn.execute(page.limit(query.limit + 1)))
     return _Scan(rows, None if len(rows) > query.limit else end)
@@ -131,7 +131,7 @@ def _scan_through(
 
 def _fills_page(conn: Connection, query: ExecutionQuery, state: State | None, end: str) -> bool:
     """Return whether more than a page matches between the cursor and the id ``end``."""
-    ids = _index_order(query, state, query.job_id, through=end)
+    ids = select_in_index_order(query, state, query.job_id, through=end)
     beyond_page = ids.where(*_other_conditions(query, state)).offset(query.limit).limit(1)
     return conn.scalar(beyond_page) is not None
 
@@ -139,12 +139,12 @@ def _fills_page(conn: Connection, query: ExecutionQuery, state: State | None, en
 def _scan_by_job(conn: Connection, query: ExecutionQuery, state: State | None) -> _Scan | None:
     """Examine the next executions of the query's jobs; return ``None`` if these are too many."""
     own = _jobs_query(query).limit(MAX_MERGED_JOBS + 1).subquery("own")
-    first = _index_order(query, state, own.c.id).limit(1).correlate(own).scalar_subquery()
+    first = select_in_index_order(query, state, own.c.id).limit(1).correlate(own).scalar_subquery()
     heads = conn.execute(select(own.c.id, first.label("first"))).all()
     if len(heads) > MAX_MERGED_JOBS:
         return None
     size, descending = 2 * (query.limit + 1), not query.ascending
-    of_job = _index_order(query, state, bindparam("of")).limit(size)
+    of_job = select_in_index_order(query, state, bindparam("of")).limit(size)
     ids: list[str] = []
     for head in sorted(
         filter(attrgetter("first"), heads), key=attrgetter("first"), reverse=descending
@@ -187,7 +187,7 @@ def _tag_conditions(
 
 
 def _other_conditions(query: ExecutionQuery, state: State | None) -> list[ColumnElement[bool]]:
-    """Return the conditions that ``_index_order`` leaves out."""
+    """Return the conditions that ``select_in_index_order`` leaves out."""
     conditions = [_row.namespace == query.namespace]
     if state is State.SUCCEEDED:
         conditions.append(_row.state == state.value)
@@ -198,7 +198,7 @@ def _other_conditions(query: ExecutionQuery, state: State | None) -> list[Column
     return conditions + _tag_conditions(_required_tag_sets(query), _row.job_id)
 
 
-def _index_order(
+def select_in_index_order(
     query: ExecutionQuery, state: State | None, job_id: Any, *, through: str | None = None
 ) -> Select[Any]:
     """Select the ids that follow the cursor in the index for a state and job, in list order."""
