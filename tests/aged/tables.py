@@ -22,9 +22,11 @@ HISTORY = {
 """The tables that ``Installation.age_to`` fills, and their ids that begin with a time."""
 
 NOT_AGED = {
-    "filled by test_leftovers.py": "jobs job_tags health requests",
+    "filled by test_leftovers.py": "requests",
+    "filled by test_old_jobs.py": "jobs job_tags health",
     "rows of a job, deleted with it": (
-        "timers job_capabilities job_deadlines job_hooks job_parents job_windows history_marks"
+        "timers job_capabilities job_deadlines job_hooks job_parents job_windows history_marks "
+        "success_gaps"
     ),
     "rows of another resource, deleted with it": (
         "monitors monitor_tags watches documents secrets runners channel_states pool_buckets "

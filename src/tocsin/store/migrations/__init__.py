@@ -43,6 +43,8 @@ REVISIONS = (
     "0026",
     "0027",
     "0028",
+    "0029",
+    "0030",
 )
 """All revision ids, oldest first."""
 

@@ -1,4 +1,4 @@
-"""The table that records how far retention has deleted the successes of single jobs."""
+"""The tables that record where single jobs have no successes, or no longer have them."""
 
 from sqlalchemy import BigInteger, Column, Table
 
@@ -13,5 +13,15 @@ history_marks = Table(
     Column("successes_since", BigInteger, nullable=False),
     # The last execution that the retention of successes has examined.
     Column("examined_id", Id, nullable=False),
+    sqlite_with_rowid=False,
+)
+
+# No execution of the job between these two ids has succeeded: see success_gaps.py.
+success_gaps = Table(
+    "success_gaps",
+    metadata,
+    Column("job_id", Id, primary_key=True),
+    Column("after_id", Id, nullable=False),
+    Column("before_id", Id, nullable=False),
     sqlite_with_rowid=False,
 )

@@ -70,6 +70,9 @@ partial_index(
 )
 partial_index("jobs_timed_pause", jobs.c.paused_until, where=TIMED_PAUSE)
 partial_index("jobs_deleted", jobs.c.updated_at, jobs.c.id, where=DELETED)
+partial_index("jobs_deleted_name", jobs.c.namespace, jobs.c.name, jobs.c.id, where=DELETED)
+NOT_ONE_OFF = f"kind <> 'at' AND {NOT_DELETED}"
+partial_index("jobs_kind", jobs.c.namespace, jobs.c.kind, where=NOT_ONE_OFF)
 
 USES_SECRET = "instr(spec, 'secret') > 0"  # noqa: S105  # a condition
 USES_SECRET_POSTGRES = "strpos(spec, 'secret') > 0"  # noqa: S105
@@ -90,6 +93,7 @@ job_tags = Table(
     Column("job_id", Id, primary_key=True),
     sqlite_with_rowid=False,
 )
+Index("job_tags_job", job_tags.c.job_id, job_tags.c.tag)
 
 # Only for jobs that not every node can execute. The row is removed when the job is deleted.
 job_capabilities = Table(
@@ -337,6 +341,12 @@ audit = Table(
 )
 PAUSING = "action IN ('job.pause', 'job.resume')"
 partial_index("audit_pauses", audit.c.namespace, audit.c.id, where=PAUSING)
+PAUSING_BY_ID = f"({PAUSING} OR action IN ('monitor.pause', 'monitor.resume'))"
+partial_index("audit_pauses_by_id", audit.c.subject_id, audit.c.id, where=PAUSING_BY_ID)
+PAUSING_POOL = "action IN ('pool.pause', 'pool.resume')"
+partial_index(
+    "audit_pool_pauses", audit.c.namespace, audit.c.subject_name, audit.c.id, where=PAUSING_POOL
+)
 # Jobs are created far too often to index that as well.
 KNOWN_BY_ID = "subject_type IN ('job', 'monitor', 'incident') AND action <> 'job.create'"
 partial_index("audit_subject_id", audit.c.subject_id, audit.c.id, where=KNOWN_BY_ID)
