@@ -1,20 +1,20 @@
-"""Past incidents, webhook deliveries, deleted jobs and counts do not slow down current work."""
+"""Past incidents, webhook deliveries, edits and counts do not slow down current work."""
 
 import pytest
 from sqlalchemy import select
 
 from tests.aged.meter import Meter
 from tests.aged.test_cost import OLD, YOUNG, require_same_cost
-from tests.api.harness import JOBS
+from tests.aged.test_retention import add_ended
+from tests.api.harness import JOB
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, every
-from tocsin.domain.execution import execution_id
+from tocsin.domain.execution import State, execution_id
 from tocsin.domain.hooks import DELIVERY
 from tocsin.domain.instant import format_instant
-from tocsin.store.port import JobQuery, JobSort
-from tocsin.store.sql import job_list
+from tocsin.store.sql import scans
 from tocsin.store.sql.monitoring_tables import incident_subjects
-from tocsin.store.sql.tables import health, job_tags, jobs, requests, tallies
+from tocsin.store.sql.tables import audit, requests, tallies
 
 
 async def insert(api, table, rows):
@@ -97,24 +97,42 @@ async def test_the_timeline_reads_no_counts_after_its_end(api):
     await require_no_growth(api, grow, work)
 
 
-@pytest.mark.parametrize("filters", [{}, {"tags": ("a",)}, {"any_tags": ("a",)}], ids=str)
-async def test_lists_and_the_overview_do_not_read_all_deleted_jobs(api, monkeypatch, filters):
-    monkeypatch.setattr(job_list, "MAX_SORTED_JOBS", 20)
-    await api.create(name="kept", tags=["a"])
-    deleted = await api.create(name="deleted", tags=["a"])
-    await api.ask("DELETE", f"{JOBS}/deleted", status=204)
-    row = await first_row(api, jobs, id=deleted["id"])
+@pytest.mark.parametrize(
+    ("path", "body"),
+    [("jobs/edited", JOB), ("monitors/edited", {}), ("pools/edited", {"concurrency": 1})],
+)
+async def test_finding_who_paused_does_not_read_later_edits(api, path, body):
+    url, kind = f"/api/v1/{path}", path.partition("s/")[0]
+    await api.ask("PUT", url, status=201, json=body)
+    await api.ask("POST", f"{url}/pause", json={"note": "for the audit"})
+    row = await first_row(api, audit, action=f"{kind}.pause") | {"action": f"{kind}.update"}
 
     async def grow(numbers):
-        ids = [execution_id(deleted["id"], NOW - number) for number in numbers]
-        await insert(api, jobs, [row | {"id": one} for one in ids])
-        await insert(api, job_tags, [{"tag": "a", "job_id": one} for one in ids])
-        succeeded = {"last_state": "succeeded", "since": NOW}
-        await insert(api, health, [succeeded | {"job_id": one} for one in ids])
+        edits = [row | {"id": execution_id(row["id"], NOW + DAY + n)} for n in numbers]
+        await insert(api, audit, edits)
 
-    async def read(sort):
-        page = await api.store.list_jobs(JobQuery(sort=sort, now=NOW, **filters))
-        assert [one.job.name for one in page.items] == ["kept"]
+    async def read():
+        assert "for the audit" in (await api.ask("GET", f"{url}/pause")).text
 
-    work = {sort: lambda sort=sort: read(sort) for sort in JobSort}
-    await require_no_growth(api, grow, work | {"overview": lambda: api.get("/api/v1/stats")})
+    await require_no_growth(api, grow, {"read": read})
+
+
+@pytest.mark.parametrize("state", [State.FAILED, State.SKIPPED])
+async def test_retrying_an_incident_does_not_read_all_earlier_runs(api, monkeypatch, state):
+    monkeypatch.setattr(scans, "SCAN_LIMIT", 10)
+    job = await api.create(schedule={"every": "1m"}, retry={"max_attempts": 1})
+    api.clock.now += MINUTE
+    await api.run(ok=False)
+    # A backlog that is longer than a scan, and that failed during the incident.
+    backlog = range(NOW - HOUR, NOW - HOUR + 35)
+    await add_ended(api, job["id"], backlog, State.FAILED, after=HOUR + 2 * MINUTE)
+    api.clock.now += 2 * MINUTE
+
+    async def grow(numbers):
+        await add_ended(api, job["id"], [NOW - DAY - n * HOUR for n in numbers], state)
+
+    async def count():
+        response = await api.ask("POST", "/api/v1/incidents/1/retry", json={"dry_run": True})
+        assert response.json()["found"] == 36
+
+    await require_no_growth(api, grow, {"count": count})

@@ -1,7 +1,6 @@
 """The caller's scope in a service: namespace, visible jobs, and the actor for the audit log."""
 
 from collections.abc import Callable, Iterable
-from functools import partial
 from typing import Self
 
 from msgspec.structs import replace
@@ -141,24 +140,20 @@ class AuditedService(ScopedService):
         If the pause was repeated, that is the last one with a note, or else the first.
         """
         pause = f"{subject_type}.pause"
-        query = partial(
-            ActionQuery,
+        query = ActionQuery(
             namespace=self._scope.namespace,
             subject_type=subject_type,
             subjects=[key],
             actions=(pause, f"{subject_type}.resume"),
+            limit=MAX_PAUSE_ENTRIES,
         )
         found = None
-        # The newest entry usually decides. A search for more reads all edits of the subject.
-        for limit in (1, MAX_PAUSE_ENTRIES):
-            for entry in await self._store.list_actions(query(limit=limit)):
-                if entry.action != pause:
-                    return found
-                found = entry
-                # A pause can end without an entry, but each begins with a change of status.
-                if entry.note or (isinstance(entry.before, dict) and "status" in entry.before):
-                    return found
-            if found is None:
+        for entry in await self._store.list_actions(query):
+            if entry.action != pause:
+                break
+            found = entry
+            # A pause can end without an entry, but each begins with a change of status.
+            if entry.note or (isinstance(entry.before, dict) and "status" in entry.before):
                 break
         return found
 

@@ -133,6 +133,7 @@ class AlertStore(Protocol):
         """Return the unsuccessful executions that ended in periods, without attempts and input.
 
         ``periods`` maps each job id to the start and end of its period, both inclusive.
+        A run may be omitted if thousands of later ones ended in the same state before the period.
         """
 
     async def count_unfinished_retries(self, job_ids: Sequence[str], until: Millis) -> int:

@@ -14,7 +14,15 @@ from tocsin.store.sql.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.rows import sanitize_text
 from tocsin.store.sql.scans import build_page, find_scan_end
 from tocsin.store.sql.statements import Statements
-from tocsin.store.sql.tables import KNOWN_BY_ID, KNOWN_BY_NAME, OF_SILENCE, PAUSING, audit
+from tocsin.store.sql.tables import (
+    KNOWN_BY_ID,
+    KNOWN_BY_NAME,
+    OF_SILENCE,
+    PAUSING,
+    PAUSING_BY_ID,
+    PAUSING_POOL,
+    audit,
+)
 
 
 def write_audit(conn: Connection, statements: Statements, entries: Sequence[AuditEntry]) -> None:
@@ -67,12 +75,7 @@ def find_entries(conn: Connection, query: AuditQuery) -> Page[AuditEntry]:
 def find_actions(conn: Connection, query: ActionQuery) -> list[AuditEntry]:
     """Return the entries of some actions on some subjects, newest first."""
     table = audit.c
-    if query.subject_type in {"job", "monitor", "incident"}:
-        key, indexed, index = table.subject_id, KNOWN_BY_ID, "audit_subject_id"
-    elif query.subject_type == "silence" and query.subjects is None:
-        key, indexed, index = table.subject_name, OF_SILENCE, "audit_silences"
-    else:
-        key, indexed, index = table.subject_name, KNOWN_BY_NAME, "audit_subject_name"
+    key, indexed, index = _choose_index(query)
     page = (
         select(audit)
         .where(
@@ -94,6 +97,21 @@ def find_actions(conn: Connection, query: ActionQuery) -> list[AuditEntry]:
         pages = [page.where(key.in_(chunk)) for chunk in sorted_chunks(query.subjects)]
     found = (audit_from_row(row._asdict()) for one in pages for row in conn.execute(one))
     return nlargest(query.limit, found, key=lambda entry: entry.id)
+
+
+def _choose_index(query: ActionQuery) -> tuple[ColumnElement[str], str, str]:
+    """Return the subject column, condition and name of the smallest index that covers a query."""
+    kind, by_id, by_name = query.subject_type, audit.c.subject_id, audit.c.subject_name
+    only_pauses = set(query.actions) <= {f"{kind}.pause", f"{kind}.resume"}
+    if only_pauses and kind in {"job", "monitor"}:
+        return by_id, PAUSING_BY_ID, "audit_pauses_by_id"
+    if only_pauses and kind == "pool":
+        return by_name, PAUSING_POOL, "audit_pool_pauses"
+    if kind in {"job", "monitor", "incident"}:
+        return by_id, KNOWN_BY_ID, "audit_subject_id"
+    if kind == "silence" and query.subjects is None:
+        return by_name, OF_SILENCE, "audit_silences"
+    return by_name, KNOWN_BY_NAME, "audit_subject_name"
 
 
 def find_pause_entries(
