@@ -91,6 +91,7 @@ from tocsin.store.port import (
     newest_work_quota,
 )
 from tocsin.store.port.executions import KnownRetries
+from tocsin.store.port.jobs import COUNTED_PAGES
 from tocsin.store.port.maintenance import PendingWork, UpcomingFire
 from tocsin.store.sql.ids import min_id_at_time
 
@@ -396,7 +397,8 @@ class MemoryStore(pools.MemoryPools, Unwatched):
             idle = sorted((job.id for job in jobs if job.id not in state.timers), reverse=True)
             found: list[tuple[Job, Millis | None]] = [(state.jobs[one], at) for at, one in timed]
             found += [(state.jobs[one], None) for one in idle]
-            return ScheduledJobList(jobs=found[: query.limit], total=len(found))
+            total = min(len(found), COUNTED_PAGES * query.limit)
+            return ScheduledJobList(jobs=found[: query.limit], total=total)
 
     async def change_job(
         self,

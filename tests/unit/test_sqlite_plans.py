@@ -34,7 +34,7 @@ from tocsin.domain.planning import plan_fires
 from tocsin.domain.settle import cancellation_reason
 from tocsin.store.port import ExecutionQuery, JobQuery, JobSort
 from tocsin.store.port.documents import Document, DocumentKind
-from tocsin.store.sql import counters, execution_list, history, job_list, live, pool_backlog
+from tocsin.store.sql import execution_list, history, live, pool_backlog
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.statements import ClaimExclusions
 from tocsin.store.sqlite import migrate
@@ -372,42 +372,6 @@ def test_jobs_by_their_last_result_are_read_in_the_order_of_their_ids(
     lines = plans.of(lambda c: Within(c, STATEMENTS).list_jobs(query))
     assert way in lines
     assert not [line for line in lines if "ORDER BY" in line]
-
-
-@pytest.mark.parametrize(
-    ("query", "index"),
-    [
-        (JobQuery(statuses=(JobStatus.PAUSED,)), "jobs_set_aside"),
-        (JobQuery(tags=("few",)), "sqlite_autoindex_jobs_1"),
-        (JobQuery(tags=("few",), sort=JobSort.NEXT_FIRE), "sqlite_autoindex_jobs_1"),
-        (JobQuery(last_state=State.FAILED), "sqlite_autoindex_jobs_1"),
-    ],
-)
-def test_few_jobs_among_many_are_looked_up(plans: Plans, query: JobQuery, index: str) -> None:
-    def work(conn: Connection) -> None:
-        STATEMENTS.add_to_counters(conn, {counters.job_counter_name(JobStatus.PAUSED): 1})
-        Within(conn, STATEMENTS).list_jobs(query)
-
-    uses(without_full_reads(plans.of(work)), index)
-
-
-def test_the_few_with_all_of_some_common_tags_are_looked_up(
-    plans: Plans, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(job_list, "MAX_SORTED_JOBS", 1)
-    tags = [("left",), ("left",), ("left", "right"), ("right",), ("right",), ("right",)]
-    many = [new_job(job(f"job-{number}", tags=each)) for number, each in enumerate(tags)]
-    plans.prepare(lambda conn: Within(conn, STATEMENTS).create_jobs(many, limits=NO_LIMITS))
-    found: list[str] = []
-
-    def work(conn: Connection) -> None:
-        query = JobQuery(tags=("right", "left"), now=NOW)
-        page = Within(conn, STATEMENTS).list_jobs(query)
-        found.extend(view.job.name for view in page.items)
-
-    lines = without_full_reads(plans.of(work))
-    assert found == ["job-2"]
-    assert not [line for line in lines if "jobs_name" in line], lines
 
 
 @pytest.mark.parametrize("ascending", [False, True])

@@ -6257,7 +6257,7 @@ export interface components {
             items: components["schemas"]["LaneOut"][];
             /**
              * Left Out
-             * @description Jobs omitted beyond the limit of 10,000.
+             * @description Jobs omitted beyond the limit of 10,000, counted up to 100,000.
              */
             left_out: number;
             /**

@@ -201,7 +201,7 @@ function LaneCount({
     <>
       <span className="dim">
         {items.length < total ? `${items.length.toLocaleString("en")} of ${all}` : all}
-        {leftOut > 0 && `; ${count(leftOut, "other")} not shown; search to find them`}
+        {leftOut > 0 && `; at least ${count(leftOut, "other")} not shown; search to find them`}
       </span>
       {items.length < total && !more && (
         <Button variant="default" size="compact-xs" onClick={() => setMore(true)}>
@@ -214,7 +214,7 @@ function LaneCount({
 
 function emptyText(lanes: LanesOut | undefined, text: string): string {
   if (lanes?.left_out) {
-    return `No activity found. Use search to include ${count(lanes.left_out, "more job")}.`;
+    return `No activity found. Use search to include at least ${count(lanes.left_out, "more job")}.`;
   }
   return text
     ? `No jobs matching “${text}” have activity in this range.`

@@ -112,7 +112,7 @@ class LanesOut(TypedDict):
     total: Annotated[int, Field(description="Jobs with runs in the range, returned or not.")]
     left_out: Annotated[
         int,
-        Field(description="Jobs omitted beyond the limit of 10,000."),
+        Field(description="Jobs omitted beyond the limit of 10,000, counted up to 100,000."),
     ]
 
 

@@ -17,6 +17,9 @@ from tocsin.domain.value import Value
 from tocsin.store.port.page import Cursor, Page
 from tocsin.store.port.requests import IdempotentRequest
 
+COUNTED_PAGES = 11
+"""The pages of a ``ScheduledJobList`` that are counted: the listed one and ten more."""
+
 
 class JobSort(StrEnum):
     """The sort key of a job list; ties are ordered by id.
@@ -65,7 +68,7 @@ class ScheduledJobList:
     jobs: Sequence[tuple[Job, Millis | None]]
     """Jobs ordered by next fire time, then jobs without a timer, newest first."""
     total: int
-    """The total number of matching jobs."""
+    """The number of matching jobs, up to ``COUNTED_PAGES`` times the query's limit."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

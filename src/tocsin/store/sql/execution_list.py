@@ -5,7 +5,6 @@ Other filters use a bounded scan. If it finds too little for a namespace or tag 
 the list continues job by job, so that a quiet one costs the same next to any amount of history.
 """
 
-from collections.abc import Sequence
 from dataclasses import replace
 from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple
@@ -30,10 +29,12 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.domain.execution import Execution, State
 from tocsin.store.port import ExecutionQuery, Page
 from tocsin.store.sql.deferred_tables import deferred_attempts
+from tocsin.store.sql.history_tables import success_gaps
 from tocsin.store.sql.ids import is_id, min_id_at_time, sorted_chunks
-from tocsin.store.sql.rows import Row, execution_from_row, sanitize_text
-from tocsin.store.sql.scans import build_page, find_scan_end
+from tocsin.store.sql.rows import Row, execution_from_row
+from tocsin.store.sql.scans import build_page, find_scan_end, has_at_most
 from tocsin.store.sql.tables import CLAIMED, LIVE, UNSUCCESSFUL, executions, job_tags, jobs
+from tocsin.store.sql.tag_filters import required_tag_sets, select_by_each_tag_set, tag_conditions
 
 _WITH_ERROR = (State.PENDING, State.CLAIMED, State.FAILED, State.CANCELLED)
 """States in which the last attempt may have failed."""
@@ -50,10 +51,14 @@ _USED_TAG = (
     select(job_tags.c.tag).where(job_tags.c.tag.in_(bindparam("tags", expanding=True))).limit(1)
 )
 
+_GAP = select(success_gaps).where(success_gaps.c.job_id == bindparam("of"))
+
 _row = executions.c
 
 
-class _Scan(NamedTuple):
+class Scan(NamedTuple):
+    """The result of examining a bounded number of executions."""
+
     rows: list[Row]
     """The first matches, up to one more than the page holds."""
     end: str | None
@@ -64,12 +69,12 @@ def list_executions(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
     """Return a page of executions with their attempts."""
     if query.job_id is not None and not is_id(query.job_id):
         return Page(items=[], next=None)
-    if query.job_id is not None and (tag_sets := _required_tag_sets(query)):
+    if query.job_id is not None and (tag_sets := required_tag_sets(query)):
         job_id = literal(query.job_id, _row.job_id.type)
-        if not conn.scalar(select(and_(*_tag_conditions(tag_sets, job_id)))):
+        if not conn.scalar(select(and_(*tag_conditions(tag_sets, job_id)))):
             return Page(items=[], next=None)
         query = replace(query, tags=(), any_tags=None)
-    if any(conn.scalar(_USED_TAG, {"tags": tags}) is None for tags in _required_tag_sets(query)):
+    if any(conn.scalar(_USED_TAG, {"tags": tags}) is None for tags in required_tag_sets(query)):
         _id_range(query, None)  # Rejects an invalid cursor.
         return Page(items=[], next=None)
     page = _scan_once(conn, query)
@@ -85,7 +90,7 @@ def _scan_once(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
     if not states:
         states = _WITH_ERROR if query.error_kind is not None else (None,)
     # Merge one indexed page per state, which is fast even for rare states.
-    scans = [_scan_state(conn, query, state) for state in states]
+    scans = [scan_state(conn, query, state) for state in states]
     ends = [one.end for one in scans if one.end is not None]
     end = (min if query.ascending else max)(ends, default=None)
     rows = [
@@ -99,7 +104,8 @@ def _scan_once(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
     return Page(items=[execution_from_row(row) for row in page.items], next=page.next)
 
 
-def _scan_state(conn: Connection, query: ExecutionQuery, state: State | None) -> _Scan:
+def scan_state(conn: Connection, query: ExecutionQuery, state: State | None) -> Scan:
+    """Examine the next executions in one state, or in all."""
     is_live = state is not None and not state.final
     # Callers pass only their own namespace's jobs, so the namespace excludes nothing.
     is_exact = query.job_id is not None and state is not State.SUCCEEDED and not query.error_kind
@@ -110,23 +116,34 @@ def _scan_state(conn: Connection, query: ExecutionQuery, state: State | None) ->
     scan = _scan_through(conn, query, state, find_scan_end(conn, indexed, 2 * (query.limit + 1)))
     if scan.end is not None:
         scan = _scan_through(conn, query, state, find_scan_end(conn, indexed))
-    if scan.end is None or query.job_id is not None:
+    if scan.end is None:
         return scan
+    if query.job_id is not None:
+        end = _skip_gap(conn, query, scan.end) if state is State.SUCCEEDED else scan.end
+        return Scan(scan.rows, end)
     # Reading job by job helps only if it is the namespace or a tag that is rare.
     if query.error_kind and _fills_page(conn, replace(query, error_kind=None), state, scan.end):
         return scan
     rest = _scan_by_job(conn, replace(query, cursor=(scan.end,)), state)
-    return scan if rest is None else _Scan(scan.rows + rest.rows, rest.end)
+    return scan if rest is None else Scan(scan.rows + rest.rows, rest.end)
 
 
 def _scan_through(
     conn: Connection, query: ExecutionQuery, state: State | None, end: str | None
-) -> _Scan:
+) -> Scan:
     """Find the first matches between the cursor and the id ``end``."""
     indexed = select_in_index_order(query, state, query.job_id, through=end)
     page = indexed.with_only_columns(executions).where(*_other_conditions(query, state))
     rows: list[Row] = list(conn.execute(page.limit(query.limit + 1)))
-    return _Scan(rows, None if len(rows) > query.limit else end)
+    return Scan(rows, None if len(rows) > query.limit else end)
+
+
+def _skip_gap(conn: Connection, query: ExecutionQuery, end: str) -> str:
+    """Move the end of a scan past the executions that are known not to have succeeded."""
+    gap = conn.execute(_GAP, {"of": query.job_id}).first()
+    if gap is None or not gap.after_id < end < gap.before_id:
+        return end
+    return _add_to_id(gap.before_id, -1) if query.ascending else _add_to_id(gap.after_id, 1)
 
 
 def _fills_page(conn: Connection, query: ExecutionQuery, state: State | None, end: str) -> bool:
@@ -136,13 +153,13 @@ def _fills_page(conn: Connection, query: ExecutionQuery, state: State | None, en
     return conn.scalar(beyond_page) is not None
 
 
-def _scan_by_job(conn: Connection, query: ExecutionQuery, state: State | None) -> _Scan | None:
+def _scan_by_job(conn: Connection, query: ExecutionQuery, state: State | None) -> Scan | None:
     """Examine the next executions of the query's jobs; return ``None`` if these are too many."""
-    own = _jobs_query(query).limit(MAX_MERGED_JOBS + 1).subquery("own")
+    if (few := _select_few_jobs(conn, query)) is None:
+        return None
+    own = few.subquery("own")
     first = select_in_index_order(query, state, own.c.id).limit(1).correlate(own).scalar_subquery()
     heads = conn.execute(select(own.c.id, first.label("first"))).all()
-    if len(heads) > MAX_MERGED_JOBS:
-        return None
     size, descending = 2 * (query.limit + 1), not query.ascending
     of_job = select_in_index_order(query, state, bindparam("of")).limit(size)
     ids: list[str] = []
@@ -156,34 +173,19 @@ def _scan_by_job(conn: Connection, query: ExecutionQuery, state: State | None) -
     rows: list[Row] = [
         row for part in sorted_chunks(ids) for row in conn.execute(matches.where(_row.id.in_(part)))
     ]
-    return _Scan(rows, ids[-1] if len(ids) == size else None)
+    return Scan(rows, ids[-1] if len(ids) == size else None)
 
 
-def _jobs_query(query: ExecutionQuery) -> Select[Any]:
-    """Select the ids of the jobs, also deleted ones, whose executions may match."""
-    if not (tag_sets := _required_tag_sets(query)):
-        return select(jobs.c.id).where(jobs.c.namespace == query.namespace)
-    job_id = job_tags.c.job_id
-    namespace = select(jobs.c.namespace).where(jobs.c.id == job_id).scalar_subquery()
-    found = select(job_id.label("id")).where(job_tags.c.tag.in_(tag_sets[0])).distinct()
-    return found.where(namespace == query.namespace, *_tag_conditions(tag_sets[1:], job_id))
-
-
-def _required_tag_sets(query: ExecutionQuery) -> list[list[str]]:
-    """Return the query's tag sets; a job needs one tag from each."""
-    tag_sets = [[sanitize_text(tag)] for tag in query.tags]
-    if query.any_tags is not None:
-        tag_sets.append([sanitize_text(tag) for tag in query.any_tags])
-    return tag_sets
-
-
-def _tag_conditions(
-    tag_sets: Sequence[list[str]], job_id: ColumnElement[str]
-) -> list[ColumnElement[bool]]:
-    # Not EXISTS, for which PostgreSQL may start from the tags and sort all their executions.
-    of_job = job_tags.alias("of_job")
-    tag = select(of_job.c.tag).where(of_job.c.job_id == job_id).limit(1)
-    return [tag.where(of_job.c.tag.in_(tags)).scalar_subquery().is_not(None) for tags in tag_sets]
+def _select_few_jobs(conn: Connection, query: ExecutionQuery) -> Select[Any] | None:
+    """Select the ids of the matching jobs, also deleted ones, if a tag or the namespace has few."""
+    namespace = select(jobs.c.namespace).where(jobs.c.id == job_tags.c.job_id).scalar_subquery()
+    for tagged, others in select_by_each_tag_set(query):
+        if has_at_most(conn, tagged, MAX_MERGED_JOBS):
+            return tagged.where(namespace == query.namespace, *others).distinct()
+    inside = select(jobs.c.id).where(jobs.c.namespace == query.namespace)
+    if has_at_most(conn, inside, MAX_MERGED_JOBS):
+        return inside.where(*tag_conditions(required_tag_sets(query), jobs.c.id))
+    return None
 
 
 def _other_conditions(query: ExecutionQuery, state: State | None) -> list[ColumnElement[bool]]:
@@ -195,7 +197,7 @@ def _other_conditions(query: ExecutionQuery, state: State | None) -> list[Column
         conditions.append(_WAITS_FOR_WORKER if query.waiting_for_worker else ~_WAITS_FOR_WORKER)
     if query.error_kind is not None:
         conditions.append(_row.error_kind == query.error_kind.value)
-    return conditions + _tag_conditions(_required_tag_sets(query), _row.job_id)
+    return conditions + tag_conditions(required_tag_sets(query), _row.job_id)
 
 
 def select_in_index_order(

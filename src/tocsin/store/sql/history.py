@@ -17,13 +17,13 @@ from tocsin.domain.retention import LATE_END
 from tocsin.store.sql.backfill_tables import backfills
 from tocsin.store.sql.bulk_query import BulkQuery
 from tocsin.store.sql.deferred_tables import deferred_attempts, output_chunks
-from tocsin.store.sql.history_tables import history_marks
+from tocsin.store.sql.history_tables import history_marks, success_gaps
 from tocsin.store.sql.id_lists import in_ids
 from tocsin.store.sql.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.metadata_keys import get_metadata, lock_metadata, set_metadata
 from tocsin.store.sql.reliability.labels import archive_job_labels
 from tocsin.store.sql.requests import purge_requests
-from tocsin.store.sql.rows import load_json, parse_stored_tags
+from tocsin.store.sql.rows import load_json
 from tocsin.store.sql.tables import DELETED, executions, health, job_tags, jobs, tallies, timers
 from tocsin.store.sql.trigger_tables import job_hooks, job_windows
 from tocsin.store.sql.upsert import upsert_rows
@@ -89,7 +89,7 @@ _OLDEST_TOMBSTONES = BulkQuery(
     .order_by(jobs.c.updated_at, jobs.c.id)
     .limit(bindparam("limit"))
 )
-_UNUSED_TOMBSTONES = select(jobs.c.id, jobs.c.spec).where(
+_UNUSED_TOMBSTONES = select(jobs.c.id).where(
     in_ids(jobs.c.id), text(DELETED), OLDEST_OF_JOB.scalar_subquery().is_(None)
 )
 
@@ -234,6 +234,7 @@ def rewind_positions(conn: Connection, now: Millis) -> None:
     marks = update(history_marks)
     conn.execute(marks.where(mark.successes_since > now).values(successes_since=now))
     conn.execute(marks.where(mark.examined_id > present).values(examined_id=FIRST_ID))
+    conn.execute(delete(success_gaps))
 
 
 def delete_tombstones(conn: Connection, job_ids: Sequence[str]) -> None:
@@ -241,26 +242,21 @@ def delete_tombstones(conn: Connection, job_ids: Sequence[str]) -> None:
     if not job_ids or moving_until(conn):
         return
     for ids in sorted_chunks(job_ids):
-        if rows := conn.execute(_UNUSED_TOMBSTONES, {"ids": ids}).all():
-            _purge_jobs(conn, {row.id: parse_stored_tags(row.spec) or set() for row in rows})
+        if unused := conn.scalars(_UNUSED_TOMBSTONES, {"ids": ids}).all():
+            _purge_jobs(conn, unused)
 
 
-def _purge_jobs(conn: Connection, tags_by_job: Mapping[str, set[str]]) -> None:
-    ids = list(tags_by_job)
+def _purge_jobs(conn: Connection, ids: Sequence[str]) -> None:
     archive_job_labels(conn, ids)
     for column in (
         jobs.c.id,
+        job_tags.c.job_id,
         health.c.job_id,
         timers.c.job_id,
         job_hooks.c.job_id,
         job_windows.c.job_id,
         history_marks.c.job_id,
+        success_gaps.c.job_id,
         backfills.c.job_id,
     ):
         conn.execute(delete(column.table).where(column.in_(ids)))
-    by_tag: dict[str, list[str]] = {}
-    for job_id, tags in tags_by_job.items():
-        for tag in tags:
-            by_tag.setdefault(tag, []).append(job_id)
-    for tag, tagged in by_tag.items():
-        conn.execute(delete(job_tags).where(job_tags.c.tag == tag, job_tags.c.job_id.in_(tagged)))

@@ -64,7 +64,6 @@ from tocsin.store.sql.rewind import RewindTransaction, find_future_rows, reset_f
 from tocsin.store.sql.rows import (
     PAUSE_COLUMNS,
     job_row,
-    parse_stored_tags,
     storable_job_tags,
     timer_row,
 )
@@ -98,6 +97,7 @@ _OLD = (
     .with_for_update()
 )
 _FIRE_AT = select(timers.c.fire_at).where(timers.c.job_id == bindparam("job_id")).with_for_update()
+_TAGS = select(job_tags.c.tag).where(job_tags.c.job_id == bindparam("job_id"))
 _DELETE_TIMER = delete(timers).where(timers.c.job_id == bindparam("job_id"))
 _UPDATE_JOB = update(jobs).where(jobs.c.id == bindparam("job_id"))
 _ENDED_PAUSES = (
@@ -202,11 +202,13 @@ class SqlJobs(StoreBase, JobStore):
     @override
     @read_transaction
     def list_jobs(self, conn: Connection, query: JobQuery) -> Page[JobView]:
-        return list_jobs(conn, self._cache, query)
+        return list_jobs(conn, self._statements, self._cache, query)
 
     @override
     async def list_scheduled_jobs(self, query: JobQuery) -> ScheduledJobList:
-        found = await self._db.read(lambda conn: list_scheduled_jobs(conn, self._cache, query))
+        found = await self._db.read(
+            lambda conn: list_scheduled_jobs(conn, self._statements, self._cache, query)
+        )
         # Cached, because the web UI polls this list.
         self._cache.put(job for job, _ in found.jobs)
         return found
@@ -257,7 +259,7 @@ class SqlJobs(StoreBase, JobStore):
         pause = {name: getattr(job, name) for name in PAUSE_COLUMNS}
         if any(getattr(old, name) != value for name, value in pause.items()):
             conn.execute(_UPDATE_JOB, {"job_id": job.id, **pause})
-        _change_tags(conn, self._statements, job, old.spec)
+        _change_tags(conn, self._statements, job)
         update_required_capability(conn, job)
         conn.execute(_DELETE_TIMER, {"job_id": job.id})
         if timer is not None:
@@ -357,10 +359,8 @@ class SqlJobs(StoreBase, JobStore):
     storage_usage = read_method(counters.load_storage_usage)
 
 
-def _change_tags(conn: Connection, statements: Statements, job: Job, old_spec: str) -> None:
-    if (old := parse_stored_tags(old_spec)) is None:
-        # The old definition is corrupt, so read its tags from the table.
-        old = set(conn.scalars(select(job_tags.c.tag).where(job_tags.c.job_id == job.id)))
+def _change_tags(conn: Connection, statements: Statements, job: Job) -> None:
+    old = set(conn.scalars(_TAGS, {"job_id": job.id}))
     new = storable_job_tags(job.spec)
     for tag in sorted(old - new):
         conn.execute(delete(job_tags).where(job_tags.c.tag == tag, job_tags.c.job_id == job.id))

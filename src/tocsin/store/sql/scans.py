@@ -7,7 +7,7 @@ short or empty, and its cursor is the last row that was examined.
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
-from sqlalchemy import Connection, Select
+from sqlalchemy import Connection, Select, literal_column
 
 from tocsin.store.port import Page
 
@@ -26,6 +26,12 @@ def find_scan_end(
     length = min(rows or SCAN_LIMIT, SCAN_LIMIT)
     last: str | None = conn.scalar(ordered_ids.offset(length - 1).limit(1))
     return last
+
+
+def has_at_most(conn: Connection, query: Select[Any], count: int) -> bool:
+    """Return whether a query has at most ``count`` rows, without reading further ones."""
+    rows: Select[Any] = query.with_only_columns(literal_column("1"), maintain_column_froms=True)
+    return conn.scalar(rows.offset(count).limit(1)) is None
 
 
 def build_page(

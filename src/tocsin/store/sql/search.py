@@ -11,9 +11,14 @@ from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.search import Pattern, SearchHit, SearchTerm
 from tocsin.store.port.search import SearchQuery, SearchStore
 from tocsin.store.sql.base import StoreBase, read_transaction
+from tocsin.store.sql.counters import load_storage_usage
 from tocsin.store.sql.monitoring_tables import monitor_tags, monitors
 from tocsin.store.sql.rows import fold_case, load_json, sanitize_text
+from tocsin.store.sql.scans import has_at_most
 from tocsin.store.sql.tables import NOT_DELETED, job_tags, jobs
+
+TAGS_PER_JOB = 10
+"""Tags that a scan reads in the time that it takes to look up those of one job."""
 
 
 class _SearchedTable(NamedTuple):
@@ -21,9 +26,14 @@ class _SearchedTable(NamedTuple):
     tag: Column[str]
     tagged_id: Column[str]
     exists: Any
+    looks_up_tags: bool = False
+    """Whether to look up each row's tags instead of scanning all tags."""
 
     def has_tag(self, condition: ColumnElement[bool]) -> ColumnElement[bool]:
-        return self.table.c.id.in_(select(self.tagged_id).where(condition).correlate(None))
+        if not self.looks_up_tags:
+            return self.table.c.id.in_(select(self.tagged_id).where(condition).correlate(None))
+        tag = select(self.tag).where(self.tagged_id == self.table.c.id, condition).limit(1)
+        return tag.correlate(self.table).scalar_subquery().is_not(None)
 
     def is_visible(self, any_tags: tuple[str, ...] | None) -> ColumnElement[bool]:
         if any_tags is None:
@@ -57,6 +67,8 @@ class SqlSearch(StoreBase, SearchStore):
     @read_transaction
     def search(self, conn: Connection, query: SearchQuery) -> Sequence[SearchHit]:
         source = _SOURCES[query.kind]
+        if source.table is jobs:
+            source = source._replace(looks_up_tags=_has_mostly_other_tags(conn, query.namespaces))
         row = source.table.c
         best = select(row.id, row.namespace, row.name, row.spec).where(
             source.is_visible(query.any_tags), *map(source.matches, query.terms)
@@ -84,16 +96,23 @@ class SqlSearch(StoreBase, SearchStore):
         any_tags: tuple[str, ...] | None,
         limit: int,
     ) -> Mapping[str, int]:
-        source = _SOURCES[kind]
+        source = _SOURCES[kind]._replace(looks_up_tags=True)
         row = source.table.c
+        visible = select(row.id).where(row.namespace == namespace, source.is_visible(any_tags))
         counted = (
             select(source.tag, func.count())
-            .join(source.table, row.id == source.tagged_id)
-            .where(row.namespace == namespace, source.is_visible(any_tags))
+            .where(source.tagged_id.in_(visible.with_hint(jobs, "INDEXED BY jobs_name", "sqlite")))
             .group_by(source.tag)
             .order_by(func.count().desc(), source.tag)
         )
         return {one[0]: one[1] for one in conn.execute(counted.limit(limit))}
+
+
+def _has_mostly_other_tags(conn: Connection, namespaces: Sequence[str] | None) -> bool:
+    """Whether most job tags belong to deleted jobs or other namespaces."""
+    counts = load_storage_usage(conn).by_namespace
+    searched = sum(counts.get(one, 0) for one in (counts if namespaces is None else namespaces))
+    return not has_at_most(conn, select(job_tags.c.tag), TAGS_PER_JOB * searched)
 
 
 def contains_text(conn: Connection, column: ColumnElement[str], part: str) -> ColumnElement[bool]:
