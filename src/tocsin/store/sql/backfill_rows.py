@@ -16,9 +16,13 @@ from tocsin.store.sql.upsert import upsert_rows
 
 BACKFILL = StructCodec(Backfill)
 
-_LOCK_OPEN = (
+OPEN_BACKFILLS = (
     select(backfills.c.data)
-    .where(backfills.c.job_id.in_(bindparam("ids", expanding=True)), text(OPEN))
+    .where(text(OPEN))
+    .with_hint(backfills, "INDEXED BY backfills_closed", "sqlite")
+)
+_LOCK_OPEN = (
+    OPEN_BACKFILLS.where(backfills.c.job_id.in_(bindparam("ids", expanding=True)))
     .order_by(backfills.c.id)
     .with_for_update()
 )

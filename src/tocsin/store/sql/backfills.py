@@ -29,10 +29,11 @@ from tocsin.store.port.requests import IdempotentRequest
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.backfill_rows import (
     BACKFILL,
+    OPEN_BACKFILLS,
     lock_open_backfills,
     write_backfills,
 )
-from tocsin.store.sql.backfill_tables import OPEN, RUNNING, backfills
+from tocsin.store.sql.backfill_tables import RUNNING, backfills
 from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.dependency_work import note_waiting_run
 from tocsin.store.sql.executions import WITHOUT_BODIES
@@ -79,7 +80,8 @@ _NEXT_DUE = select(timers.c.due_at).where(timers.c.job_id == bindparam("of"))
 _BY_ID = select(backfills.c.data).where(backfills.c.id == bindparam("key"))
 _TRY_LOCK = _BY_ID.where(text(RUNNING)).with_for_update(skip_locked=True)
 _NEWEST_FIRST = select(backfills.c.data).order_by(backfills.c.id.desc())
-_OPEN_OF_JOB = _NEWEST_FIRST.where(backfills.c.job_id == bindparam("of"), text(OPEN))
+_OPEN = OPEN_BACKFILLS.order_by(backfills.c.id.desc())
+_OPEN_OF_JOB = _OPEN.where(backfills.c.job_id == bindparam("of"))
 _CHECKS = select(backfills.c.id, backfills.c.check_at).where(text(RUNNING))
 
 _DUE_SOON = (
@@ -190,7 +192,7 @@ class SqlBackfills(StoreBase, BackfillStore):
     @override
     @read_transaction
     def list_open_backfills(self, conn: Connection) -> Sequence[Backfill]:
-        return BACKFILL.load_readable(conn.scalars(_NEWEST_FIRST.where(text(OPEN))))
+        return BACKFILL.load_readable(conn.scalars(_OPEN))
 
     @override
     @read_transaction
