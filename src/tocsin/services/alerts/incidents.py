@@ -101,7 +101,6 @@ class IncidentService(AuditedService):
         found = {}
         for subject in down:
             if job := jobs.get(subject.id):
-                # Starting at the first failure avoids a scan of all later ones.
                 query = ExecutionQuery(
                     namespace=namespace,
                     job_id=job.id,

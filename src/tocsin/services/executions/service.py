@@ -158,7 +158,7 @@ class ExecutionService(AuditedService):
         """Return a job with its live and latest executions; raises ``NotFound`` if unknown."""
         view = await self.get_job(ref)
         live = await self._list_for_job(view, (State.PENDING, State.CLAIMED), LIVE_SHOWN)
-        succeeded = await self._list_latest_success(view)
+        succeeded = await self._list_for_job(view, (State.SUCCEEDED,), 1)
         failed = await self._list_for_job(view, (State.FAILED,), 1)
         return JobState(
             view=view,
@@ -166,14 +166,6 @@ class ExecutionService(AuditedService):
             last_succeeded=next(iter(succeeded.items), None),
             last_failed=next(iter(failed.items), None),
         )
-
-    async def _list_latest_success(self, view: JobView) -> Page[Execution]:
-        query = ExecutionQuery(job_id=view.job.id, states=(State.SUCCEEDED,), limit=1)
-        recent = await self.page(replace(query, bounded=True))
-        if recent.items or recent.next is None:
-            return recent
-        # Starting at the first failure avoids a scan of all later ones.
-        return await self.page(replace(query, cursor=recent.next, until=view.failing_since))
 
     async def _list_for_job(
         self, view: JobView, states: tuple[State, ...], limit: int

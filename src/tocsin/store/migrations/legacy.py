@@ -4,10 +4,9 @@ Other applications use that name too. The table is Tocsin's if it has the column
 holds one of those releases' revisions next to Tocsin's tables, and ``tocsin_version`` is missing.
 """
 
-from sqlalchemy import Connection, inspect, select
+from sqlalchemy import Connection, inspect
 
-from tocsin.store.sql.rows import node_from_row
-from tocsin.store.sql.tables import nodes
+from tocsin.store.sql.node_formats import has_node_before
 
 TABLE = "alembic_version"
 MARK = "of_tocsin"
@@ -43,8 +42,7 @@ def write_revision(conn: Connection, revision: str) -> None:
 
 def has_readers(conn: Connection) -> bool:
     """Return whether a node that reads the table at its start is registered."""
-    rows = conn.execute(select(nodes))
-    return any(node_from_row(row._asdict()).format <= LAST_FORMAT for row in rows)
+    return has_node_before(conn, LAST_FORMAT + 1)
 
 
 def _column_names(conn: Connection) -> set[str]:

@@ -136,6 +136,7 @@ class MaintenanceStore(Protocol):
         Begins with the job id ``start``, and returns where to continue, or ``None`` at the end.
         The retention of successes spares retries and backfills. Of a job that is not deleted, it
         also spares the ``NEWEST_KEPT`` other executions and the last success.
+        A store may also use the visit to speed up later searches for these jobs' successes.
         """
 
     async def successes_complete_since(self, job_id: str) -> Millis:

@@ -5,7 +5,7 @@
 - ``executions``: uses execution_list, execution_buckets, live
 - ``claims``: uses claim, results, claimed_rows, outcomes
 - ``access``: uses audit
-- ``maintenance``: uses history, stats, counters
+- ``maintenance``: uses history, success_gaps, stats, counters
 - ``base``: the base class and transaction decorators
 - ``statements``: the interface for dialect-specific per-fire and bulk statements
 - ``job_cache``: definitions, decoded once per version

@@ -1,6 +1,7 @@
 """The SQL implementation of ``MaintenanceStore``."""
 
 from collections.abc import Sequence
+from functools import partial
 
 from sqlalchemy import Connection
 from typing_extensions import override
@@ -31,6 +32,7 @@ from tocsin.store.sql.stats import (
     has_all_jobs,
     load_next_fires,
 )
+from tocsin.store.sql.success_gaps import find_gap, list_gap_candidates, store_gap
 from tocsin.store.sql.tables import CLAIMED, LIVE
 from tocsin.store.sql.upcoming import (
     UPCOMING,
@@ -120,11 +122,18 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
         return delete_history(conn, before=before, limit=limit)
 
     @override
-    @write_transaction
-    def trim_job_histories(
-        self, conn: Connection, *, now: Millis, default: Retention, start: str | None, limit: int
+    async def trim_job_histories(
+        self, *, now: Millis, default: Retention, start: str | None, limit: int
     ) -> str | None:
-        return trim_job_histories(conn, now=now, default=default, start=start, limit=limit)
+        read, write = self._db.read, self._db.write
+        end = await write(
+            partial(trim_job_histories, now=now, default=default, start=start, limit=limit)
+        )
+        # A job's first search can be long, so it must not block writers.
+        for job in await read(partial(list_gap_candidates, now=now, start=start, end=end)):
+            if gap := await read(partial(find_gap, job=job, now=now)):
+                await write(partial(store_gap, gap=gap))
+        return end
 
     successes_complete_since = read_method(load_successes_since)
     find_deleted_successes = read_method(find_deleted_successes)

@@ -40,6 +40,7 @@ from tocsin.store.sql.signals import (
     find_any_trouble,
 )
 from tocsin.store.sql.statements import JobHealth, Statements
+from tocsin.store.sql.success_gaps import shorten_gaps
 from tocsin.store.sql.tables import health
 from tocsin.store.sql.windows import advance_windows
 
@@ -115,6 +116,7 @@ def record_outcomes(
             counts.merge(decode_execution_counts(stored))
         statements.write_minute_counts(conn, minute, counter, dump_json(counts.to_json()))
     advance_windows(conn, executions)
+    shorten_gaps(conn, executions, now)
     append_results(conn, statements, executions, cached)
     conn.info[AlertWork].ended += executions
     if results:
