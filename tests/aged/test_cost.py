@@ -138,12 +138,12 @@ def require_all_measured(requests, costs):
         assert (path, (("limit", 3),), "tag busy", 0, 2) in costs
 
 
-def require_same_cost(young, old):
+def require_same_cost(young, old, slack=SLACK):
     assert young.keys() == old.keys()
     grown = [
         f"{key}: {young[key]} -> {cost}"
         for key, cost in old.items()
-        if cost.rows > 1.2 * young[key].rows + SLACK or cost.locks > young[key].locks
+        if cost.rows > 1.2 * young[key].rows + slack or cost.locks > young[key].locks
     ]
     assert not grown, "\n".join(grown)
 

@@ -7,6 +7,7 @@ from sqlalchemy import update
 
 from tests.aged.meter import Meter
 from tests.aged.test_cost import (
+    YOUNG,
     installation,  # noqa: F401  # a fixture
     list_requests,
     measure_requests,
@@ -68,6 +69,8 @@ async def test_no_request_costs_more_with_more_old_jobs(installation, monkeypatc
     for name, action in (("idle-1", "pause"), ("idle-2", "cancel")):
         await api.ask("POST", f"{JOBS}/{name}/{action}")
     row = await first_row(api, jobs, id=once["id"])
+    # With only a few executions, plans depend on when autovacuum analyzes them.
+    await installation.age_to(YOUNG)
     requests = await list_requests(installation, pairs=False)
     requests += [
         (JOBS, {"limit": 100, "status": shown.value, "sort": sign + sort.value})
@@ -82,7 +85,8 @@ async def test_no_request_costs_more_with_more_old_jobs(installation, monkeypatc
     for numbers in (range(600), range(600, 3_000)):
         await add_old_jobs(api, row, status, numbers)
         costs.append(await measure_requests(installation, meter, requests))
-    require_same_cost(*costs)
+    # Plans may differ by a lookup for each job in a step of 202. Reading all jobs adds 2,400.
+    require_same_cost(*costs, slack=250)
 
 
 async def test_a_rare_pair_of_common_tags_is_found_in_their_index(api, monkeypatch):
