@@ -1,7 +1,11 @@
 import pytest
 
+from tests.aged.resources import FullInstallation
+from tests.api.access import guarded
 from tests.api.harness import serving
 from tests.support.stores import make_store
+from tocsin.services.stats import timeline_periods
+from tocsin.store.sql import scans
 
 
 @pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.exhaustive)])
@@ -16,3 +20,11 @@ async def api(store_kind, tmp_path):
     async with serving(store) as made:
         yield made
     await store.close()
+
+
+@pytest.fixture
+async def installation(api, monkeypatch):
+    monkeypatch.setattr(scans, "SCAN_LIMIT", 10)
+    monkeypatch.setattr(timeline_periods, "MAX_PAUSE_EVENTS", 10)
+    async with guarded(api.store) as server:
+        yield await FullInstallation(server.api).open()

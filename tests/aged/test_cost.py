@@ -9,16 +9,12 @@ import pytest
 
 from tests.aged.history import QUIET, Installation
 from tests.aged.meter import Meter
-from tests.aged.resources import FullInstallation
 from tests.aged.tables import HISTORY, NOT_AGED
-from tests.api.access import guarded
 from tests.support.build import DAY, HOUR, MINUTE
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import format_instant
 from tocsin.domain.retention import Retention
-from tocsin.services.stats import timeline_periods
 from tocsin.store.port import ExecutionQuery
-from tocsin.store.sql import scans
 from tocsin.store.sql.all_tables import metadata
 
 YOUNG, OLD = 40, 400
@@ -29,14 +25,6 @@ NOT_MEASURED = {
     "/api/v1/events": "an endless stream, served from memory",
     "/api/v1/demo/echo": "a demonstration target, which does not use the database",
 }
-
-
-@pytest.fixture
-async def installation(api, monkeypatch):
-    monkeypatch.setattr(scans, "SCAN_LIMIT", 10)
-    monkeypatch.setattr(timeline_periods, "MAX_PAUSE_EVENTS", 10)
-    async with guarded(api.store) as server:
-        yield await FullInstallation(server.api).open()
 
 
 @pytest.mark.parametrize("store_kind", ["sqlite"])

@@ -8,7 +8,6 @@ from sqlalchemy import update
 from tests.aged.meter import Meter
 from tests.aged.test_cost import (
     YOUNG,
-    installation,  # noqa: F401  # a fixture
     list_requests,
     measure_requests,
     require_same_cost,
@@ -60,7 +59,7 @@ def needs_every_job(status, path, params):
 
 
 @pytest.mark.parametrize("status", [JobStatus.COMPLETED, JobStatus.DELETED])
-async def test_no_request_costs_more_with_more_old_jobs(installation, monkeypatch, status):  # noqa: F811
+async def test_no_request_costs_more_with_more_old_jobs(installation, monkeypatch, status):
     monkeypatch.setattr(timeline, "MAX_JOBS", 20)
     monkeypatch.setattr(timeline, "_CACHE_TTL", 0)
     monkeypatch.setattr(execution_list, "MAX_MERGED_JOBS", 20)

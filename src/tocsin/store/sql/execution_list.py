@@ -149,8 +149,7 @@ def _skip_gap(conn: Connection, query: ExecutionQuery, end: str) -> str:
 def _fills_page(conn: Connection, query: ExecutionQuery, state: State | None, end: str) -> bool:
     """Return whether more than a page matches between the cursor and the id ``end``."""
     ids = select_in_index_order(query, state, query.job_id, through=end)
-    beyond_page = ids.where(*_other_conditions(query, state)).offset(query.limit).limit(1)
-    return conn.scalar(beyond_page) is not None
+    return not has_at_most(conn, ids.where(*_other_conditions(query, state)), query.limit)
 
 
 def _scan_by_job(conn: Connection, query: ExecutionQuery, state: State | None) -> Scan | None:

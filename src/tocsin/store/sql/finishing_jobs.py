@@ -15,8 +15,8 @@ from tocsin.store.sql.tables import LIVE, executions, jobs
 
 _ACTIVE, _COMPLETED = JobStatus.ACTIVE, JobStatus.COMPLETED
 
-_UNFINISHED = select(executions.c.job_id).where(text(LIVE))
-_SCHEDULED = _UNFINISHED.where(executions.c.trigger == TriggerKind.SCHEDULE.value)
+WITH_UNFINISHED_RUN = select(executions.c.job_id).where(text(LIVE))
+_SCHEDULED = WITH_UNFINISHED_RUN.where(executions.c.trigger == TriggerKind.SCHEDULE.value)
 _run = _SCHEDULED.where(executions.c.job_id == jobs.c.id).limit(1).correlate(jobs)
 
 SHOWN_STATUS: ColumnElement[Any] = case(
@@ -32,7 +32,7 @@ def count_finishing_jobs(
     if not stored.get(_COMPLETED):
         return 0
     # Subqueries instead of joins, so that the cost follows the number of unfinished executions.
-    busy = _UNFINISHED.distinct().subquery("busy")
+    busy = WITH_UNFINISHED_RUN.distinct().subquery("busy")
     job = select(case((STATUS.in_([_COMPLETED.value]), _run.scalar_subquery())))
     job = job.where(jobs.c.id == busy.c.job_id).correlate(busy)
     if namespace is not None:

@@ -10,18 +10,21 @@ from tocsin.domain.job import JobStatus
 from tocsin.domain.schedule.kinds import At, OnDemand
 from tocsin.store.port import JobQuery
 from tocsin.store.sql import counters
-from tocsin.store.sql.finishing_jobs import SHOWN_STATUS, count_as_active, count_finishing_jobs
+from tocsin.store.sql.finishing_jobs import (
+    SHOWN_STATUS,
+    WITH_UNFINISHED_RUN,
+    count_as_active,
+    count_finishing_jobs,
+)
 from tocsin.store.sql.live import STATUS
 from tocsin.store.sql.scans import has_at_most
 from tocsin.store.sql.search import contains_text
 from tocsin.store.sql.tables import (
     DELETED,
     FAILING,
-    LIVE,
     NOT_DELETED,
     NOT_ONE_OFF,
     PAUSED_OR_CANCELLED,
-    executions,
     health,
     jobs,
     timers,
@@ -37,7 +40,6 @@ LAST_STATE = select(_own.c.last_state).where(_own.c.job_id == jobs.c.id).scalar_
 
 _FAILING = select(health.c.job_id).where(text(FAILING))
 _WITH_TIMER = select(timers.c.job_id)
-_WITH_UNFINISHED_RUN = select(executions.c.job_id).where(text(LIVE))
 
 
 class Candidates(NamedTuple):
@@ -128,6 +130,6 @@ def _list_candidates(query: JobQuery) -> Iterator[Candidates]:
             for status in sorted(statuses & {JobStatus.PAUSED, JobStatus.CANCELLED})
         ]
         if JobStatus.ACTIVE in statuses:
-            parts += [_WITH_TIMER, select_kind(OnDemand.name), _WITH_UNFINISHED_RUN]
+            parts += [_WITH_TIMER, select_kind(OnDemand.name), WITH_UNFINISHED_RUN]
         yield Candidates([*parts, *deleted])
     yield Candidates([select_ids("jobs_name", text(NOT_DELETED)).order_by(jobs.c.name), *deleted])
