@@ -1,7 +1,6 @@
 """``tocsin runner setup`` below a root directory, against a real node."""
 
 import os
-import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
@@ -12,7 +11,8 @@ from tests.chaos.installations import single_node
 from tests.standalone.test_command_line import NOWHERE, ROOT, run
 from tests.support.process import wait_until
 from tests.support.runner_host import Host
-from tocsin.standalone.runner import setup
+from tests.support.single_file import PYTHON
+from tocsin.api.site.single_file import build_single_file
 from tocsin.standalone.runner.templates import PROGRAM, UNIT, format_unit
 
 pytestmark = pytest.mark.needs("linux", "python39")
@@ -58,7 +58,7 @@ def test_one_command_sets_up_a_host_and_one_edit_adds_a_job(host, server):
     assert "wrote" not in host.set_up(*options) + host.set_up()
     assert installed(host) == files
 
-    host.program = [sys.executable, "-I", "-S", str(host.folder / PROGRAM[1:])]
+    host.program = [str(host.folder / PROGRAM[1:])]
     host.start([], "").wait_for_log("runner.connected")
     added = host.config.with_suffix(".d") / "app.toml"
     added.write_text("[commands.backup]\nscript = 'true'\nschedule = '61 2 * * *'")
@@ -115,19 +115,53 @@ def test_the_unit_is_valid_with_any_path_to_the_program(tmp_path):
     assert (done.returncode, done.stderr) == (0, "")
 
 
-def test_the_service_is_enabled_and_restarted(tmp_path, monkeypatch):
-    calls, runner = [], {"name": "db-1", "labels": [], "allow_schedules": True}
-    monkeypatch.setattr(os, "umask", lambda _: 0)
-    monkeypatch.setattr(setup._Setup, "_path", lambda _, path: Path(f"{tmp_path}{path}"))
-    monkeypatch.setattr(setup, "SYSTEMD_RUNNING", tmp_path)
-    monkeypatch.setattr(setup, "call_any_node", lambda *_: (200, runner))
-    monkeypatch.setattr(os, "geteuid", lambda: 0)
-    monkeypatch.setattr("tocsin.standalone.runner.files._require_private", lambda _: None)
-    monkeypatch.setattr(
-        subprocess,
-        "run",
-        lambda line, **_: calls.append(line[1]) or subprocess.CompletedProcess(line, 0),
-    )
-    for _ in range(2):
-        assert setup.main(["--server", NOWHERE, "--token", "tcs_enrol_x"]) == 0
-    assert calls == ["daemon-reload", "enable", "restart"] * 2
+@pytest.mark.parametrize("python", ["/p", "/usr/bin/python3", f"/opt/{'long' * 20}/bin/python3"])
+def test_the_installed_program_starts_whatever_the_length_of_its_first_line(tmp_path, python):
+    archive = build_single_file("1.2.3").partition(b"\n")[2]
+    (program := tmp_path / "tocsin").write_bytes(f"#!{python}\n".encode() + archive)
+    for interpreter in (PYTHON, sys.executable):
+        assert run([interpreter, "-I", "-S", program], "--version").stdout == "tocsin 1.2.3\n"
+
+
+@pytest.mark.needs("root")
+def test_without_systemd_the_setup_fails_but_the_program_that_it_installed_runs(host, server):
+    """Only a private mount namespace separates this from a real host; there is no ``--root``."""
+    for name in ("etc", "work", "bin"):
+        (host.folder / name).mkdir()
+    (host.folder / "download.pyz").write_bytes(build_single_file("1.2.3"))
+    script = f"""
+        set -e; cd {host.folder}
+        mount -t overlay -o lowerdir=/etc,upperdir=etc,workdir=work overlay /etc
+        mkdir -p /etc/tocsin
+        for folder in /run /etc/tocsin; do mount -t tmpfs -o mode=755 none $folder; done
+        mount --bind bin /usr/local/bin
+        ln -s {PYTHON} /run/py
+        /run/py download.pyz runner setup --server {server.address} --token "$0" || echo status $?
+        {PROGRAM} --version
+    """
+    done = run(["unshare", "--mount", "sh", "-c", script, new_token(server)])
+    assert done.stdout.endswith("status 1\ntocsin 1.2.3\n"), done.stderr
+    assert "systemd is not running" in done.stderr
+
+
+def test_a_repeated_setup_replaces_saved_variables_and_keeps_other_lines(host, server):
+    (certificate := host.folder / "ca.crt").write_text("a certificate")
+    host.set_up("--server", server.address, "--token", new_token(server))
+    saved = host.config.with_suffix(".env")
+    saved.write_text("# Ours\nSSL_CERT_FILE=ca.crt\nno_proxy=old\nTZ=UTC\n")
+    given = {"SSL_CERT_FILE": os.path.relpath(certificate), "SSL_CERT_DIR": "cas", "no_proxy": ""}
+    host.set_up(env=given)
+    lines = saved.read_text().splitlines()
+    assert lines[:2] == ["# Ours", "TZ=UTC"]
+    assert f"SSL_CERT_DIR={Path.cwd()}/cas" in lines
+    assert "SSL_CERT_FILE=/etc/tocsin/runner-ca.crt" in lines
+    assert "no_proxy" not in saved.read_text()
+    assert saved.with_name("runner-ca.crt").read_text() == "a certificate"
+
+
+def test_check_fails_if_the_server_is_unreachable(host):
+    host.define(backup={"script": "true", "schedule": "0 2 * * *"})
+    host.config.with_suffix(".env").write_text(f"TOCSIN_SERVER='{NOWHERE}'")
+    done = run(host.program, "runner", "--config", host.config, "--check", TOCSIN_KEY="key")
+    assert done.returncode == 1
+    assert f"cannot check the schedules: cannot reach {NOWHERE}" in done.stderr

@@ -58,7 +58,7 @@ class Host:
         line = [*self.program, "runner", "setup", "--root", self.folder, *options]
         done = subprocess.run(
             line,
-            env=clean_environment(env or {}),
+            env={"PATH": os.environ["PATH"], **(env or {})},
             capture_output=True,
             text=True,
             timeout=WAIT_TIMEOUT,

@@ -59,8 +59,8 @@ def build_single_file(version: str) -> bytes:
         if file.suffix == ".py" or file.name == "LICENSE":
             files[f"tomli/{file.name}"] = file.read_binary()
     content = io.BytesIO()
-    content.write(b"#!/usr/bin/env python3\n")
     with zipfile.ZipFile(content, "w") as archive:
         for name, data in sorted(files.items()):
             archive.writestr(zipfile.ZipInfo(name), data)
-    return content.getvalue()
+    # Offsets count from the start of the archive, so that the setup can replace the first line.
+    return b"#!/usr/bin/env python3\n" + content.getvalue()

@@ -21,7 +21,7 @@ _SHELLS = frozenset({"sh", "bash", "dash", "ash", "ksh", "ksh93", "mksh", "zsh",
 
 
 def check_files(files: ConfigFiles, find_settings: Callable[[], ConnectionSettings]) -> int:
-    """List the commands and print each mistake; return 2 if there is one, otherwise 0."""
+    """List the commands and print each mistake; return 2 if there is one, 1 if that is unknown."""
     problems = [f"{path}: {reason}" for path, reason in files.errors.items()]
     commands, policy = files.config.commands, Policy(files, free_form=False)
     width = max(map(len, commands), default=0)
@@ -32,18 +32,13 @@ def check_files(files: ConfigFiles, find_settings: Callable[[], ConnectionSettin
         unchecked = error
     for name in commands:
         try:
-            spec = policy.build_process_spec({"id": "", "command": name})
-            _check_paths(spec)
-            if commands[name].script:
-                _check_syntax(spec)
+            spec = check_command(policy, name)
         except NotStarted as error:
             problems.append(f"{files.locate(name)}: commands.{name}: {error}")
         else:
             print(
                 f"{name:{width}}  runs as {spec.account.name}  {described.get(name, '')}".rstrip()
             )
-    if unchecked:
-        print(f"Schedules and policies were not checked, because that needs a server: {unchecked}")
     if not commands and not problems:
         print(f"{files.path} has no commands")
     for name, command in commands.items():
@@ -58,7 +53,18 @@ def check_files(files: ConfigFiles, find_settings: Callable[[], ConnectionSettin
         print(f"{path} is ignored: only NAME.toml is read")
     for problem in problems:
         print(f"tocsin runner: {problem}", file=sys.stderr)
-    return 2 if problems else 0
+    if unchecked:
+        print(f"tocsin runner: cannot check the schedules: {unchecked}", file=sys.stderr)
+    return 2 if problems else 1 if unchecked else 0
+
+
+def check_command(policy: Policy, name: str) -> ProcessSpec:
+    """Return how a command would start; raise ``NotStarted`` if it could not."""
+    spec = policy.build_process_spec({"id": "", "command": name})
+    _check_paths(spec)
+    if policy.commands[name].script:
+        _check_syntax(spec)
+    return spec
 
 
 def _check_schedules(
@@ -71,7 +77,7 @@ def _check_schedules(
     body = {"schedules": schedules}
     status, response = call_any_node(settings.addresses, "check", settings.read_key(), body)
     if status != 200:
-        raise Unavailable(f"it returned {status}: {response.get('detail')}")
+        raise Unavailable(f"the server returned {status}: {response.get('detail')}")
     problems += describe_refusals(files, response)
     return dict(response["descriptions"])
 

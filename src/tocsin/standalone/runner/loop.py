@@ -9,7 +9,7 @@ import signal
 import socket
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, NoReturn
 
@@ -65,13 +65,19 @@ class Runner:
         self._clock_offset = 0
         self._last_error: str | None = None
 
-    def run(self) -> NoReturn:
+    def run(self, on_admission: Callable[[], None]) -> NoReturn:
         """Poll until a signal ends the process. Running commands are not affected."""
         gc.freeze()  # supervisors then share this memory
+        while not self._admitted:
+            self._step()
+        on_admission()
         while True:
-            with suppress(_PollOutdated):
-                self._check_local_state()
-                self._poll_once()
+            self._step()
+
+    def _step(self) -> None:
+        with suppress(_PollOutdated):
+            self._check_local_state()
+            self._poll_once()
 
     def _poll_once(self) -> None:
         capacity = max(0, self._max_runs - len(self._active))

@@ -13,12 +13,15 @@ import tocsin.client.tls  # noqa: F401  # an upgrade may replace the single file
 from tocsin.standalone.runner.addresses import find_servers
 from tocsin.standalone.runner.check import check_files
 from tocsin.standalone.runner.config import ConfigError
+from tocsin.standalone.runner.environment import load_variables
 from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.journal import ConnectionSettings, Journal
 from tocsin.standalone.runner.log import log
 from tocsin.standalone.runner.options import DEFAULT_MAX_RUNS, HELP, MAX_RUNS, OPTIONS
 from tocsin.standalone.runner.policy import Policy
 from tocsin.standalone.runner.server import RunnerClient
+from tocsin.standalone.runner.service import record_connection
+from tocsin.standalone.runner.templates import CONFIG, STATE_DIRECTORY, UNIT, unit_allows_http
 
 
 def main(args: Sequence[str], version: str) -> int:
@@ -31,12 +34,14 @@ def main(args: Sequence[str], version: str) -> int:
     directory = Path(options.state_dir or _default_state_directory()).absolute()
     try:
         path = _find_config(options)
+        load_variables(path)
         files = ConfigFiles(path)
         if not options.check:
             files.restore(directory)
         files.reload()
         config = files.config
         if options.check:
+            options.allow_http |= path == Path(CONFIG) and unit_allows_http(Path(UNIT))
             return check_files(files, lambda: _find_connection_settings(options, files))
         if str(path) in files.errors and not files.is_accepted(path):
             raise ConfigError(f"{path}: {files.errors[str(path)]}")
@@ -62,7 +67,8 @@ def main(args: Sequence[str], version: str) -> int:
     files.keep_copy(directory)
     policy = Policy(files, free_form=options.allow_any_command)
     policy.log_rejections()
-    return Runner(RunnerClient(settings, version), journal, policy, max_runs).run()
+    runner = Runner(RunnerClient(settings, version), journal, policy, max_runs)
+    return runner.run(lambda: record_connection(directory))
 
 
 def _build_parser() -> argparse.ArgumentParser:
@@ -80,7 +86,7 @@ def _find_config(options: argparse.Namespace) -> Path:
     if options.config:
         path = Path(options.config).absolute()
     elif os.geteuid() == 0:
-        path = Path("/etc/tocsin/runner.toml")
+        path = Path(CONFIG)
     else:
         path = _xdg_directory("XDG_CONFIG_HOME", ".config") / "runner.toml"
     optional = options.allow_any_command and not (options.config or options.check)
@@ -94,7 +100,7 @@ def _find_config(options: argparse.Namespace) -> Path:
 
 def _default_state_directory() -> Path:
     if os.geteuid() == 0:
-        return Path("/var/lib/tocsin-runner")
+        return Path(STATE_DIRECTORY)
     return _xdg_directory("XDG_STATE_HOME", ".local/state") / "runner"
 
 

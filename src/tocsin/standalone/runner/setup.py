@@ -11,7 +11,6 @@ import os
 import re
 import shlex
 import socket
-import subprocess
 import sys
 from collections.abc import Sequence
 from pathlib import Path
@@ -20,10 +19,13 @@ from typing import Any
 from tocsin.standalone.connection import normalize_address
 from tocsin.standalone.runner.addresses import call_any_node, find_servers
 from tocsin.standalone.runner.config import ConfigError
+from tocsin.standalone.runner.environment import given_variables, load_variables, update_variables
+from tocsin.standalone.runner.failure import Failed, run_command
 from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.journal import ConnectionSettings
-from tocsin.standalone.runner.server import Unavailable
+from tocsin.standalone.runner.service import has_systemd, restart_service, start_and_observe_service
 from tocsin.standalone.runner.templates import (
+    CA_COPY,
     CONFIG,
     ENVIRONMENT,
     EXAMPLE,
@@ -32,32 +34,19 @@ from tocsin.standalone.runner.templates import (
     UNIT,
     UNIT_NAME,
     format_unit,
+    unit_allows_http,
 )
 
 TOKEN_VARIABLE = "TOCSIN_ENROLMENT_TOKEN"  # noqa: S105  # its name
-SYSTEMD_RUNNING = Path("/run/systemd/system")
 
 _KEY_PREFIX = "tcs_runner_"
-_PASSED_ON = re.compile(r"SSL_CERT_(FILE|DIR)|(?i:(https?|all|no)_proxy)")
-"""The variables that the service needs if this command needed them to reach the server."""
-
-
-class _Failed(Exception):
-    """A step failed. The message says what to do."""
 
 
 def main(args: Sequence[str]) -> int:
-    """Set up this host; return 2 for an invalid option or file, 1 for other failures."""
+    """Set up this host, and return the exit status."""
     options = _build_parser().parse_args(args)
-    try:
-        if sys.platform != "linux" or not (options.root or os.geteuid() == 0):
-            raise ConfigError("this needs Linux and root; run it with sudo")
-        os.umask(0o022)
-        _Setup(options).run()
-    except (ConfigError, _Failed, Unavailable, OSError) as error:
-        print(f"tocsin runner setup: {error}", file=sys.stderr)
-        return 2 if isinstance(error, ConfigError) else 1
-    return 0
+    setup = Setup(options, options.root)
+    return run_command("setup", lambda: print(setup.run()), needs_root=not options.root)
 
 
 def _build_parser() -> argparse.ArgumentParser:
@@ -67,6 +56,15 @@ def _build_parser() -> argparse.ArgumentParser:
         "upgrades the program, and keeps the key, the commands and the unit.",
         allow_abbrev=False,
     )
+    add_setup_options(parser)
+    parser.add_argument(
+        "--root", metavar="DIR", help="Install below this directory, and start nothing."
+    )
+    return parser
+
+
+def add_setup_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options that ``Setup`` reads."""
     add = parser.add_argument
     add("--server", metavar="URL", action="append", help="URL of a node; repeat it for several.")
     add(
@@ -77,24 +75,28 @@ def _build_parser() -> argparse.ArgumentParser:
     )
     add("--name", help="The runner's name. Default: the host's name up to the first dot.")
     add("--allow-http", action="store_true", help="Connect to another machine without TLS.")
-    add("--root", metavar="DIR", help="Install below this directory, and start nothing.")
-    return parser
 
 
-class _Setup:
-    def __init__(self, options: argparse.Namespace) -> None:
+class Setup:
+    """Installs or upgrades the runner of this host, or of an image below ``root``."""
+
+    def __init__(self, options: argparse.Namespace, root: str | None = None) -> None:
         self._options = options
-        self._root = Path(options.root or "/").absolute()
+        self._is_image = bool(root)
+        self._root = Path(root or "/").absolute()
+        self._replaced: dict[str, tuple[bytes | None, int]] = {}
+        """The earlier content and the mode of each file that a failed upgrade restores."""
 
-    def run(self) -> None:
+    def run(self) -> str:
+        """Install and start the runner; return what the user can do next."""
         files = ConfigFiles(self._path(CONFIG))
+        variables = given_variables()
+        load_variables(files.path)
         files.reload()
         if reason := files.errors.get(str(files.path)):
             raise ConfigError(f"{files.path}: {reason}")
         listed, unit = files.config.servers, self._path(UNIT)
-        allow_http = self._options.allow_http or (
-            unit.exists() and "--allow-http" in unit.read_text()
-        )
+        allow_http = self._options.allow_http or unit_allows_http(unit)
         servers = find_servers(self._options.server, listed, allow_http=allow_http)
         if listed and set(servers).isdisjoint(map(normalize_address, listed)):
             raise ConfigError(f"{files.path} has other servers; change them there first")
@@ -103,15 +105,24 @@ class _Setup:
             text = files.path.read_text("utf-8-sig") if files.path.exists() else EXAMPLE
             self._write(CONFIG, f"servers = {json.dumps(servers)}\n\n{text}".encode(), 0o600)
         files.directory.mkdir(exist_ok=True)
-        self._pass_on_environment()
-        program = self._install_program()
-        if not unit.exists():
-            self._write(UNIT, format_unit(program, allow_http=allow_http).encode(), 0o644)
-        self._start()
-        print(f"Add commands to {files.path} or {files.directory}/NAME.toml,")
-        print(f"and check them with: sudo {shlex.join(program)} runner --check")
+        is_upgrade = unit.exists() and not self._is_image and has_systemd()
+        try:
+            self._save_variables(variables)
+            program = self._install_program()
+            if not unit.exists():
+                self._write(UNIT, format_unit(program, allow_http=allow_http).encode(), 0o644)
+            self._start()
+        except BaseException:
+            if is_upgrade and self._replaced:
+                self._roll_back()
+            raise
+        advice = (
+            f"Add commands to {files.path} or {files.directory}/NAME.toml,\n"
+            f"and check them with: sudo {shlex.join(program)} runner --check"
+        )
         if not runner["allow_schedules"]:
-            print(f"Schedules there need: tocsin runners allow-schedules {runner['name']}")
+            advice += f"\nSchedules there need: tocsin runners allow-schedules {runner['name']}"
+        return advice
 
     def _path(self, absolute: str) -> Path:
         return self._root / absolute.lstrip("/")
@@ -128,7 +139,7 @@ class _Setup:
                 break
         else:
             if given or not token:
-                raise _Failed(
+                raise Failed(
                     "the server does not know this host's key; pass --token with a token from "
                     "'tocsin runners token', or with a key from 'tocsin runners rotate NAME'"
                 )
@@ -140,9 +151,9 @@ class _Setup:
             if status != 200:
                 self._path(pending).unlink()
                 errors = [one["message"] for one in runner.get("errors", ())]
-                raise _Failed("; ".join(errors) or runner.get("detail") or f"status {status}")
+                raise Failed("; ".join(errors) or runner.get("detail") or f"status {status}")
         if name not in {None, runner["name"]}:
-            raise _Failed(
+            raise Failed(
                 f"this host has the key of the runner {runner['name']}, not of {name}; to make "
                 f"it a new runner, delete {self._path(KEY)} first"
             )
@@ -155,14 +166,15 @@ class _Setup:
     def _read_key(self, path: str) -> str:
         return ConnectionSettings([], "", str(self._path(path))).read_key()
 
-    def _pass_on_environment(self) -> None:
-        lines = [
-            f"{name}={shlex.quote(value)}\n"
-            for name, value in sorted(os.environ.items())
-            if _PASSED_ON.fullmatch(name)
-        ]
-        if lines and not self._path(ENVIRONMENT).exists():
-            self._write(ENVIRONMENT, "".join(lines).encode(), 0o600)
+    def _save_variables(self, variables: dict[str, str]) -> None:
+        # A file in a home directory or in /tmp may be gone when the service next starts.
+        certificates = variables.get("SSL_CERT_FILE")
+        if certificates and not certificates.startswith(("/etc/", "/usr/")):
+            self._replace(CA_COPY, Path(certificates).read_bytes(), 0o644)
+            variables = {**variables, "SSL_CERT_FILE": CA_COPY}
+        if variables:
+            text = update_variables(os.fsdecode(self._read(ENVIRONMENT) or b""), variables)
+            self._replace(ENVIRONMENT, os.fsencode(text), 0o600)
 
     def _install_program(self) -> list[str]:
         """Install the single file if that is what runs; return the command that starts it."""
@@ -174,31 +186,45 @@ class _Setup:
         taken = path.is_symlink() or (path.exists() and b"PK\3\4" not in path.read_bytes()[:4_096])
         program = f"{PROGRAM}.pyz" if taken else PROGRAM
         # The python3 that a service finds may be another one, and too old.
-        python = "/usr/bin/env python3" if self._options.root else _lasting_python()
+        python = "/usr/bin/env python3" if self._is_image else _lasting_python()
         content = Path(archive).read_bytes()
         content = f"#!{python}\n".encode() + content[content.index(b"PK\3\4") :]
-        if not (self._path(program).exists() and self._path(program).read_bytes() == content):
-            self._write(program, content, 0o755)
+        self._replace(program, content, 0o755)
         return [program]
 
     def _start(self) -> None:
-        if self._options.root:
+        if self._is_image:
             link = self._path(UNIT).parent / "multi-user.target.wants" / UNIT_NAME
             link.parent.mkdir(exist_ok=True)
             if not link.is_symlink():
                 link.symlink_to(UNIT)
             print(f"enabled {UNIT_NAME}, which starts at the next boot")
             return
-        if not SYSTEMD_RUNNING.is_dir():
-            raise _Failed(
+        if not has_systemd():
+            raise Failed(
                 "the files are in place, but systemd is not running; have this host's service "
                 "manager run: tocsin runner"
             )
-        # The program may have been upgraded, and a restart affects no running command.
-        for words in (["daemon-reload"], ["enable", "--quiet", UNIT_NAME], ["restart", UNIT_NAME]):
-            if subprocess.run(["systemctl", *words], check=False).returncode:  # noqa: S603, S607
-                raise _Failed(f"systemctl {words[0]} failed; see journalctl -u {UNIT_NAME}")
-        print(f"{UNIT_NAME} is running")
+        print(f"starting {UNIT_NAME}", flush=True)
+        start_and_observe_service()
+        print(f"{UNIT_NAME} is running, and the server has accepted its poll")
+
+    def _roll_back(self) -> None:
+        for absolute, (content, mode) in self._replaced.items():
+            if content is None:
+                self._path(absolute).unlink(missing_ok=True)
+            else:
+                self._write(absolute, content, mode, quiet=True)
+        restart_service()
+        print(f"restored the previous {', '.join(self._replaced)}, and restarted the service")
+
+    def _read(self, absolute: str) -> bytes | None:
+        return self._path(absolute).read_bytes() if self._path(absolute).exists() else None
+
+    def _replace(self, absolute: str, content: bytes, mode: int) -> None:
+        if (before := self._read(absolute)) != content:
+            self._replaced[absolute] = (before, mode)
+            self._write(absolute, content, mode)
 
     def _write(self, absolute: str, content: bytes, mode: int, *, quiet: bool = False) -> None:
         """Replace a file in one step, also across a power cut."""

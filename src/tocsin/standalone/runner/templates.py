@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from pathlib import Path
 
 PROGRAM = "/usr/local/bin/tocsin"
 CONFIG = "/etc/tocsin/runner.toml"
 KEY = "/etc/tocsin/runner.key"
 ENVIRONMENT = "/etc/tocsin/runner.env"
+CA_COPY = "/etc/tocsin/runner-ca.crt"
+STATE_DIRECTORY = "/var/lib/tocsin-runner"
 UNIT_NAME = "tocsin-runner.service"
 UNIT = f"/etc/systemd/system/{UNIT_NAME}"
 
@@ -58,6 +61,11 @@ def format_unit(program: Sequence[str], *, allow_http: bool) -> str:
     """Return the systemd unit that starts the runner with a program."""
     words = [*program, "runner", "--key-file", KEY, *["--allow-http"] * allow_http]
     return _UNIT.format(command=" ".join(map(_quote, words)), environment=ENVIRONMENT)
+
+
+def unit_allows_http(unit: Path) -> bool:
+    """Return whether an installed unit starts the runner with ``--allow-http``."""
+    return unit.exists() and "--allow-http" in unit.read_text()
 
 
 def _quote(word: str) -> str:
