@@ -37,6 +37,22 @@ def commands(language, text):
             yield command.replace("\\\n", " ")
 
 
+def section(page, heading):
+    """The text below a heading of a page such as ``docs/guides/production.md``, up to the next."""
+    markdown = (ROOT / page).read_text()
+    found = re.search(
+        rf"^#+ {re.escape(heading)}\n((?:{_FENCED.pattern}\n|(?!#+ ).*\n)*)", markdown, re.MULTILINE
+    )
+    assert found, f"{page} has no heading {heading!r}"
+    return found[1]
+
+
+def shell_commands(markdown):
+    """The commands of all shell blocks, in order."""
+    scripts = [block for block in blocks(markdown) if block[0] in {"sh", "console"}]
+    return [command for script in scripts for command in commands(*script)]
+
+
 def _is_complete(command):
     if heredoc := re.search(r"<<'?(\w+)", command):
         return command.endswith(f"\n{heredoc[1]}")

@@ -3,6 +3,7 @@
 python -m tests.suite.needs NAME…     install these, or fail
 """
 
+import fcntl
 import os
 import shutil
 import subprocess
@@ -300,6 +301,40 @@ class Peers(Need):
         return ROOT / "tests/peers/requirements.txt", TOOLS / self.name / "requirements.txt"
 
 
+class SystemdHost(Program):
+    """The files of a Debian 12 installation, and the program that boots them."""
+
+    tree = TOOLS / "systemd-host/bookworm"
+    packages = (
+        "systemd,systemd-sysv,dbus,libpam-systemd,cron,sudo,procps,tzdata,"
+        "python3,python3-venv,curl,ca-certificates,openssl"
+    )
+
+    def is_present(self) -> bool:
+        return super().is_present() and self.tree.is_dir()
+
+    def install(self) -> None:
+        if not (super().is_present() or _apt_install(self.apt)):
+            return
+        self.tree.parent.mkdir(parents=True, exist_ok=True)
+        with self.tree.with_suffix(".lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            if not self.tree.is_dir():
+                self._build()
+
+    def remedy(self) -> str:
+        return f"sudo {Need.remedy(self)}"
+
+    def _build(self) -> None:
+        print("Installing Debian 12 with debootstrap", flush=True)
+        partial = self.tree.with_suffix(".partial")
+        shutil.rmtree(partial, ignore_errors=True)
+        options = ("--variant=minbase", f"--include={self.packages}")
+        # In a mount namespace, so that an interrupted run leaves nothing mounted.
+        if _succeeds("unshare", "--mount", "debootstrap", *options, self.tree.name, partial):
+            partial.rename(self.tree)
+
+
 POSTGRES = Postgres("postgres", apt="postgresql", conda="postgresql=18", brew="postgresql@18")
 CHROMIUM = Chromium("chromium", apt="chromium", brew="--cask google-chrome")
 ROTEL_WHEEL = RotelWheel("rotel")
@@ -323,6 +358,11 @@ NEEDS: dict[str, Need] = {
         Pinned("python39", "python3.9", conda="python=3.9"),
         Pinned("rabbitmq", "rabbitmq-server", conda="rabbitmq-server=4"),
         Cron("cron", apt="cron libfaketime"),
+        SystemdHost(
+            "systemd-host",
+            "debootstrap systemd-nspawn ip pgrep",
+            apt="debootstrap debian-archive-keyring systemd-container iproute2 procps",
+        ),
         Program("curl", apt="curl", brew="curl"),
         Program("etcd", "etcd etcdctl", apt="etcd-server etcd-client", brew="etcd"),
         Program("faketime", apt="faketime", conda="libfaketime"),

@@ -56,9 +56,7 @@ class Host:
 @contextlib.contextmanager
 def hosts(count: int) -> Iterator[dict[str, Host]]:
     """So many by their addresses, from ``NETWORK``.1 on; this thread is at ``HUB`` meanwhile."""
-    _fork_server()  # It outlives the namespaces, so it must start outside of them.
-    with contextlib.ExitStack() as stack:
-        hub = Host(stack)
+    with isolated() as hub, contextlib.ExitStack() as stack:
         # Without an address of its own a bridge changes it as ports are added.
         hub.ip("link add name hub address 02:00:00:00:00:01 type bridge")
         hub.ip(f"address add {HUB}/24 dev hub", "link set hub up")
@@ -69,10 +67,19 @@ def hosts(count: int) -> Iterator[dict[str, Host]]:
                 f"link set to{host.pid} master hub up",
             )
             host.ip(f"address add {address}/24 dev eth0", "link set eth0 up")
-        with Path("/proc/thread-self/ns/net").open() as outside, hub.file.open() as inside:
+        yield made
+
+
+@contextlib.contextmanager
+def isolated() -> Iterator[Host]:
+    """Move this thread, and all that it starts, to a namespace with only a loopback interface."""
+    _fork_server()  # It outlives the namespace, so it must start outside of it.
+    with contextlib.ExitStack() as stack:
+        host = Host(stack)
+        with Path("/proc/thread-self/ns/net").open() as outside, host.file.open() as inside:
             _enter(inside.fileno())
             try:
-                yield made
+                yield host
             finally:
                 _enter(outside.fileno())
 

@@ -1,0 +1,1 @@
+"""The guides, followed on Debian hosts that boot under their own systemd."""

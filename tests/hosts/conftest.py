@@ -1,0 +1,61 @@
+"""Each test, its hosts and its servers share one loopback interface, and reach nothing else.
+
+Whatever needs a package index must come from a fixture with a wider scope than the test.
+"""
+
+import shutil
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing
+from pathlib import Path
+
+import pytest
+
+from tests.hosts.host import Host
+from tests.hosts.server import Authority, Server
+from tests.support.network import isolated
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    item.add_marker(pytest.mark.exhaustive)
+    item.add_marker(pytest.mark.needs("root", "systemd-host"))
+
+
+@pytest.fixture(autouse=True)
+def network() -> Iterator[Path]:
+    with isolated() as namespace:
+        yield namespace.file
+
+
+@pytest.fixture
+def boot(tmp_path: Path, network: Path) -> Iterator[Callable[[str], Host]]:
+    """Boots a fresh host with the given name. A failed test shows the end of each journal."""
+    with ExitStack() as stack:
+
+        def boot_host(name: str) -> Host:
+            host = Host(tmp_path / name, name)
+            stack.callback(shutil.rmtree, tmp_path / name)
+            stack.callback(host.power_off)
+            stack.callback(lambda: host.is_running and host.run("journalctl -n 60", check=False))
+            host.boot()
+            return host
+
+        yield boot_host
+
+
+@pytest.fixture
+def host(boot: Callable[[str], Host]) -> Host:
+    return boot("db-1")
+
+
+@pytest.fixture
+def authority(tmp_path: Path) -> Authority:
+    """A private CA. No host trusts it before ``host.trust(authority.certificate)``."""
+    return Authority(tmp_path)
+
+
+@pytest.fixture
+def server(tmp_path: Path, authority: Authority, network: Path) -> Iterator[Server]:
+    """A running node at https://tocsin.example.com."""
+    with closing(Server(tmp_path, authority, network)) as node:
+        node.start()
+        yield node
