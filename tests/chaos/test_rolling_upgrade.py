@@ -15,7 +15,15 @@ import pytest
 
 from tests.chaos.evidence import by_execution, check_gapless
 from tests.chaos.replicated.scene import check_copies, until
-from tests.released.releases import FORMATS, LATEST, RELEASES, read, released_code, releases_with
+from tests.released.releases import (
+    FORMATS,
+    LAST_WITH_ALEMBIC_TABLE,
+    LATEST,
+    RELEASES,
+    read,
+    released_code,
+    releases_with,
+)
 from tests.support import scale
 from tests.support.cluster import ClusterNode, PostgresRows
 from tests.support.process import Tocsin, free_port, now_ms, rfc3339, tocsin_command
@@ -227,6 +235,11 @@ def pin_ports(nodes):
         node.options += ("--port", str(free_port()))
 
 
+def revision_query(release):
+    table = "alembic_version" if release <= LAST_WITH_ALEMBIC_TABLE else "tocsin_version"
+    return f"SELECT version_num FROM {table}"
+
+
 def formats(node):
     return {one["name"]: one["format"] for one in api(node, "GET", "/cluster")["nodes"]}
 
@@ -282,9 +295,9 @@ def test_postgres(release, old_code, workload, webhook_url, postgres, tmp_path, 
         for node in nodes:
             stack.callback(node.close)
             node.start()
-        assert rows.query("SELECT * FROM alembic_version") == [(release,)]
+        assert rows.query(revision_query(release)) == [(release,)]
         workload.start(nodes, webhook_url)
-        if scale.exhaustive:
+        if scale.exhaustive and release <= LAST_WITH_ALEMBIC_TABLE:
             migrate_behind_dump(workload, url, postgres, tmp_path / "migrate.log")
         with workload.in_flight():
             result = command(nodes[0], "migrate", "--database", url)
@@ -293,7 +306,7 @@ def test_postgres(release, old_code, workload, webhook_url, postgres, tmp_path, 
         nodes[1].start()  # Still the old release.
         roll(workload, release)
         workload.check(rows, old_code)
-        assert rows.query("SELECT version_num FROM alembic_version") == [(HEAD,)]
+        assert rows.query(revision_query(release)) == [(HEAD,)]
 
 
 @pytest.mark.alone
@@ -304,7 +317,7 @@ def test_replicated(release, old_code, workload, webhook_url, tmp_path, request)
         nodes = request.node.tocsin_nodes = cluster.nodes
         pin_ports(nodes)
         cluster.start()
-        assert nodes[0].rows().query("SELECT * FROM alembic_version") == [(release,)]
+        assert nodes[0].rows().query(revision_query(release)) == [(release,)]
         workload.start(nodes, webhook_url)
         roll(workload, release)
         cluster.wait_healthy()

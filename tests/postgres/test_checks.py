@@ -10,7 +10,7 @@ import psycopg
 import pytest
 
 from tests.postgres.test_partitions import daily_partition
-from tests.released.releases import LATEST
+from tests.released.releases import LAST_WITH_ALEMBIC_TABLE
 from tests.released.test_released import restored
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, fail, job, new_job, node
 from tests.support.engine_lab import INCARNATION, ManualClock
@@ -192,7 +192,7 @@ async def test_a_role_that_owns_nothing_warns_starts_and_deletes_history(url, st
 
 
 def test_a_role_that_owns_nothing_is_told_who_can_migrate(tmp_path):
-    url = as_new_role(restored("postgres", LATEST, tmp_path), GRANTS)
+    url = as_new_role(restored("postgres", LAST_WITH_ALEMBIC_TABLE, tmp_path), GRANTS)
     with pytest.raises(SchemaMismatch, match=r"a migration is due, but .* connect as postgres"):
         databases.migrate(url)
 

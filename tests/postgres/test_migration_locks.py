@@ -8,7 +8,7 @@ import psycopg
 import pytest
 
 from tests.postgres.test_checks import GRANTS, as_new_role, sql
-from tests.released.releases import LATEST
+from tests.released.releases import LAST_WITH_ALEMBIC_TABLE
 from tests.released.test_released import restored
 from tests.support.process import (
     WAIT_TIMEOUT,
@@ -29,7 +29,7 @@ QUEUED = """SELECT pid FROM pg_stat_activity
 
 @pytest.fixture
 def old_url(tmp_path):
-    return restored("postgres", LATEST, tmp_path)
+    return restored("postgres", LAST_WITH_ALEMBIC_TABLE, tmp_path)
 
 
 @pytest.fixture
@@ -69,7 +69,9 @@ def test_a_migration_does_not_hold_the_audit_log_while_it_waits_for_jobs(old_url
             wait_until(lambda: found, "the blocker is reported")
             assert sql(old_url, "SELECT 1 FROM pg_indexes WHERE indexname = 'audit_subject_id'")
             # An older node could still start.
-            assert sql(old_url, "SELECT version_num FROM alembic_version") == [(LATEST,)]
+            assert sql(old_url, "SELECT version_num FROM alembic_version") == [
+                (LAST_WITH_ALEMBIC_TABLE,)
+            ]
         finally:
             reader.rollback()
         assert migration.result(WAIT_TIMEOUT)

@@ -193,12 +193,16 @@ def misstated(features):
     expected = dict.fromkeys(features, FORMATS[LATEST] + 1)
     for release in reversed(RELEASES):
         expected |= dict.fromkeys(map(tuple, read_json(release, "features")), FORMATS[release])
-    return {one: number for one, number in expected.items() if stated_format(*one) != number}
+    return {
+        feature: number
+        for feature, number in expected.items()
+        if feature not in SPELLINGS and stated_format(*feature) != number
+    }
 
 
 async def test_every_declared_feature_has_the_format_of_its_first_release(api):
     features = set(declared_features(await api.get("/api/openapi.json")))
-    assert misstated(features - SPELLINGS) == {}, "add these to FEATURES in domain/formats.py"
+    assert misstated(features) == {}, "add these to FEATURES in domain/formats.py"
     assert (
         {resource for resource, _, _ in features}
         == MINIMAL.keys()

@@ -1,4 +1,4 @@
-"""An import generates the names that the last release did, unless they collide."""
+"""An import generates the names that earlier releases did, unless they collide."""
 
 import json
 import os
@@ -11,7 +11,7 @@ from tests.cli import test_import as samples
 from tests.cli.importing import units
 from tests.cli.test_import_credentials import LAMBDA, SCHEDULE
 from tests.cli.test_import_sources import TERRAFORM
-from tests.released.releases import LATEST, released_code
+from tests.released.releases import FORMATS, RELEASES, released_code
 
 GOOGLE = {"schedule": "0 3 * * *", "name": "bill"}
 TOKEN = {"oidcToken": {"serviceAccountEmail": "cron@shop.iam.example", "audience": "shop"}}
@@ -62,8 +62,9 @@ def generated_names(folder, variables):
 
 
 @pytest.mark.exhaustive
-def test_jobs_monitors_commands_credentials_and_secrets_keep_their_names(tmp_path):
-    before = generated_names(tmp_path / "before", released_code(LATEST, tmp_path))
+@pytest.mark.parametrize("release", [release for release in RELEASES if FORMATS[release] >= 3])
+def test_jobs_monitors_commands_credentials_and_secrets_keep_their_names(release, tmp_path):
+    before = generated_names(tmp_path / "before", released_code(release, tmp_path))
     for kind in ("jobs", "monitors", "commands", "credentials", "secrets"):
         assert any(names.get(kind) for names in before)
     assert generated_names(tmp_path / "now", {}) == before

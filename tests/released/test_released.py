@@ -10,7 +10,15 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.released.releases import LATEST, RELEASES, read, read_json, released_code, releases_with
+from tests.released.releases import (
+    FORMATS,
+    LATEST,
+    RELEASES,
+    read,
+    read_json,
+    released_code,
+    releases_with,
+)
 from tests.support.postgres import shared_server
 from tests.support.process import Rows, Tocsin, wait_until
 from tests.support.runner_host import AWAIT_GATE, Host
@@ -157,6 +165,11 @@ def test_stored_data_is_returned_unchanged(
             },
             "incidents": listed(client, "/api/v1/incidents"),
             **{name: node.get(f"/{name}")["items"] for name in UNPAGED_LISTS},
+            "calendars": node.get("/calendars")["items"],
+            "backfills": {
+                job: node.get(f"/jobs/{job}/backfills") for job in before.get("backfills", ())
+            },
+            "hooks": {job: node.get(f"/jobs/{job}/hook") for job in before.get("hooks", ())},
             "output": {
                 execution: node.get(f"/executions/{execution}/output")
                 for execution in before.get("output", ())
@@ -177,7 +190,8 @@ def test_migrations_keep_every_row(release: str, tmp_path: Path) -> None:
         for table, columns in rows.query(
             """SELECT t.name, group_concat('"' || c.name || '"')
             FROM sqlite_master t, pragma_table_info(t.name) c
-            WHERE t.type = 'table' AND t.name != 'alembic_version' GROUP BY t.name"""
+            WHERE t.type = 'table' AND t.name NOT IN ('alembic_version', 'tocsin_version')
+            GROUP BY t.name"""
         )
     ]
     before = {query: set(rows.query(query)) for query in queries}
@@ -230,7 +244,7 @@ def test_the_runner_works_with_a_released_node(release: str, tmp_path: Path) -> 
         host.define(hello="echo hello")
         key = node.post("/runners", {"name": "new"})["key"]
         host.start([f"http://127.0.0.1:{node.port}"], key).wait_for_log("runner.connected")
-        assert "instance" not in node.get("/runners/new")
+        assert ("instance" in node.get("/runners/new")) == (FORMATS[release] >= 4)
         job = {"schedule": {"every": "1s"}, "target": {"command": "hello", "runner": ["new"]}}
         node.post("/jobs", job)
         wait_until(lambda: node.get("/executions", state="succeeded")["items"], "a run succeeds")

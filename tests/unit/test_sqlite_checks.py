@@ -6,7 +6,7 @@ import sys
 from contextlib import closing
 
 import pytest
-from tests.released.releases import LATEST, read
+from tests.released.releases import LAST_WITH_ALEMBIC_TABLE, read
 
 from tocsin.domain.errors import SchemaMismatch
 from tocsin.store import migrations
@@ -57,10 +57,10 @@ def test_another_applications_revision_is_neither_read_nor_changed(path):
 
 
 def test_older_nodes_may_start_until_the_last_has_left(path):
-    path.write_bytes(read(LATEST, "sqlite.db"))
+    path.write_bytes(read(LAST_WITH_ALEMBIC_TABLE, "sqlite.db"))
     sql(path, "DELETE FROM nodes; INSERT INTO nodes VALUES ('i', 'old', '', '', 0, 0, 0, NULL)")
     assert migrate(str(path))
-    assert sql(path, "DELETE FROM nodes", REVISION) == [(LATEST,)]
+    assert sql(path, "DELETE FROM nodes", REVISION) == [(LAST_WITH_ALEMBIC_TABLE,)]
     assert not migrate(str(path))
     assert sql(path, query=REVISION) == [(migrations.HEAD,)]
 
