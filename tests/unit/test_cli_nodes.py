@@ -30,7 +30,7 @@ def test_list_shows_who_lives_and_who_does_not(api: FakeApi, capsys: Captured) -
         *("VERSION", "FORMAT", "UPTIME", "ADDRESS"),
     ]
     assert alpha.split() == [
-        *("alpha", "healthy", "in", "4.7s", "12/1,000", "431/20,000", "-1", "ms", "0.3.0", "3"),
+        *("alpha", "healthy", "in", "4.7s", "12/1,000", "431/20,000", "-1", "ms", "0.4.0", "3"),
         *("2h", "30m", "http://10.0.0.11:8080"),
     ]
     assert beta.split()[:4] == ["beta", "unreachable", "3.2s", "ago"]

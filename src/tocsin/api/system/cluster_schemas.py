@@ -219,7 +219,7 @@ _LIVE_NODE: dict[str, Any] = {
     "name": "alpha",
     "this": True,
     "address": "http://10.0.0.11:8080",
-    "version": "0.3.0",
+    "version": "0.4.0",
     "format": 3,
     "started_at": "2026-11-21T09:30:00Z",
     "uptime_ms": 9_000_250,
