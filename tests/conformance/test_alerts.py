@@ -27,12 +27,6 @@ from tocsin.store.sql.base import StoreBase
 HOSTILE = "long " * 2_000 + "\0 \ud83d \U0001f600 ' \" \\ %s :name {}"
 
 
-@pytest.fixture(params=("sqlite", "postgres", "replicated"))
-def store_kind(request: pytest.FixtureRequest) -> str:
-    """The model has no alerts."""
-    return str(request.param)
-
-
 @pytest.fixture
 async def desk(store: Store) -> AlertDesk:
     return await AlertDesk(store).open()

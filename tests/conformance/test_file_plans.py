@@ -3,7 +3,6 @@
 import pytest
 
 from tests.api.test_plans import apply_random_files
-from tests.conformance.test_alerts import store_kind  # noqa: F401  # a fixture
 
 
 @pytest.mark.exhaustive

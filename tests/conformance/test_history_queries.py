@@ -2,8 +2,6 @@
 
 from collections.abc import Sequence
 
-import pytest
-
 from tests.support.access import build_audit
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE, NOW, every
@@ -11,12 +9,6 @@ from tocsin.domain.alerts.incident import Severity
 from tocsin.store.port import Store
 from tocsin.store.port.alerts import IncidentQuery
 from tocsin.store.sql.ids import min_id_at_time
-
-
-@pytest.fixture(params=("sqlite", "postgres", "replicated"))
-def store_kind(request: pytest.FixtureRequest) -> str:
-    """The model has none of this."""
-    return str(request.param)
 
 
 async def test_what_was_told_of_an_incident_and_by_whom_it_is_found(store: Store) -> None:

@@ -1,6 +1,6 @@
 """Which subjects an incident shows, and under which names, on every store."""
 
-from tests.conformance.test_alerts import desk, store_kind  # noqa: F401  # fixtures
+from tests.conformance.test_alerts import desk  # noqa: F401  # fixtures
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.monitors.service import MonitorService
 from tocsin.store.port.alerts import IncidentQuery

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.conformance.test_alerts import desk, sql, store_kind  # noqa: F401  # fixtures
+from tests.conformance.test_alerts import desk, sql  # noqa: F401  # fixtures
 from tests.support import build, drive
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
 from tocsin.domain.alerts.incident import Trouble

@@ -18,12 +18,6 @@ from tocsin.store.sql.base import StoreBase
 HOSTILE = "long " * 2_000 + "\0 \ud83d \U0001f600 ' \" \\ %s :name {}"
 
 
-@pytest.fixture(params=("sqlite", "postgres", "replicated"))
-def store_kind(request: pytest.FixtureRequest) -> str:
-    """The model has no monitors."""
-    return str(request.param)
-
-
 async def add(store: Store, *monitors: Monitor, now: Millis = NOW) -> None:
     for one in monitors:
         await store.add_monitor(

@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from tests.conformance.test_alerts import desk, sql, store_kind  # noqa: F401  # fixtures
+from tests.conformance.test_alerts import desk, sql  # noqa: F401  # fixtures
 from tests.support import drive
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, every
 from tocsin.domain.alerts.lifecycle import acknowledge_incident, close_manually

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from structlog.testing import capture_logs
 
-from tests.conformance.test_alerts import desk, sql, store_kind  # noqa: F401  # fixtures
+from tests.conformance.test_alerts import desk, sql  # noqa: F401  # fixtures
 from tests.support import build, drive
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, every

@@ -3,7 +3,6 @@
 import pytest
 
 from tests.api.access import guarded
-from tests.conformance.test_alerts import store_kind  # noqa: F401  # a fixture
 from tests.support.build import MINUTE, SECOND
 from tocsin.domain.instant import parse_instant
 
