@@ -17,7 +17,7 @@ from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
 from tocsin.cli.jobs.details import print_execution, print_job
 from tocsin.client.definitions import JobFields, job_of
 from tocsin.domain import lifecycle
-from tocsin.domain.codec import spec_from_json, spec_text, spec_to_json
+from tocsin.domain.codec import STORED_ONLY, spec_from_json, spec_text, spec_to_json
 from tocsin.domain.job import JobSpec
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.domain.targets.registry import TARGETS
@@ -34,7 +34,7 @@ DEFAULTS = spec_to_json(JobSpec(schedule=cron("* * * * *"), target=HttpTarget(ur
 DECLARED = [
     path
     for field in fields(JobSpec)
-    if field.name not in {"managed_by", "inherits_schedule"}  # No request sets them.
+    if field.name not in {"managed_by", "inherits_schedule", *STORED_ONLY}  # No request sets them.
     for path in (
         [f"{field.name}.{name}" for name in DEFAULTS[field.name] | FULL.get(field.name, {})]
         if hasattr(field.type, "__struct_fields__")

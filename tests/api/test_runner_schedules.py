@@ -6,6 +6,7 @@ from tests.api.commands import RUNNERS, lab, quick
 from tests.api.harness import JOB, JOBS
 from tests.api.test_plans import send as send_files
 from tocsin.domain.errors import Conflict
+from tocsin.domain.instant import format_instant
 from tocsin.services.common.versions import VersionCondition
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.targets.command import SCHEMA
@@ -47,7 +48,7 @@ async def names(lab, **params):
 def test_the_file_can_set_every_policy_of_a_job():
     no_policies = {"name", "target", "success", "params", "after", "wait"}
     assert JobIn.__annotations__.keys() - set(JOB_KEYS) == no_policies
-    assert JobIn.__annotations__.keys() >= set(JOB_KEYS)
+    assert set(JOB_KEYS) - JobIn.__annotations__.keys() == {"paused"}
     decided_by_the_host = {"command", "runner", "all_runners", "shell", "args", "env", "user"}
     decided_by_the_host |= {"directory", "stdin", "timeout", "kill_after", "exit_codes"}
     assert SCHEMA.request.__annotations__.keys() == decided_by_the_host | set(TARGET_KEYS)
@@ -140,6 +141,7 @@ async def test_the_server_refuses_edits_for_as_long_as_the_runner_has_the_comman
     ("fields", "error"),
     [
         ({"schedule": {"cron": "61 * * * *"}}, "backup schedule.cron: "),
+        ({"paused": "yes"}, "backup paused: must be true or false"),
         ({"pool": "missing"}, "backup pool: "),
         ({"on_silence": "x"}, "backup target.on_silence: "),
         *(
@@ -244,3 +246,36 @@ async def test_a_schedule_follows_a_calendar_once_that_exists(lab):
     assert edited["next_fire_at"][:10] > first[:10]
     assert await errors(runner, backup=backup) == []
     assert await lab.api.get(BACKUP) == edited
+
+
+async def test_only_a_change_of_paused_in_the_file_pauses_or_resumes_the_job(lab):
+    runner = await allowed(lab)
+
+    async def status_after(**fields):
+        assert await errors(runner, backup=NIGHTLY | fields) == []
+        job = await lab.api.get(BACKUP)
+        assert (job["next_fire_at"] is None) == (job["status"] == "paused")
+        return job["status"]
+
+    assert await status_after(paused=True) == "paused"
+    await lab.api.ask("POST", f"{BACKUP}/resume")
+    assert await status_after(paused=True) == "active"
+    assert await status_after(paused=True, overlap="skip") == "active"
+    await allow(lab, False)
+    await allow(lab, True)
+    assert await status_after(paused=True) == "active"
+    assert await status_after() == "active"
+    assert await status_after(paused=True) == "paused"
+    assert await status_after() == "active"
+    await lab.api.ask("POST", f"{BACKUP}/pause")
+    assert await status_after(paused=False) == "paused"
+
+
+async def test_ends_at_before_the_next_fire_time_completes_the_job(quick):
+    runner = await allowed(quick)
+    await send(runner, backup=NIGHTLY)
+    schedule = NIGHTLY["schedule"] | {"ends_at": format_instant(quick.api.clock.now + 5_000)}
+    for _ in "changed", "repeated":
+        assert await errors(runner, backup={"schedule": schedule}) == []
+        job = await quick.api.get(BACKUP)
+        assert (job["status"], job["version"]) == ("completed", 2)

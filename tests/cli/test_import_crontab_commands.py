@@ -1,7 +1,5 @@
 """A crontab's line becomes a command that does the same, or is paused with the reason."""
 
-import tomllib
-
 import pytest
 
 from tests.cli.importing import (  # noqa: F401
@@ -152,11 +150,11 @@ def test_the_schedules_can_go_into_the_file_of_the_runner(move, runner_file):
         "notify_output": ["ops"],
     }
     assert result.commands["backup"].items() > job.items()
-    assert "schedule" not in result.commands["sync"]
+    assert "paused" not in result.commands["backup"]
+    assert result.commands["sync"]["paused"] is True
     text = runner_file.read_text()
     assert "# paused because the crontab does not set WHERE" in text
-    enabled = tomllib.loads(text.replace("# schedule =", "schedule ="))["commands"]["sync"]
-    assert enabled["schedule"]["cron"] == "0 3 * * *"
+    assert result.commands["sync"]["schedule"]["cron"] == "0 3 * * *"
     assert (move(table, *options).status, runner_file.read_text()) == (0, text)
 
     timer = units("ExecStart=/opt/a\nTimeoutSec=1h", "OnCalendar=daily\nPersistent=yes", "weekly")

@@ -15,6 +15,7 @@ from tests.support.strategies import attempts, specs
 
 from tocsin.domain.alerts.incident import Link
 from tocsin.domain.codec import (
+    STORED_ONLY,
     attempts_from_json,
     attempts_to_json,
     spec_from_json,
@@ -130,7 +131,7 @@ def test_every_field_of_a_definition_is_written() -> None:
         owner="Ana",
         links=(Link(title="Runbook", url="https://example.com"),),
     )
-    names = {field.name for field in fields(JobSpec)} - {"inherits_schedule"}
+    names = {field.name for field in fields(JobSpec)} - {"inherits_schedule", *STORED_ONLY}
     assert set(spec_to_json(full)) == names
     follower = replace(full, inherits_schedule=True)
     assert spec_from_json(spec_to_json(follower)) == follower

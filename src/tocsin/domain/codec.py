@@ -140,10 +140,15 @@ _encode_spec, _decode_spec = struct_codec(
 
 INHERITED_SCHEDULE = "inherited_schedule"
 
+STORED_ONLY = ("paused_in_file",)
+"""Fields that are stored with a definition, but that no request sets."""
+
 
 def spec_to_json(spec: JobSpec) -> dict[str, Any]:
     """Encode a job definition. An inherited schedule is kept apart, so edits do not adopt it."""
     data = _encode_spec(spec)
+    for name in STORED_ONLY:
+        del data[name]
     if data.pop("inherits_schedule"):
         data[INHERITED_SCHEDULE] = data["schedule"]
         data["schedule"] = Schedule(kind=OnDemand(), timezone=spec.schedule.timezone).to_json()
@@ -160,6 +165,7 @@ def spec_from_json(data: Mapping[str, Any]) -> JobSpec:
 def spec_text(spec: JobSpec) -> str:
     """Serialize a job definition to the JSON text that is stored."""
     data = spec_to_json(spec)
+    data.update((name, value) for name in STORED_ONLY if (value := getattr(spec, name)))
     if spec.schedule.days is not None:
         key = INHERITED_SCHEDULE if spec.inherits_schedule else "schedule"
         data[key] = spec.schedule.to_stored_json()

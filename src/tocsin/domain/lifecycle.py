@@ -193,7 +193,9 @@ def plan_edit(
     if fire_at is None:
         fire_at = next_fire(spec, now=now, last_planned=last_planned)
     can_run = fire_at is not None or spec.schedule.is_on_demand
-    if rescheduled and not can_run:
+    # Refusing an end that a runner's file sets would leave the job running.
+    ended_by_file = spec.managed_by is not None and spec.schedule.ends_at is not None
+    if rescheduled and not (can_run or ended_by_file):
         raise _never_fires_error(spec.schedule)
 
     status = old.status
@@ -230,6 +232,11 @@ def plan_pause(view: JobView, *, now: Millis, until: Millis | None = None) -> Jo
         return JobChange(job=job, timer=None, event="paused")
     if old.status is not JobStatus.ACTIVE and not view.unfinished:
         raise _wrong_status_error(old, "paused", "only an active job can be")
+    return plan_new_pause(view, now=now, until=until)
+
+
+def plan_new_pause(view: JobView, *, now: Millis, until: Millis | None = None) -> JobChange:
+    """Begin a pause, whatever the job's status is."""
     change = _plan_stop(view, JobStatus.PAUSED, Reason.PAUSED, now)
     job = replace(
         change.job,

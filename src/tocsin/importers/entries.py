@@ -38,13 +38,9 @@ def move_job_into_command(entry: ImportedEntry, table: CommandTable) -> CommandT
     """Return a command with its job's schedule, policies and comments, for a runner's file."""
     job = {**entry.definition, **entry.definition["target"]}
     fields = {key: job[key] for key in job if key not in _NOT_IN_RUNNER_FILE}
-    comments = entry.comments
-    disabled = {}
     if "status" in job:
-        disabled = fields
-        comments += ("to enable it, remove the # before these settings:",)
-    settings = {**table.settings, **({} if disabled else fields)}
-    return replace(table, settings=settings, comments=comments, disabled=disabled)
+        fields["paused"] = True
+    return replace(table, settings={**table.settings, **fields}, comments=entry.comments)
 
 
 def name_entries(

@@ -4,7 +4,7 @@ import json
 import re
 import tomllib
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 from tocsin.domain.control_characters import CONTROL_CHARACTERS
@@ -35,8 +35,6 @@ class CommandTable:
     source: str = ""
     """What identifies that crontab."""
     comments: Sequence[str] = ()
-    disabled: Command = field(default_factory=dict)
-    """Settings that are written as comments."""
 
 
 def validate_command(command: Command) -> Command:
@@ -108,7 +106,7 @@ def append_commands(
 
 
 def _behaviour(table: CommandTable) -> Command:
-    return {**table.settings, "secret_env": None}
+    return {**table.settings, "secret_env": None, "paused": None}
 
 
 def _validate_config(text: str) -> str:
@@ -122,7 +120,6 @@ def _validate_config(text: str) -> str:
 def _render_table(name: str, table: CommandTable) -> str:
     origin = [f"{_CRON_COMMENT}{table.cron} in {table.source}"] if table.cron else []
     comments = [*origin, *table.comments]
-    comments += _render_settings(table.disabled)
     lines = (CONTROL_CHARACTERS.sub("\ufffd", comment).split("\n") for comment in comments)
     return "\n".join(
         [

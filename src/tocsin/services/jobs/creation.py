@@ -17,6 +17,7 @@ from tocsin.domain.formats import added_features
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.domain.lifecycle import JobDefinition, plan_create
+from tocsin.domain.runner_jobs import mark_managed
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.domain.secrets import SIGNING
 from tocsin.domain.value import Value
@@ -38,6 +39,7 @@ from tocsin.services.jobs.dependencies import (
     require_inherited_interval,
 )
 from tocsin.services.jobs.limits import LimitCache, NamespaceLimits
+from tocsin.services.jobs.managed import split_paused
 from tocsin.services.pools.service import load_pool_names, require_pool
 from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import (
@@ -207,7 +209,7 @@ class JobCreator(ScopedService):
         parents: ParentFinder | None = None,
     ) -> list[NewJob | InvalidInput | Forbidden]:
         checked: list[NewJob | InvalidInput | Forbidden] = []
-        whole = self._scope.sees_all_jobs
+        whole, runner = self._scope.sees_all_jobs, self._scope.runner
         guard = None
         if len(items) >= EAGER_GUARD_SIZE:
             guard = await UpgradeGuard.load(self._store, self._now())
@@ -217,7 +219,8 @@ class JobCreator(ScopedService):
         channels: Sequence[Document] = ()
         for item in items:
             try:
-                one = reader.read(item)
+                fields, paused = split_paused(item) if runner else (item, False)
+                one = reader.read(fields)
                 if one.job.spec.schedule.days is not None:
                     calendars = calendars or await load_calendars(self._store, one.job.namespace)
                     one = _with_calendar(one, calendars)
@@ -226,6 +229,8 @@ class JobCreator(ScopedService):
                         earlier = (new.job for new in checked if isinstance(new, NewJob))
                         parents = ParentFinder(self._store, self._scope, earlier)
                     one = await self._with_parents(one, parents)
+                if runner:
+                    one = mark_managed(one, runner, paused=paused)
                 spec = one.job.spec
                 if limits.min_intervals:
                     limits.check_schedule(self._scope.namespace, spec.schedule)
@@ -313,9 +318,6 @@ class JobCreator(ScopedService):
         new = await self._validate_one(data, now)
         if new.job.name != name:
             raise name_mismatch_error()
-        if runner := self._scope.runner:
-            managed = JobDefinition(name=name, spec=replace(new.job.spec, managed_by=runner))
-            new = plan_create(managed, job_id=new.job.id, namespace=new.job.namespace, now=now)
         try:
             await self._store_jobs([new], None, now, self._audit_entry(new, now))
         except InvalidInput:

@@ -1,9 +1,10 @@
 """Who may change a job that a runner maintains from its file."""
 
-from tocsin.domain.errors import Conflict
+from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.job import Job
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.common.scope import CallerScope
+from tocsin.services.common.validation import require_object
 from tocsin.store.port import Store
 
 
@@ -27,6 +28,15 @@ async def require_maintainer(store: Store, scope: CallerScope, job: Job) -> None
                     f"{manager}; change or remove it there, or pause the job here",
                     code="managed_by_runner",
                 )
+
+
+def split_paused(data: object) -> tuple[object, bool]:
+    """Separate ``paused``, which only a runner may set, from a job's definition."""
+    fields = dict(require_object(data))
+    paused = fields.pop("paused", False)
+    if not isinstance(paused, bool):
+        raise InvalidInput.of("paused", "must be true or false", "type")
+    return fields, paused
 
 
 def managed_job_name(runner: str, command: str) -> str:

@@ -7,7 +7,7 @@ from typing import Any, Self, TypeAlias
 from msgspec import structs
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
-from tocsin.domain import lifecycle
+from tocsin.domain import lifecycle, runner_jobs
 from tocsin.domain.alerts.grouping import pausing_rule
 from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.codec import spec_to_json
@@ -40,7 +40,7 @@ from tocsin.services.jobs.definitions import JobDefaults, merge_patch, read_defi
 from tocsin.services.jobs.dependencies import ParentFinder, Relatives, require_inherited_interval
 from tocsin.services.jobs.frequency import require_min_interval
 from tocsin.services.jobs.limits import LimitCache
-from tocsin.services.jobs.managed import require_maintainer
+from tocsin.services.jobs.managed import require_maintainer, split_paused
 from tocsin.services.jobs.stream import JobStream
 from tocsin.services.jobs.targets.http import nesting_depth
 from tocsin.services.pools.service import load_pool_names, require_pool
@@ -57,6 +57,9 @@ was ahead, and must not keep an edited job waiting."""
 
 MAX_PATCH_DEPTH = 72
 """The maximum nesting of a patch: that of a request body, plus the objects around it."""
+
+_EDIT_ACTIONS = {"paused": "job.pause", "resumed": "job.resume"}
+"""The audit actions, by event, of the edits with which a runner's file changes a job's status."""
 
 Decider: TypeAlias = Callable[[JobView, Millis], Awaitable[JobChange | None]]
 
@@ -239,9 +242,9 @@ class JobService(AuditedService):
             if only_new:
                 raise Conflict(f"a job {ref!r} already exists", code="already_exists")
             _require_version(view, match)
-            after = await self._store_change(
-                view, await self._plan_replacement(view, ref, data, wake), "job.update"
-            )
+            change = await self._plan_replacement(view, ref, data, wake)
+            action = _EDIT_ACTIONS.get(change.event if change else "", "job.update")
+            after = await self._store_change(view, change, action)
             if after is not None:
                 return SavedJob(view=after, created=False)
         raise _contention_error(ref)
@@ -435,10 +438,13 @@ class JobService(AuditedService):
         self._scope.require_target(view.job.spec.target)
         self._scope.require_target(definition.spec.target)
         last = await self._store.last_planned_fire(view.job.id, until=now + MAX_PLAN_AHEAD)
-        return lifecycle.plan_edit(view, definition, now=now, last_planned=last, wake=wake)
+        edit = lifecycle.plan_edit(view, definition, now=now, last_planned=last, wake=wake)
+        return edit and runner_jobs.follow_file_pause(view, edit, now=now, last_planned=last)
 
     async def _validate_edit(self, job: Job, data: object, now: Millis) -> JobDefinition:
         await require_maintainer(self._store, self._scope, job)
+        runner = self._scope.runner
+        data, paused = split_paused(data) if runner else (data, job.spec.paused_in_file)
         definition = read_definition(
             data,
             defaults=self._defaults,
@@ -459,10 +465,8 @@ class JobService(AuditedService):
             self._store, now, "job", spec_to_json(definition.spec), spec_to_json(job.spec)
         )
         await self.check_references(definition.spec, job.spec.target)
-        if runner := self._scope.runner:
-            spec = structs.replace(definition.spec, managed_by=runner)
-            return JobDefinition(name=definition.name, spec=spec)
-        return definition
+        spec = structs.replace(definition.spec, managed_by=runner, paused_in_file=paused)
+        return replace(definition, spec=spec)
 
     async def check_references(self, spec: JobSpec, previous: Target | None = None) -> None:
         """Raise ``InvalidInput`` if a job cannot use a resource that it names.

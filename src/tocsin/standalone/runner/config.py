@@ -19,7 +19,7 @@ MAX_COMMANDS = 2_000
 
 JOB_KEYS = (
     *("schedule", "description", "overlap", "misfire", "retry", "delivery", "pool", "tags"),
-    *("owner", "links", "metadata", "notify_output", "retention", "success_retention"),
+    *("owner", "links", "metadata", "notify_output", "retention", "success_retention", "paused"),
 )
 TARGET_KEYS = (
     *("start_timeout", "heartbeat_timeout", "on_silence", "success_keywords", "failure_keywords"),
