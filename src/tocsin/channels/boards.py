@@ -2,6 +2,7 @@
 
 import time
 from dataclasses import replace
+from typing import Protocol
 
 import structlog
 
@@ -20,7 +21,12 @@ from tocsin.services.alerts.boards import last_error_key, parse_board
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.vault import Vault
-from tocsin.store.port import Store
+from tocsin.store.port import (
+    DeliveryStore,
+    DocumentStore,
+    MaintenanceStore,
+    MonitorDefinitionStore,
+)
 from tocsin.store.port.alerts import Delivery
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.monitors import MonitorQuery
@@ -37,13 +43,16 @@ PAGE = 1_000
 """The number of monitors read per query."""
 
 
+class _Store(DeliveryStore, DocumentStore, MaintenanceStore, MonitorDefinitionStore, Protocol): ...
+
+
 class BoardUpdater:
     """Updates monitor status tables in Slack, using a lease so that only one node sends each."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         transports: TransportFactory,
         cipher: Cipher | None,
         vault: Vault,

@@ -9,7 +9,7 @@ from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.job import Json
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.vault import Vault
-from tocsin.store.port import Store
+from tocsin.store.port import DocumentStore
 from tocsin.store.port.documents import Document, DocumentKind
 
 
@@ -19,7 +19,7 @@ class ChannelNotifier:
     def __init__(
         self,
         *,
-        store: Store,
+        store: DocumentStore,
         kinds: Mapping[str, ChannelKind],
         transports: TransportFactory,
         cipher: Cipher | None,
@@ -80,7 +80,9 @@ class ChannelNotifier:
         return settings.make_channel(kind, self._transports.for_namespace(document.namespace))
 
 
-async def find_enabled_channel(store: Store, namespace: str, name: str, kind: str = "") -> Document:
+async def find_enabled_channel(
+    store: DocumentStore, namespace: str, name: str, kind: str = ""
+) -> Document:
     """Return a channel's settings; raise ``NotificationError`` if it is missing or disabled."""
     found = await store.list_documents(namespace, DocumentKind.CHANNEL)
     document = next((one for one in found if one.name == name), None)

@@ -8,6 +8,7 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from itertools import groupby
+from typing import Protocol
 from uuid import uuid4
 
 import structlog
@@ -19,7 +20,7 @@ from tocsin.domain.errors import StoreCorrupt, StoreError, StoreFull, StoreLocke
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.engine.clock import Clock
 from tocsin.engine.loop import MaintenanceTask
-from tocsin.store.port import Store
+from tocsin.store.port import DocumentStore, MaintenanceStore
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.maintenance import PendingWork
 
@@ -35,6 +36,9 @@ _CAUSES: dict[type[Exception], str] = {
     StoreLocked: "Another program has locked the database",
     StoreCorrupt: "The database is corrupt",
 }
+
+
+class _Store(DocumentStore, MaintenanceStore, Protocol): ...
 
 
 @dataclass(slots=True)
@@ -58,7 +62,7 @@ class OutageReporter:
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         clock: Clock,
         make_channel: Callable[[Document], Channel],
         failing: Callable[[], str],

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain.errors import LeaseRevoked
@@ -16,10 +16,13 @@ from tocsin.engine.dispatch import Dispatcher
 from tocsin.engine.lease import Lease
 from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.outcomes import log_outcomes
-from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Store
+from tocsin.store.port import Claim, ClaimRequest, ClaimResult, ClaimStore, JobStore
 
 BUFFER_BATCH = 250
 """Claims buffered per batch: about 1 ms of work."""
+
+
+class _Store(ClaimStore, JobStore, Protocol): ...
 
 
 class ClaimOutcome(NamedTuple):
@@ -38,7 +41,7 @@ class Claimer:
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         dispatcher: Dispatcher,
         lease: Lease,
         clock: Clock,

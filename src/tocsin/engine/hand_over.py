@@ -20,7 +20,7 @@ from tocsin.engine.loop import LoopBackoff
 from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.options import EngineOptions
 from tocsin.group_commit import GroupCommit
-from tocsin.store.port import Claim, Store
+from tocsin.store.port import Claim, DeferredStore
 from tocsin.store.port.deferred import HandOverResult
 
 T = TypeVar("T")
@@ -40,7 +40,7 @@ class DeferredAttemptStarter:
     def __init__(
         self,
         *,
-        store: Store,
+        store: DeferredStore,
         caller: Caller,
         lease: Lease,
         clock: Clock,

@@ -7,7 +7,7 @@ from tocsin.engine.clock import Clock
 from tocsin.engine.loop import LoopBackoff, WorkPredicate
 from tocsin.engine.maintenance.zone_rules import RULES
 from tocsin.engine.metrics import EngineMetrics
-from tocsin.store.port import Store
+from tocsin.store.port import MaintenanceStore
 from tocsin.store.port.maintenance import PendingWork
 
 FAST_POLL_FACTOR = 4
@@ -18,7 +18,7 @@ class WorkPoller:
     """Polls the store and wakes the maintenance tasks that have work; wakes all on an error."""
 
     def __init__(
-        self, *, store: Store, clock: Clock, meter: EngineMetrics, interval: Millis
+        self, *, store: MaintenanceStore, clock: Clock, meter: EngineMetrics, interval: Millis
     ) -> None:
         self._store = store
         self._clock = clock

@@ -7,7 +7,7 @@ from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
 from tocsin.engine.claiming import Claimer
 from tocsin.engine.loop import LoopBackoff
-from tocsin.store.port import Claim, Store
+from tocsin.store.port import Claim, ClaimStore
 
 
 class ClaimReconciler:
@@ -20,7 +20,7 @@ class ClaimReconciler:
     def __init__(
         self,
         *,
-        store: Store,
+        store: ClaimStore,
         claimer: Claimer,
         interval: Millis,
         poll: Millis,

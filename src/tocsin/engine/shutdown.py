@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
+from typing import Protocol, TypeVar
 
 import structlog
 
@@ -12,7 +12,7 @@ from tocsin.engine.claiming import Claimer
 from tocsin.engine.loop import LoopBackoff
 from tocsin.engine.options import EngineOptions
 from tocsin.engine.recorder import Recorder
-from tocsin.store.port import Store
+from tocsin.store.port import ClaimStore, NodeStore
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
@@ -22,13 +22,16 @@ STORE_TIMEOUT = 5.0
 """Extra seconds for the store after the calls' grace period."""
 
 
+class _Store(ClaimStore, NodeStore, Protocol): ...
+
+
 class Shutdown:
     """The steps of a graceful engine shutdown, whose time limit starts when this is created."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         claimer: Claimer,
         recorder: Recorder,
         bus: Bus,

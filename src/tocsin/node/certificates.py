@@ -16,7 +16,7 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
 from tocsin.services.secrets.vault import Vault
-from tocsin.store.port import Store
+from tocsin.store.port import DocumentStore
 from tocsin.store.port.documents import DocumentKind
 
 MAX_BUNDLE = 20
@@ -109,7 +109,7 @@ def _read_file(path: str) -> Validity | None:
 
 
 async def check_stored_certificates(
-    store: Store, vault: Vault, known: Sequence[Problem], now: Millis
+    store: DocumentStore, vault: Vault, known: Sequence[Problem], now: Millis
 ) -> list[Problem]:
     """Check the certificates in credentials and secrets. An unreadable one keeps its problem."""
     await vault.refresh()

@@ -21,7 +21,7 @@ from tocsin.node.tls import ServerTls
 from tocsin.services.backfills.problems import check_backfills
 from tocsin.services.jobs.limits import LimitCache
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
-from tocsin.store.port import Store
+from tocsin.store.port import DocumentStore, JobStore, RunnerReader, Store
 
 _RETENTION_TASKS = {
     "retention": "executions",
@@ -60,11 +60,15 @@ def add_checks(
     engine.published[PUBLISHED_AS] = watcher.publish
 
 
-async def _check_runners(store: Store, known: Sequence[Problem], now: Millis) -> Iterable[Problem]:
+async def _check_runners(
+    store: RunnerReader, known: Sequence[Problem], now: Millis
+) -> Iterable[Problem]:
     return check_runners(await store.list_runners(None), known, now)
 
 
-async def _check_calendars(store: Store, _known: Sequence[Problem], now: Millis) -> list[Problem]:
+async def _check_calendars(
+    store: DocumentStore, _known: Sequence[Problem], now: Millis
+) -> list[Problem]:
     return [
         problem
         for one in await store.list_documents(None, DocumentKind.CALENDAR)
@@ -75,7 +79,7 @@ async def _check_calendars(store: Store, _known: Sequence[Problem], now: Millis)
 
 
 async def _check_limits(
-    store: Store, settings: Settings, limits: LimitCache, _known: Sequence[Problem], _now: Millis
+    store: JobStore, settings: Settings, limits: LimitCache, _known: Sequence[Problem], _now: Millis
 ) -> Iterable[Problem]:
     usage, found = await store.storage_usage(), list[Problem]()
     remedy = "Delete jobs that are no longer needed (`tocsin jobs list --status completed`), or "

@@ -16,7 +16,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.key import secret_hash
 from tocsin.node.logins import save_key
 from tocsin.services.access.keys import KeyService
-from tocsin.store.port import Store
+from tocsin.store.port import AccessStore
 
 log = structlog.stdlib.get_logger("tocsin")
 
@@ -25,7 +25,7 @@ STRONG_KEY_LENGTH = 32
 
 
 async def ensure_first_key(
-    store: Store, keys: KeyService, *, bootstrap_key: str | None, url: str, announce: bool
+    store: AccessStore, keys: KeyService, *, bootstrap_key: str | None, url: str, announce: bool
 ) -> None:
     """Create the first admin key if no key ever existed; raises ``StoreError`` on failure.
 

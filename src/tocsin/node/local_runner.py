@@ -18,7 +18,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.key import secret_hash
 from tocsin.node.settings import Settings
 from tocsin.services.access.random_secrets import new_runner_key
-from tocsin.store.port import Store
+from tocsin.store.port import RunnerStore
 
 log = structlog.stdlib.get_logger("tocsin")
 
@@ -35,7 +35,7 @@ _END_WITH_PARENT = (
 
 
 async def run_local_runner(
-    settings: Settings, store: Store, url: str, now: Callable[[], Millis]
+    settings: Settings, store: RunnerStore, url: str, now: Callable[[], Millis]
 ) -> None:
     """Run a command runner as a child process, and restart it when it exits, until cancelled.
 

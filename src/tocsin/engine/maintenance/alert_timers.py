@@ -7,7 +7,7 @@ from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.alerts.policy import AlertPolicy
 from tocsin.domain.instant import HOUR, SECOND, Millis
 from tocsin.engine.clock import Clock
-from tocsin.store.port import Store
+from tocsin.store.port import AlertStore
 from tocsin.store.port.maintenance import PendingWork
 
 SWEEP_INTERVAL: Millis = 30 * SECOND
@@ -26,7 +26,7 @@ async def ignore_pause_request(_: JobPauseRequest) -> None:
 class AlertTimers:
     """Runs periodic alert work: checks open incidents, and scans for failures without an alert."""
 
-    def __init__(self, *, store: Store, clock: Clock, pause: PauseCallback) -> None:
+    def __init__(self, *, store: AlertStore, clock: Clock, pause: PauseCallback) -> None:
         self._store = store
         self._clock = clock
         self._pause = pause

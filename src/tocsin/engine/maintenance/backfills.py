@@ -5,14 +5,14 @@ from tocsin.domain.backfill.pacing import is_check_due
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock
-from tocsin.store.port import Store
+from tocsin.store.port import BackfillStore
 from tocsin.store.port.maintenance import PendingWork
 
 
 class BackfillStarter:
     """Starts the next run of each backfill that can. Several nodes may do this at once."""
 
-    def __init__(self, *, store: Store, clock: Clock, bus: Bus) -> None:
+    def __init__(self, *, store: BackfillStore, clock: Clock, bus: Bus) -> None:
         self._store = store
         self._clock = clock
         self._bus = bus

@@ -7,7 +7,7 @@ import structlog
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.engine.clock import MAX_ROUND_TRIP, Clock, SharedClock, SystemClock
-from tocsin.store.port import Store
+from tocsin.store.port import NodeStore
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
@@ -24,7 +24,7 @@ STEP_THRESHOLD: Millis = 100
 """The smallest correction that is logged as a jump."""
 
 
-async def create_store_clock(store: Store) -> Clock:
+async def create_store_clock(store: NodeStore) -> Clock:
     """Return a clock that follows the database's time, or the system clock for a local store."""
     if await store.time() is None:
         return SystemClock()
@@ -38,7 +38,7 @@ class ClockSync:
     certificate checks use the system time.
     """
 
-    def __init__(self, *, store: Store, clock: Clock, on_moved: Callable[[], None]) -> None:
+    def __init__(self, *, store: NodeStore, clock: Clock, on_moved: Callable[[], None]) -> None:
         self._store = store
         self._shared = clock if isinstance(clock, SharedClock) else None
         self._on_moved = on_moved

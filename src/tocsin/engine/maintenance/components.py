@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import TypeAlias
+from typing import Protocol, TypeAlias
 
 import msgspec
 import structlog
@@ -22,7 +22,7 @@ from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.value import Json
 from tocsin.engine.clock import Clock
 from tocsin.engine.loop import MaintenanceTask
-from tocsin.store.port import Node, Store
+from tocsin.store.port import AlertStore, ComponentStore, Node, NodeReader
 
 log = structlog.stdlib.get_logger("tocsin.alerts")
 
@@ -39,6 +39,9 @@ NodeCheck: TypeAlias = Callable[[Millis], Iterable[Problem]]
 """Returns the problems that this process has now. Called for each heartbeat: it must be cheap."""
 
 
+class _Store(AlertStore, ComponentStore, NodeReader, Protocol): ...
+
+
 class ComponentWatcher:
     """Runs the checks, and stores what differs from the open problems.
 
@@ -46,7 +49,7 @@ class ComponentWatcher:
     also from a follower, and disappear with its lease.
     """
 
-    def __init__(self, *, store: Store, clock: Clock) -> None:
+    def __init__(self, *, store: _Store, clock: Clock) -> None:
         self._store = store
         self._clock = clock
         self._tracker = ProblemTracker()

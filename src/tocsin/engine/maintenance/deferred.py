@@ -3,7 +3,7 @@
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock
-from tocsin.store.port import Store
+from tocsin.store.port import DeferredStore
 from tocsin.store.port.maintenance import PendingWork
 
 BATCH = 50
@@ -13,7 +13,7 @@ BATCH = 50
 class DeferredTimeouts:
     """Fails deferred attempts, or raises alerts for them, when their timeouts pass."""
 
-    def __init__(self, *, store: Store, clock: Clock, bus: Bus) -> None:
+    def __init__(self, *, store: DeferredStore, clock: Clock, bus: Bus) -> None:
         self._store = store
         self._clock = clock
         self._bus = bus

@@ -7,7 +7,7 @@ from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock
 from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.outcomes import log_outcomes
-from tocsin.store.port import Store
+from tocsin.store.port import DependencyStore
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.port.maintenance import PendingWork
 
@@ -18,7 +18,7 @@ class DependencyChecker:
     def __init__(
         self,
         *,
-        store: Store,
+        store: DependencyStore,
         clock: Clock,
         bus: Bus,
         meter: EngineMetrics,

@@ -1,12 +1,17 @@
 """Queues the message of each reliability digest when its week or month has ended."""
 
+from typing import Protocol
+
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.reliability.digest import SEND_AFTER, Frequency, build_digest, send_time
 from tocsin.domain.reliability.report import ReliabilityQuery
 from tocsin.engine.clock import Clock
-from tocsin.store.port import Store
+from tocsin.store.port import DocumentStore, ReliabilityStore
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.maintenance import PendingWork
+
+
+class _Store(DocumentStore, ReliabilityStore, Protocol): ...
 
 
 class DigestScheduler:
@@ -15,7 +20,7 @@ class DigestScheduler:
     It checks once a day, and after each change of the configuration.
     """
 
-    def __init__(self, *, store: Store, clock: Clock) -> None:
+    def __init__(self, *, store: _Store, clock: Clock) -> None:
         self._store = store
         self._clock = clock
         self._documents = 0

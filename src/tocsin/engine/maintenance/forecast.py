@@ -5,7 +5,7 @@ from typing import TypeAlias
 
 from tocsin.domain.instant import Millis
 from tocsin.engine.options import EngineOptions
-from tocsin.store.port import Store
+from tocsin.store.port import MaintenanceStore
 from tocsin.store.port.maintenance import PendingWork, UpcomingFire
 
 ForecastListener: TypeAlias = Callable[[Sequence[UpcomingFire]], frozenset[int]]
@@ -25,7 +25,7 @@ class FireForecaster:
     def __init__(
         self,
         *,
-        store: Store,
+        store: MaintenanceStore,
         listener: ForecastListener,
         next_due: Callable[[], Millis | None],
         options: EngineOptions,

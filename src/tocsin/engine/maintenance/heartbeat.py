@@ -1,6 +1,7 @@
 """Node registration, lease renewal and ownership checks."""
 
 from collections.abc import Callable
+from typing import Protocol
 
 from tocsin.domain.errors import LeaseRevoked, StoreUnavailable
 from tocsin.domain.instant import Millis
@@ -8,10 +9,13 @@ from tocsin.engine.clock import Clock
 from tocsin.engine.dispatch import Dispatcher
 from tocsin.engine.lease import Lease
 from tocsin.engine.maintenance.clock_sync import ClockSync
-from tocsin.store.port import Node, Store
+from tocsin.store.port import ClaimStore, Node, NodeStore
 
 MAX_CHECKED_CALLS = 1_000
 """Maximum ownership checks per heartbeat, oldest call first."""
+
+
+class _Store(ClaimStore, NodeStore, Protocol): ...
 
 
 class Heartbeat:
@@ -20,7 +24,7 @@ class Heartbeat:
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         lease: Lease,
         dispatcher: Dispatcher,
         clock: Clock,

@@ -1,5 +1,7 @@
 """Check the deadlines of monitors, and record Tocsin's own outages."""
 
+from typing import Protocol
+
 import structlog
 
 from tocsin.domain.duration import format_duration
@@ -8,7 +10,7 @@ from tocsin.domain.monitors.change import apply_clock_reset
 from tocsin.domain.monitors.deadlines import check_deadlines
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.engine.clock import Clock
-from tocsin.store.port import Store
+from tocsin.store.port import MetadataReader, MonitorStore
 from tocsin.store.port.maintenance import PendingWork
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 
@@ -21,10 +23,13 @@ MIN_CLOCK_STEP: Millis = SECOND
 """A clock that goes back by this much was corrected."""
 
 
+class _Store(MetadataReader, MonitorStore, Protocol): ...
+
+
 class MonitorDeadlines:
     """Marks monitors down when their deadlines pass."""
 
-    def __init__(self, *, store: Store, clock: Clock) -> None:
+    def __init__(self, *, store: _Store, clock: Clock) -> None:
         self._store = store
         self._clock = clock
         self._heartbeat_at: Millis | None = None

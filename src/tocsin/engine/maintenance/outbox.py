@@ -17,7 +17,7 @@ from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.links import page_url
 from tocsin.engine.clock import Clock
 from tocsin.engine.notifier import NotificationError, Notifier
-from tocsin.store.port import Store
+from tocsin.store.port import OutboxStore
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery
 from tocsin.store.port.maintenance import PendingWork
 from tocsin.store.port.outbox import Message, MessagePart, QueuedOutput, QueuedSummary
@@ -54,7 +54,7 @@ class Outbox:
     def __init__(
         self,
         *,
-        store: Store,
+        store: OutboxStore,
         clock: Clock,
         notifier: Notifier,
         new_id: Callable[[], str],

@@ -9,7 +9,7 @@ from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import MIN_GRACE
-from tocsin.store.port import Claim, Store
+from tocsin.store.port import AlertStore, Claim
 
 SHORT_CALL: Millis = SECOND
 """The lateness of a shorter call is reported with its result."""
@@ -21,7 +21,7 @@ class OverrunDetector:
     def __init__(
         self,
         *,
-        store: Store,
+        store: AlertStore,
         calls: Callable[[], Iterable[tuple[Claim, Millis]]],
         policies: Callable[[], Mapping[str, AlertPolicy]],
     ) -> None:

@@ -12,7 +12,7 @@ from tocsin.engine.clock import Clock, JumpDetector
 from tocsin.engine.lease import Lease
 from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.outcomes import log, log_outcomes
-from tocsin.store.port import Store
+from tocsin.store.port import NodeStore
 from tocsin.store.port.maintenance import PendingWork
 
 BATCH = 1_000
@@ -35,7 +35,7 @@ class OrphanRescuer:
     def __init__(
         self,
         *,
-        store: Store,
+        store: NodeStore,
         lease: Lease,
         clock: Clock,
         bus: Bus,

@@ -4,13 +4,21 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from functools import partial
 from itertools import repeat
+from typing import Protocol
 
 from tocsin.domain.access import ALL_NAMESPACES
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.audit import SYSTEM, AuditEntry, AuditSubject
 from tocsin.domain.instant import DAY, HOUR, Millis, format_instant
 from tocsin.domain.retention import Retention
-from tocsin.store.port import Store
+from tocsin.store.port import (
+    AccessStore,
+    AlertStore,
+    DeferredStore,
+    DocumentStore,
+    MaintenanceStore,
+    MonitorStore,
+)
 from tocsin.store.port.documents import DocumentKind
 
 BATCH = 500
@@ -32,6 +40,12 @@ PAUSE = 0.05
 """Seconds between two batches, in which claims and results go first."""
 
 
+class _ExecutionRetentionStore(DeferredStore, MaintenanceStore, Protocol): ...
+
+
+class _MonitorRetentionStore(AlertStore, DocumentStore, MonitorStore, Protocol): ...
+
+
 class ExecutionRetention:
     """Deletes ended executions that are older than their retention.
 
@@ -44,7 +58,7 @@ class ExecutionRetention:
     def __init__(
         self,
         *,
-        store: Store,
+        store: _ExecutionRetentionStore,
         keep: Millis,
         trusts: Callable[[Millis], bool],
         keep_successes: Millis | None = None,
@@ -109,7 +123,9 @@ class ExecutionRetention:
 class MonitorRetention:
     """Deletes expired reports, closed incidents, delivery records and silences."""
 
-    def __init__(self, *, store: Store, keep: Millis, trusts: Callable[[Millis], bool]) -> None:
+    def __init__(
+        self, *, store: _MonitorRetentionStore, keep: Millis, trusts: Callable[[Millis], bool]
+    ) -> None:
         self._store = store
         self._keep = keep
         self._trusts = trusts
@@ -147,7 +163,7 @@ class AuditRetention:
     def __init__(
         self,
         *,
-        store: Store,
+        store: AccessStore,
         keep: Millis,
         new_id: Callable[[], str],
         trusts: Callable[[Millis], bool],

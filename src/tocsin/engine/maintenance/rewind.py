@@ -6,6 +6,7 @@ future, even after a restart, one node replans the jobs and resets the watermark
 
 import asyncio
 from functools import partial
+from typing import Protocol
 
 import structlog
 
@@ -15,7 +16,7 @@ from tocsin.domain.rewind import plan_rewind
 from tocsin.engine.buffer import BufferedClaim
 from tocsin.engine.claiming import Claimer
 from tocsin.engine.clock import JumpDetector
-from tocsin.store.port import Cursor, Store
+from tocsin.store.port import Cursor, JobStore, MaintenanceStore, NodeReader
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
@@ -41,10 +42,13 @@ WATERMARK_KEY = "clock"
 LOCK_KEY = "clock_rewind"
 
 
+class _Store(JobStore, MaintenanceStore, NodeReader, Protocol): ...
+
+
 class ClockRewind:
     """Recomputes jobs' next fire times after the clock jumps backward."""
 
-    def __init__(self, *, store: Store, claimer: Claimer) -> None:
+    def __init__(self, *, store: _Store, claimer: Claimer) -> None:
         self._store = store
         self._claimer = claimer
         self._clock = claimer.clock

@@ -7,6 +7,7 @@ the timers were planned with.
 from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import replace
 from itertools import product
+from typing import Protocol
 
 import structlog
 
@@ -18,7 +19,15 @@ from tocsin.domain.replan import TimerReplanner, activate_zone_rules
 from tocsin.domain.schedule.kinds import ZONED_KIND_NAMES
 from tocsin.domain.schedule.zone_rules import ZoneRules, system_rules
 from tocsin.domain.schedule.zones import active_rules
-from tocsin.store.port import JobQuery, JobView, Node, Store
+from tocsin.store.port import (
+    AccessStore,
+    JobQuery,
+    JobStore,
+    JobView,
+    MaintenanceStore,
+    Node,
+    NodeReader,
+)
 from tocsin.store.port.maintenance import PendingWork
 
 log = structlog.stdlib.get_logger("tocsin.engine")
@@ -32,10 +41,13 @@ SETTLED = "zone_rules_settled"
 PAGE = 500
 
 
+class _Store(AccessStore, JobStore, MaintenanceStore, NodeReader, Protocol): ...
+
+
 class ZoneRulesSync:
     """Switches all nodes to the newest time zone rules, and recomputes next fire times."""
 
-    def __init__(self, *, store: Store, incarnation: Callable[[], str], since: Millis) -> None:
+    def __init__(self, *, store: _Store, incarnation: Callable[[], str], since: Millis) -> None:
         self._store = store
         self._incarnation = incarnation
         self._since = since

@@ -10,7 +10,7 @@ from tocsin.domain.instant import SECOND, Millis
 from tocsin.engine.maintenance.clock_sync import SKEW_THRESHOLD
 from tocsin.node import databases
 from tocsin.store.migrations import NO_TABLES
-from tocsin.store.port import Store
+from tocsin.store.port import NodeStore
 
 NOT_CREATED = "not created yet; the first start does that"
 
@@ -56,7 +56,7 @@ def check_blockers(database: str) -> CheckResult:
     return CheckResult(findings=databases.list_blockers(database))
 
 
-async def check_clocks(store: Store, node_name: str, now: Millis) -> CheckResult:
+async def check_clocks(store: NodeStore, node_name: str, now: Millis) -> CheckResult:
     """Compare the clocks of this machine and of the running nodes with the database's."""
     before, shared, after = time.time(), await store.time(), time.time()
     if shared is None:

@@ -7,12 +7,13 @@ worker therefore publishes its runs with its heartbeat.
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
+from typing import Protocol
 
 from tocsin.domain.errors import StoreError
 from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
-from tocsin.store.port import ExecutionQuery, Node, Store
+from tocsin.store.port import ExecutionQuery, ExecutionStore, Node, NodeReader
 
 RUNS = "function_runs"
 """The key in ``Node.load`` of a worker's execution ids, by job id."""
@@ -24,8 +25,11 @@ RECENT = 20
 """How many executions are searched for one that no heartbeat has reported yet."""
 
 
+class _Store(ExecutionStore, NodeReader, Protocol): ...
+
+
 async def wait_for_other_workers(
-    store: Store, now: Callable[[], Millis], incarnation: Callable[[], str], job: Job
+    store: _Store, now: Callable[[], Millis], incarnation: Callable[[], str], job: Job
 ) -> None:
     """Wait until no other worker can still be running a cancelled execution of the job."""
     while True:
@@ -42,7 +46,7 @@ async def wait_for_other_workers(
         await asyncio.sleep(POLL)
 
 
-async def _may_be_running_job(store: Store, workers: list[Node], job: Job) -> bool:
+async def _may_be_running_job(store: ExecutionStore, workers: list[Node], job: Job) -> bool:
     for worker in workers:
         match worker.load.get(RUNS) if isinstance(worker.load, dict) else None:
             case {job.id: [*execution_ids]}:

@@ -14,7 +14,7 @@ from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import Millis
 from tocsin.engine.engine import Engine
 from tocsin.node.settings import Settings
-from tocsin.store.port import Node, Store
+from tocsin.store.port import Node, NodeReader
 
 log = structlog.stdlib.get_logger("tocsin")
 
@@ -29,7 +29,7 @@ class Standby:
     """Suspends this node's job execution and maintenance while the application's node runs."""
 
     def __init__(
-        self, engine: Engine, store: Store, settings: Settings, now: Callable[[], Millis]
+        self, engine: Engine, store: NodeReader, settings: Settings, now: Callable[[], Millis]
     ) -> None:
         self._engine, self._store, self._now = engine, store, now
         self._interval = settings.heartbeat_interval / 1_000

@@ -11,7 +11,7 @@ from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import Millis
 from tocsin.node.embedded.declared import Program
 from tocsin.services.jobs.dependencies import parents_first
-from tocsin.store.port import Node, Store
+from tocsin.store.port import Node, NodeReader
 
 log = structlog.stdlib.get_logger("tocsin.functions")
 
@@ -29,7 +29,7 @@ class JobSync:
         self,
         program: Program,
         client: AsyncClient,
-        store: Store,
+        store: NodeReader,
         now: Callable[[], Millis],
         excluded_jobs: set[str],
     ) -> None:

@@ -13,7 +13,7 @@ from tocsin.node.replication.snapshots import KeyFetchingClient
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.encryption import Cipher, DecryptionError
 from tocsin.services.secrets.vault import Vault
-from tocsin.store.port import Store
+from tocsin.store.port import SecretStore
 from tocsin.store.replicated.status import ReplicaStatus
 
 PROBE = "cluster probe"
@@ -44,7 +44,9 @@ class SharedMasterKey:
             raise StoreUnavailable("this node is starting") from None
         return self._load_cipher().encrypt("", PROBE)
 
-    async def verify(self, store: Store, status: ReplicaStatus, peers: KeyFetchingClient) -> None:
+    async def verify(
+        self, store: SecretStore, status: ReplicaStatus, peers: KeyFetchingClient
+    ) -> None:
         """Raise ``InvalidInput`` if this node's master key differs from the cluster's."""
         is_leaders = await self._matches_leader(status, peers)
         vault = Vault(store=store, cipher=self._load_cipher(), now=SystemClock().now)

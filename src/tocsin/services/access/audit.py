@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 
 from tocsin.domain.audit import AuditEntry
-from tocsin.store.port import AuditQuery, Store
+from tocsin.store.port import AuditQuery, AuditStore
 
 _PAGE = 500
 
@@ -12,7 +12,7 @@ _PAGE = 500
 class AuditService:
     """Queries the audit log."""
 
-    def __init__(self, *, store: Store) -> None:
+    def __init__(self, *, store: AuditStore) -> None:
         self._store = store
 
     async def page(self, query: AuditQuery) -> tuple[Sequence[AuditEntry], str | None]:

@@ -18,7 +18,7 @@ from tocsin.domain.key import ApiKey, Session, secret_hash
 from tocsin.domain.users import User
 from tocsin.services.access.random_secrets import new_token
 from tocsin.services.common.scope import CallerScope
-from tocsin.store.port import Store
+from tocsin.store.port import AccessStore
 
 log = structlog.stdlib.get_logger("tocsin.services")
 
@@ -54,7 +54,7 @@ class SignInService:
     def __init__(
         self,
         *,
-        store: Store,
+        store: AccessStore,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         lifetime: Millis,

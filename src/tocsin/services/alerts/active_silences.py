@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Protocol
 
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.incident import Subject
@@ -10,9 +11,12 @@ from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
 from tocsin.services.alerts.incidents import load_all_subjects
 from tocsin.services.common.scope import ScopedService
-from tocsin.store.port import Store
+from tocsin.store.port import AlertStore, DocumentStore, JobStore, MonitorDefinitionStore
 from tocsin.store.port.alerts import IncidentView
 from tocsin.store.port.documents import DocumentKind
+
+
+class _Store(AlertStore, DocumentStore, JobStore, MonitorDefinitionStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -30,7 +34,7 @@ class ActiveSilenceService(ScopedService):
     Unlike the list of all silences, this is also available to API keys that are limited to tags.
     """
 
-    def __init__(self, *, store: Store, now: Callable[[], Millis]) -> None:
+    def __init__(self, *, store: _Store, now: Callable[[], Millis]) -> None:
         self._store = store
         self._now = now
 

@@ -1,6 +1,6 @@
 """Retry the runs that failed or were missed during an incident, spaced out over time."""
 
-from typing import Annotated
+from typing import Annotated, Protocol
 
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
@@ -21,7 +21,10 @@ from tocsin.services.executions.retry_scheduler import (
     BulkRetryResult,
     RetryScheduler,
 )
-from tocsin.store.port import Store
+from tocsin.store.port import AlertStore, JobStore
+
+
+class _Store(AlertStore, JobStore, Protocol): ...
 
 
 @with_config(STRICT)
@@ -39,7 +42,7 @@ class IncidentRetryService(ScopedService):
     """Retries the runs that failed or were missed during an incident, each at most once."""
 
     def __init__(
-        self, *, store: Store, incidents: IncidentService, scheduler: RetryScheduler
+        self, *, store: _Store, incidents: IncidentService, scheduler: RetryScheduler
     ) -> None:
         self._store = store
         self._incidents = incidents

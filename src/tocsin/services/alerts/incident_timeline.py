@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from typing import Protocol
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType
@@ -20,7 +21,7 @@ from tocsin.domain.job import JobStatus
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.scope import ScopedService
-from tocsin.store.port import Store
+from tocsin.store.port import AlertStore, AuditStore, DocumentStore, JobStore
 from tocsin.store.port.access import ActionQuery
 
 MAX_ENTRIES = 2_000
@@ -28,6 +29,9 @@ MAX_ENTRIES = 2_000
 
 FOLLOW_UP: Millis = 7 * DAY
 """How long after an incident has closed its retries and the end of its silences are looked for."""
+
+
+class _Store(AlertStore, AuditStore, DocumentStore, JobStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -45,7 +49,7 @@ class IncidentTimelineService(ScopedService):
     Of the audit log it reveals only who did what to the visible subjects, when, and the note.
     """
 
-    def __init__(self, *, store: Store, incidents: IncidentService) -> None:
+    def __init__(self, *, store: _Store, incidents: IncidentService) -> None:
         self._store = store
         self._incidents = incidents
 

@@ -14,7 +14,7 @@ from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.store.port import ExecutionQuery, Page, Store
+from tocsin.store.port import AlertStore, ExecutionQuery, Page
 from tocsin.store.port.alerts import Delivery, IncidentQuery, IncidentView
 from tocsin.store.port.documents import DocumentKind
 
@@ -39,7 +39,7 @@ class SubjectHistory:
 
 
 async def load_all_subjects(
-    store: Store, scope: CallerScope, incident: IncidentView
+    store: AlertStore, scope: CallerScope, incident: IncidentView
 ) -> Sequence[Subject]:
     """Return every job and monitor of an incident that the caller may see, ordered by id."""
     subjects = sorted(incident.subjects, key=lambda one: one.id)

@@ -3,10 +3,14 @@
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from typing import Protocol
 
 from tocsin.domain.instant import Millis
-from tocsin.store.port import Store
+from tocsin.store.port import AlertStore, ComponentStore, MonitorDefinitionStore
 from tocsin.store.port.monitors import HealthCount
+
+
+class _Store(AlertStore, ComponentStore, MonitorDefinitionStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -25,7 +29,7 @@ class AlertStats:
 class AlertStatsService:
     """Counts monitors, incidents and failing channels."""
 
-    def __init__(self, *, store: Store, now: Callable[[], Millis]) -> None:
+    def __init__(self, *, store: _Store, now: Callable[[], Millis]) -> None:
         self._store = store
         self._now = now
 

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from graphlib import TopologicalSorter
+from typing import Protocol
 
 from tocsin.domain.backfill.downstream import MAX_DOWNSTREAM, Span, is_within, list_spans
 from tocsin.domain.backfill.selection import Selection, list_scheduled_times
@@ -9,7 +10,10 @@ from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.services.common.scope import CallerScope
-from tocsin.store.port import Store
+from tocsin.store.port import ChildReader, JobStore
+
+
+class _Store(ChildReader, JobStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -23,7 +27,7 @@ class JobPeriods:
 
 
 async def select_downstream(
-    store: Store, scope: CallerScope, root: JobPeriods, now: Millis
+    store: _Store, scope: CallerScope, root: JobPeriods, now: Millis
 ) -> list[JobPeriods]:
     """Return the descendants that have such periods, parents first.
 
@@ -45,7 +49,7 @@ async def select_downstream(
 
 
 async def _find_descendants(
-    store: Store, scope: CallerScope, root: Job
+    store: ChildReader, scope: CallerScope, root: Job
 ) -> tuple[dict[str, Job], dict[str, list[str]]]:
     """Return a job and its descendants by id, and the parents of each among them."""
     jobs, unvisited = {root.id: root}, [root.id]
@@ -67,7 +71,9 @@ async def _find_descendants(
     return jobs, parents
 
 
-async def _list_times(store: Store, job: Job, spans: list[list[Span]], now: Millis) -> list[Millis]:
+async def _list_times(
+    store: JobStore, job: Job, spans: list[list[Span]], now: Millis
+) -> list[Millis]:
     """List a job's past scheduled times within the spans of any parent."""
     view, schedule = await store.get_job(job.namespace, job.id, now=now), job.spec.schedule
     since = min(own[0][0] for own in spans)

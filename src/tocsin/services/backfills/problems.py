@@ -1,16 +1,20 @@
 """The periodic check that turns failed and stalled backfills into incidents."""
 
 from collections.abc import Sequence
+from typing import Protocol
 
 from msgspec.structs import replace
 
 from tocsin.domain.components.backfills import check_backfill, is_watched
 from tocsin.domain.components.problem import BACKFILL_FAILING, Problem
 from tocsin.domain.instant import Millis
-from tocsin.store.port import Store
+from tocsin.store.port import BackfillStore, JobStore
 
 
-async def check_backfills(store: Store, known: Sequence[Problem], now: Millis) -> list[Problem]:
+class _Store(BackfillStore, JobStore, Protocol): ...
+
+
+async def check_backfills(store: _Store, known: Sequence[Problem], now: Millis) -> list[Problem]:
     """Return the problems of backfills, and dismiss those that have ended without a recovery."""
     backfills = await store.list_open_backfills()
     jobs = await store.get_jobs([one.job_id for one in backfills]) if backfills else {}
@@ -26,7 +30,7 @@ async def check_backfills(store: Store, known: Sequence[Problem], now: Millis) -
     return found
 
 
-async def _has_recovered(store: Store, problem: Problem) -> bool:
+async def _has_recovered(store: _Store, problem: Problem) -> bool:
     job = (await store.find_jobs(problem.namespace or "", [problem.name])).get(problem.name)
     return job is not None and any(
         is_watched(one, job) for one in await store.list_backfills(job.id, 1)

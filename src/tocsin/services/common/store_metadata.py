@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from tocsin.store.port import Store
+from tocsin.store.port import MaintenanceStore
 
 CLUSTER_ID = "cluster_id"
 
@@ -10,7 +10,7 @@ SAMPLED_UNTIL = "sampled_until"
 """When the store was upgraded from 0.1.0, which marked every ``traceparent`` as sampled."""
 
 
-async def ensure_cluster_id(store: Store, new_id: Callable[[], str]) -> str:
+async def ensure_cluster_id(store: MaintenanceStore, new_id: Callable[[], str]) -> str:
     """Return the cluster's permanent id, creating it with ``new_id`` on first use.
 
     Copies of the database share the id. Raises ``StoreError`` if the store fails.

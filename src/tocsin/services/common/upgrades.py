@@ -6,7 +6,7 @@ from typing import Any, Self
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.formats import Feature, added_features, current_format
 from tocsin.domain.instant import Millis
-from tocsin.store.port import Node, Store
+from tocsin.store.port import Node, NodeReader
 
 
 class UpgradeGuard:
@@ -16,7 +16,7 @@ class UpgradeGuard:
         self.older_nodes = older_nodes
 
     @classmethod
-    async def load(cls, store: Store, now: Millis) -> Self:
+    async def load(cls, store: NodeReader, now: Millis) -> Self:
         """Create a guard for the nodes that hold a lease."""
         own, nodes = current_format(), await store.nodes()
         return cls([node for node in nodes if node.lease_until >= now and node.format < own])
@@ -33,7 +33,7 @@ class UpgradeGuard:
 
 
 async def require_format(
-    store: Store,
+    store: NodeReader,
     now: Millis,
     resource: str,
     definition: Mapping[str, Any],

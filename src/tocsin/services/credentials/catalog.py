@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from tocsin.domain.credentials import Credential, CredentialUse, IdentityGrants
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.store.port import Store
+from tocsin.store.port import DocumentStore
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.maintenance import PendingWork
 
@@ -15,7 +15,10 @@ class CredentialCatalog:
     """Loads a namespace's credentials when one of them is first needed."""
 
     def __init__(
-        self, store: Store, grants: str = "", inputs: Mapping[tuple[str, str], str] | None = None
+        self,
+        store: DocumentStore,
+        grants: str = "",
+        inputs: Mapping[tuple[str, str], str] | None = None,
     ) -> None:
         self.inputs = inputs or {}
         """The URL of an SQS input that uses a credential, by its namespace and name."""
@@ -29,7 +32,7 @@ class CredentialCatalog:
         self._polled: int | None = None
         self._refreshed: int | None = None
 
-    def for_store(self, store: Store) -> "CredentialCatalog":
+    def for_store(self, store: DocumentStore) -> "CredentialCatalog":
         """Return an empty catalog with the same settings, for another store."""
         catalog = CredentialCatalog(store, inputs=self.inputs)
         catalog.grants = self.grants

@@ -14,7 +14,7 @@ from tocsin.domain.secrets import SecretUnavailable
 from tocsin.services.executions.masking import ReportMasker, decrypt_tokens, report_cipher
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.vault import Vault
-from tocsin.store.port import Store
+from tocsin.store.port import DeferredStore
 
 
 class DeferredService:
@@ -26,7 +26,7 @@ class DeferredService:
     def __init__(
         self,
         *,
-        store: Store,
+        store: DeferredStore,
         bus: Bus,
         now: Callable[[], Millis],
         vault: Vault,

@@ -28,7 +28,7 @@ from tocsin.services.executions.retry_scheduler import (
 )
 from tocsin.services.executions.service import ExecutionService, RequestedExecution
 from tocsin.services.jobs.service import JobService
-from tocsin.store.port import ExecutionQuery, Store
+from tocsin.store.port import ExecutionQuery, JobStore
 
 MAX_SCANNED = 5_000
 """Maximum failed executions scanned, including those already retried."""
@@ -61,7 +61,7 @@ class RetryService(ScopedService):
     def __init__(
         self,
         *,
-        store: Store,
+        store: JobStore,
         executions: ExecutionService,
         jobs: JobService,
         scheduler: RetryScheduler,

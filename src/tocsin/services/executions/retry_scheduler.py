@@ -15,7 +15,7 @@ from tocsin.domain.planning import LiveCounts, queue_on_overlap
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.executions.service import ExecutionService, RequestedExecution, RetryTiming
-from tocsin.store.port import ExecutionQuery, Store
+from tocsin.store.port import ExecutionQuery, ExecutionStore
 
 MAX_RETRIED = 1_000
 """Maximum retries per request."""
@@ -63,7 +63,7 @@ class RetryScheduler(ScopedService):
     """Creates the executions of a bulk retry."""
 
     def __init__(
-        self, *, store: Store, executions: ExecutionService, now: Callable[[], Millis]
+        self, *, store: ExecutionStore, executions: ExecutionService, now: Callable[[], Millis]
     ) -> None:
         self._store = store
         self._executions = executions

@@ -9,7 +9,7 @@ from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.versions import VersionCondition
 from tocsin.services.jobs.service import JobService
-from tocsin.store.port import Store
+from tocsin.store.port import JobStore
 
 BATCH = 500
 """Jobs that are examined at a time."""
@@ -24,7 +24,7 @@ class JobExpiry:
     """Deletes finished one-off jobs as a user would. Several nodes may do this at once."""
 
     def __init__(
-        self, *, store: Store, jobs: JobService, keep: Millis, trusts: Callable[[Millis], bool]
+        self, *, store: JobStore, jobs: JobService, keep: Millis, trusts: Callable[[Millis], bool]
     ) -> None:
         self._store = store
         self._jobs = jobs

@@ -19,7 +19,7 @@ from tocsin.services.common.schemas import Duration
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.services.jobs.frequency import LOWEST_MIN_INTERVAL, require_min_interval
-from tocsin.store.port import Store
+from tocsin.store.port import DocumentStore, Store
 from tocsin.store.port.documents import Document, DocumentKind
 
 MAX_AGE: Millis = 2 * SECOND
@@ -63,7 +63,7 @@ class NamespaceLimits:
 class LimitCache:
     """Caches the limits, so that creating a job needs no further read."""
 
-    def __init__(self, store: Store, now: Callable[[], Millis]) -> None:
+    def __init__(self, store: DocumentStore, now: Callable[[], Millis]) -> None:
         self._store = store
         self._now = now
         self._cached: tuple[Millis, NamespaceLimits] | None = None

@@ -5,10 +5,10 @@ from tocsin.domain.job import Job
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import require_object
-from tocsin.store.port import Store
+from tocsin.store.port import RunnerReader
 
 
-async def require_maintainer(store: Store, scope: CallerScope, job: Job) -> None:
+async def require_maintainer(store: RunnerReader, scope: CallerScope, job: Job) -> None:
     """Raise ``Conflict`` unless the caller may edit, cancel or delete a job.
 
     A runner may change only jobs that run a named command on it alone. Others may not change a job

@@ -7,7 +7,7 @@ from tocsin.domain.errors import Conflict, NotFound, StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.jobs.service import JobService
-from tocsin.store.port import Store
+from tocsin.store.port import JobStore
 from tocsin.store.port.maintenance import PendingWork
 
 BATCH = 500
@@ -17,7 +17,7 @@ BATCH = 500
 class JobResumer:
     """Resumes each job at the end of its pause. Several nodes may do this at once."""
 
-    def __init__(self, *, store: Store, jobs: JobService) -> None:
+    def __init__(self, *, store: JobStore, jobs: JobService) -> None:
         self._store = store
         self._jobs = jobs
 

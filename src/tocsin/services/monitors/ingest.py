@@ -7,7 +7,7 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.state import Report
 from tocsin.group_commit import GroupCommit
-from tocsin.store.port import Store
+from tocsin.store.port import MonitorStore
 from tocsin.store.port.monitors import MonitorWithState
 
 MAX_REPORTS_PER_COMMIT = 1_000
@@ -20,7 +20,7 @@ MAX_REPORTS_PER_MINUTE = 600
 class ReportIngester:
     """Stores reports and updates their monitors."""
 
-    def __init__(self, store: Store, now: Callable[[], Millis]) -> None:
+    def __init__(self, store: MonitorStore, now: Callable[[], Millis]) -> None:
         self._store = store
         self._now = now
         self._commit: GroupCommit[tuple[str, Report], MonitorWithState | None] = GroupCommit(

@@ -17,7 +17,7 @@ from tocsin.services.monitors.ingest import MAX_REPORTS_PER_COMMIT, ReportIngest
 from tocsin.services.monitors.names import candidate_names
 from tocsin.services.monitors.reports import sanitize_text
 from tocsin.services.monitors.service import MonitorService
-from tocsin.store.port import Store
+from tocsin.store.port import MonitorDefinitionStore
 from tocsin.store.port.monitors import MonitorWithState
 
 MAX_CACHED = 200_000
@@ -60,7 +60,7 @@ class PingService:
     def __init__(
         self,
         *,
-        store: Store,
+        store: MonitorDefinitionStore,
         monitors: MonitorService,
         ingester: ReportIngester,
         by_key: PingKeyLookup,

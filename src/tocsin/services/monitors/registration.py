@@ -19,7 +19,7 @@ from tocsin.services.monitors.names import candidate_names, derive_name
 from tocsin.services.monitors.registration_fields import extract_schedule, find_ignored_fields
 from tocsin.services.monitors.reports import Sender, error_summary, sanitize_text
 from tocsin.services.monitors.service import MonitorService, not_registered_error
-from tocsin.store.port import Store
+from tocsin.store.port import MonitorDefinitionStore
 from tocsin.store.port.monitors import MonitorQuery, MonitorWithState
 
 MAX_ID_LENGTH = 200
@@ -77,7 +77,7 @@ class RegistrationService(ScopedService):
     def __init__(
         self,
         *,
-        store: Store,
+        store: MonitorDefinitionStore,
         monitors: MonitorService,
         ingester: ReportIngester,
         now: Callable[[], Millis],

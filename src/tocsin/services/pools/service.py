@@ -20,7 +20,7 @@ from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.pools.schemas import READ_ONLY, PoolIn
-from tocsin.store.port import Store
+from tocsin.store.port import DocumentStore, Store
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.pools import PoolEntry, PoolUsage
 
@@ -181,7 +181,7 @@ def state_json(usage: PoolUsage) -> dict[str, Json]:
     return {"paused": usage.paused, "held_until": format_optional(usage.held_until)}
 
 
-async def load_pool_names(store: Store, namespace: str) -> set[str]:
+async def load_pool_names(store: DocumentStore, namespace: str) -> set[str]:
     """Return the names of a namespace's pools."""
     return {one.name for one in await store.list_documents(namespace, DocumentKind.POOL)}
 

@@ -1,6 +1,7 @@
 """Reliability reports, limited to what the caller may see."""
 
 from collections.abc import Callable, Sequence
+from typing import Protocol
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, Millis
@@ -9,16 +10,24 @@ from tocsin.domain.reliability.report import GroupBy, ReliabilityQuery, Reliabil
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.jobs.service import JobService
 from tocsin.services.monitors.service import MonitorService
-from tocsin.store.port import Store
+from tocsin.store.port import JobStore, ReliabilityStore
 
 DEFAULT_DAYS = 30
+
+
+class _Store(JobStore, ReliabilityStore, Protocol): ...
 
 
 class ReliabilityService(ScopedService):
     """Builds reliability reports."""
 
     def __init__(
-        self, *, store: Store, now: Callable[[], Millis], jobs: JobService, monitors: MonitorService
+        self,
+        *,
+        store: _Store,
+        now: Callable[[], Millis],
+        jobs: JobService,
+        monitors: MonitorService,
     ) -> None:
         self._store = store
         self._now = now

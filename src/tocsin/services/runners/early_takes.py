@@ -11,7 +11,7 @@ from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import Millis
 from tocsin.domain.runners import Runner
 from tocsin.group_commit import GroupCommit
-from tocsin.store.port import Store
+from tocsin.store.port import DeferredStore
 from tocsin.store.port.deferred import HandOverResult, RunRequest
 
 CHECK_INTERVAL = 1.6
@@ -42,7 +42,7 @@ class EarlyRunRequests:
     node stores the run, the same transaction assigns it. Otherwise a second transaction does.
     """
 
-    def __init__(self, *, store: Store, bus: Bus, now: Callable[[], Millis]) -> None:
+    def __init__(self, *, store: DeferredStore, bus: Bus, now: Callable[[], Millis]) -> None:
         self._store = store
         self._bus = bus
         self._now = now

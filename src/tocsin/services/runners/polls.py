@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from typing import Protocol
 
 import structlog
 
@@ -23,7 +24,7 @@ from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.executions.deferred import DeferredService
 from tocsin.services.runners.presence import RunnerPresence, UnconfirmedRuns
 from tocsin.services.runners.runs import MAX_LISTED, run_id
-from tocsin.store.port import Store
+from tocsin.store.port import DeferredStore, RunnerStore
 from tocsin.store.port.deferred import UpcomingAttempt
 
 log = structlog.stdlib.get_logger("tocsin.api")
@@ -49,6 +50,9 @@ again together, and share one query for their keys."""
 
 STORE_TIMEOUT = 5.0
 """Seconds without a response from the store after which runners are sent to another node."""
+
+
+class _Store(DeferredStore, RunnerStore, Protocol): ...
 
 
 @dataclass(eq=False, kw_only=True, slots=True)
@@ -89,7 +93,7 @@ class RunnerPolls:
     """
 
     def __init__(
-        self, *, store: Store, bus: Bus, deferred: DeferredService, now: Callable[[], Millis]
+        self, *, store: _Store, bus: Bus, deferred: DeferredService, now: Callable[[], Millis]
     ) -> None:
         self._store = store
         self._deferred = deferred

@@ -12,7 +12,7 @@ from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.runner_instances import admit_instance, instance_id
 from tocsin.domain.runners import Runner, RunnerHost, RunnerStatus
 from tocsin.services.runners.runs import MAX_LISTED, run_id
-from tocsin.store.port import Store
+from tocsin.store.port import DeferredStore, RunnerStore
 
 log = structlog.stdlib.get_logger("tocsin.api")
 
@@ -29,7 +29,7 @@ COMPARE_INTERVAL: Millis = 10 * SECOND
 class RunnerPresence:
     """Admits one instance of each runner, and records when it has polled."""
 
-    def __init__(self, *, store: Store, now: Callable[[], Millis]) -> None:
+    def __init__(self, *, store: RunnerStore, now: Callable[[], Millis]) -> None:
         self._store = store
         self._now = now
         self._seen: set[str] = set()
@@ -73,7 +73,7 @@ class UnconfirmedRuns:
     made there because the runner records each claim before the server does, so it has no race.
     """
 
-    def __init__(self, *, store: Store, now: Callable[[], Millis]) -> None:
+    def __init__(self, *, store: DeferredStore, now: Callable[[], Millis]) -> None:
         self._store = store
         self._now = now
         self._loaded_at: dict[str, Millis] = {}

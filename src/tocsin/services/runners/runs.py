@@ -4,6 +4,7 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Protocol
 
 from tocsin.cluster.bus import Bus
 from tocsin.domain import command_runs
@@ -32,7 +33,7 @@ from tocsin.services.common.scope import CallerScope
 from tocsin.services.executions.deferred import DeferredService
 from tocsin.services.runners.early_takes import EarlyRunRequests
 from tocsin.services.secrets.vault import Vault
-from tocsin.store.port import Store
+from tocsin.store.port import DeferredStore, ExecutionStore, RunnerReader
 from tocsin.store.port.deferred import UpcomingAttempt
 
 MAX_LISTED = 10_000
@@ -42,6 +43,9 @@ MAX_LOOKUPS = 100
 
 _UNKNOWN = "it is unknown, or belongs to another runner or claim"
 _RUN_ID = re.compile(r"([0-9a-f-]{36})\.([0-9]{1,4})")
+
+
+class _Store(DeferredStore, ExecutionStore, RunnerReader, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -68,7 +72,7 @@ class CommandRunService:
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         bus: Bus,
         deferred: DeferredService,
         vault: Vault,

@@ -1,6 +1,7 @@
 """Search across all kinds of resources and all namespaces of a caller."""
 
 from collections.abc import Mapping, Sequence
+from typing import Protocol
 
 from tocsin.domain.access import ALL_NAMESPACES, Action
 from tocsin.domain.alerts.incident import SubjectKind
@@ -10,7 +11,16 @@ from tocsin.domain.search import SearchHit, SearchTerm, drop_kind_terms, parse_t
 from tocsin.domain.secrets import SIGNING
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import ScopedService
-from tocsin.store.port import Store
+from tocsin.store.port import (
+    AlertStore,
+    DocumentStore,
+    ExecutionStore,
+    JobStore,
+    KeyReader,
+    RunnerReader,
+    SearchStore,
+    SecretStore,
+)
 from tocsin.store.port.alerts import IncidentQuery
 from tocsin.store.port.search import SearchQuery
 
@@ -23,10 +33,23 @@ MAX_OPEN_INCIDENTS = 100
 _DETAILS = ("description", "title", "reason", "kind")
 
 
+class _Store(
+    AlertStore,
+    DocumentStore,
+    ExecutionStore,
+    JobStore,
+    KeyReader,
+    RunnerReader,
+    SearchStore,
+    SecretStore,
+    Protocol,
+): ...
+
+
 class SearchService(ScopedService):
     """Finds the resources that the caller may read."""
 
-    def __init__(self, *, store: Store) -> None:
+    def __init__(self, *, store: _Store) -> None:
         self._store = store
 
     async def search(

@@ -14,7 +14,7 @@ from tocsin.domain.secrets import SIGNING_FIELD, SIGNING_PREFIX, UsesSecrets
 from tocsin.services.common.validation import add_problem
 from tocsin.services.secrets.encryption import Cipher, DecryptionError
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.store.port import Store, StoredSecret
+from tocsin.store.port import SecretStore, StoredSecret
 from tocsin.store.port.maintenance import PendingWork
 
 log = structlog.stdlib.get_logger("tocsin.secrets")
@@ -46,7 +46,7 @@ class Vault:
     def __init__(
         self,
         *,
-        store: Store,
+        store: SecretStore,
         cipher: Cipher | None,
         now: Callable[[], Millis],
         external: ExternalSecrets | None = None,

@@ -7,7 +7,7 @@ from typing import Literal, TypeAlias
 
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
-from tocsin.store.port import Node, Store
+from tocsin.store.port import Node, NodeReader
 from tocsin.store.port.replication import Membership, ReplicationOverview
 
 DatabaseKind: TypeAlias = Literal["sqlite", "postgresql"]
@@ -94,7 +94,7 @@ class ClusterService:
     def __init__(
         self,
         *,
-        store: Store,
+        store: NodeReader,
         now: Callable[[], Millis],
         node_name: str,
         incarnation: Callable[[], str],

@@ -6,6 +6,7 @@ Each query reads a bounded number of rows; daily counts indicate if they are inc
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
+from typing import Protocol
 
 from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import Millis
@@ -13,10 +14,19 @@ from tocsin.domain.missed_runs import count_missed
 from tocsin.domain.schedule.zones import to_local_datetime, zone_offsets
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.stats.service import Percentiles, percentiles
-from tocsin.store.port import ExecutionQuery, Store
+from tocsin.store.port import (
+    DeferredStore,
+    ExecutionQuery,
+    ExecutionStore,
+    JobStore,
+    MaintenanceStore,
+)
 
 DAY_SAMPLE = 100
 """How many of a day's newest executions are counted."""
+
+
+class _Store(DeferredStore, ExecutionStore, JobStore, MaintenanceStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,7 +58,7 @@ class CalendarDay:
 class JobHistoryService(ScopedService):
     """Reads the recent executions and daily execution counts of jobs."""
 
-    def __init__(self, *, store: Store, now: Callable[[], Millis], retention: Millis) -> None:
+    def __init__(self, *, store: _Store, now: Callable[[], Millis], retention: Millis) -> None:
         self._store = store
         self._now = now
         self._keep = retention

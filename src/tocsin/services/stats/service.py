@@ -2,13 +2,22 @@
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from typing import Protocol
 
 from tocsin.domain.counters import floor_to_minute, lateness
 from tocsin.domain.execution import State
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.missed_runs import count_missed
 from tocsin.services.common.scope import ScopedService
-from tocsin.store.port import ExecutionQuery, Stats, StorageLimits, StorageUsage, Store
+from tocsin.store.port import (
+    ExecutionQuery,
+    ExecutionStore,
+    JobStore,
+    MaintenanceStore,
+    Stats,
+    StorageLimits,
+    StorageUsage,
+)
 
 HEALTH_WINDOW: Millis = 10 * MINUTE
 """The period that ``/healthz`` covers."""
@@ -18,6 +27,9 @@ SAMPLE = 5_000
 
 _PAGE = 500
 _HEALTH_KEPT: Millis = 1_000
+
+
+class _Store(ExecutionStore, JobStore, MaintenanceStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -84,7 +96,7 @@ class StatsService(ScopedService):
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         now: Callable[[], Millis],
         limits: StorageLimits,
         degraded_ratio: float = 0.1,

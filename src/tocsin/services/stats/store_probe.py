@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable
 
 from tocsin.domain.errors import StoreError
-from tocsin.store.port import Store
+from tocsin.store.port import MaintenanceStore
 
 CACHE_TTL = 0.5
 """Seconds to cache the result: a check is a priority write that anyone can request."""
@@ -17,7 +17,9 @@ PROBE_TIMEOUT = 1.8
 class StoreProbe:
     """Checks whether the store is writable. Concurrent callers share one check."""
 
-    def __init__(self, store: Store, *, monotonic: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self, store: MaintenanceStore, *, monotonic: Callable[[], float] = time.monotonic
+    ) -> None:
         self._store = store
         self._monotonic = monotonic
         self._probe_task: asyncio.Task[str] | None = None

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from heapq import heapify, heappop, heapreplace
 from operator import add
+from typing import Protocol
 
 from tocsin.domain.counters import ExecutionCounters
 from tocsin.domain.fire_counts import FireCounter
@@ -16,7 +17,14 @@ from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.schedule.zones import zone_names
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.stats.timeline_rows import SLICE, TimeAxis, TimelineRows, read_timeline_rows
-from tocsin.store.port import ExecutionQuery, JobQuery, ScheduledJobList, Store
+from tocsin.store.port import (
+    ExecutionQuery,
+    ExecutionStore,
+    JobQuery,
+    JobStore,
+    MaintenanceStore,
+    ScheduledJobList,
+)
 
 MAX_JOBS = 10_000
 """Maximum jobs examined: the next to fire, then the newest."""
@@ -31,6 +39,9 @@ _PAGE = 500
 
 _CACHE_TTL: Millis = 2_000
 _SCOPES = 100
+
+
+class _Store(ExecutionStore, JobStore, MaintenanceStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -71,7 +82,7 @@ class Timeline:
 class TimelineService(ScopedService):
     """Reads the data for the timeline."""
 
-    def __init__(self, *, store: Store, now: Callable[[], Millis]) -> None:
+    def __init__(self, *, store: _Store, now: Callable[[], Millis]) -> None:
         self._store = store
         self._now = now
         # Keyed by scope, and shared by all scoped copies.

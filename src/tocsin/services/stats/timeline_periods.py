@@ -1,6 +1,7 @@
 """Periods of pauses, outages and silences, shown on timelines to explain gaps."""
 
 from collections.abc import Callable, Sequence
+from typing import Protocol
 
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.subjects import as_subject
@@ -15,7 +16,7 @@ from tocsin.domain.timeline_periods import (
     silence_periods,
 )
 from tocsin.services.common.scope import ScopedService
-from tocsin.store.port import Store
+from tocsin.store.port import AuditStore, DocumentStore, JobStore, MonitorStore
 from tocsin.store.port.documents import DocumentKind
 
 MAX_PERIODS = 500
@@ -25,10 +26,13 @@ MAX_PAUSE_EVENTS = 1_000
 """How many of the newest pauses and resumes are read."""
 
 
+class _Store(AuditStore, DocumentStore, JobStore, MonitorStore, Protocol): ...
+
+
 class TimelinePeriodService(ScopedService):
     """Lists the outages, pauses and silences that the timeline shows as shaded periods."""
 
-    def __init__(self, *, store: Store, now: Callable[[], Millis]) -> None:
+    def __init__(self, *, store: _Store, now: Callable[[], Millis]) -> None:
         self._store = store
         self._now = now
 

@@ -3,13 +3,13 @@
 import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import TypeAlias
+from typing import Protocol, TypeAlias
 
 from tocsin.domain.execution import State, fire_time_from_id
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.spans import Span, group_fires_into_spans, merge_spans
-from tocsin.store.port import BucketCount, ScheduledJobList, Store
+from tocsin.store.port import BucketCount, ExecutionStore, MaintenanceStore, ScheduledJobList
 
 INITIAL_STEP_LIMIT = 100
 """Executions that are counted in each step of each lane."""
@@ -22,6 +22,9 @@ SLICE = 100
 
 _OTHERS = (State.FAILED, State.SKIPPED, State.CANCELLED, State.CLAIMED, State.PENDING)
 """All states but success, which is derived by subtraction."""
+
+
+class _Store(ExecutionStore, MaintenanceStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -72,7 +75,7 @@ _Counts: TypeAlias = dict[tuple[str, Millis], tuple[BucketCount, bool]]
 
 
 async def read_timeline_rows(
-    store: Store, scheduled: ScheduledJobList, axis: TimeAxis, limit: int
+    store: _Store, scheduled: ScheduledJobList, axis: TimeAxis, limit: int
 ) -> TimelineRows:
     """Build the timeline rows of up to ``limit`` jobs that fire in the axis's time range."""
     jobs = {job.id: job for job, _ in scheduled.jobs}
@@ -137,7 +140,7 @@ def _future_spans(job: Job, axis: TimeAxis) -> Sequence[Span]:
 
 
 async def _past_spans(
-    store: Store, job_ids: Sequence[str], axis: TimeAxis, end: Millis
+    store: ExecutionStore, job_ids: Sequence[str], axis: TimeAxis, end: Millis
 ) -> dict[str, Sequence[Span]]:
     """Return each job's past executions, grouped into the bars that the timeline draws."""
     counter = _ExecutionCounter(store, axis.past_step_starts, end)
@@ -187,7 +190,7 @@ def _build_span(
 class _ExecutionCounter:
     """Counts executions per job and time step, limiting the total number of rows scanned."""
 
-    def __init__(self, store: Store, starts: Sequence[Millis], until: Millis) -> None:
+    def __init__(self, store: ExecutionStore, starts: Sequence[Millis], until: Millis) -> None:
         self._store = store
         self._starts = starts
         self._until = until

@@ -14,8 +14,8 @@ database's clock, if there is one (``time``).
 from typing import Protocol
 
 from tocsin.domain.lifecycle import JobView, NewJob
-from tocsin.store.port.access import AccessStore, AuditQuery, KeyCount
-from tocsin.store.port.alerts import AlertStore
+from tocsin.store.port.access import AccessStore, AuditQuery, AuditStore, KeyCount, KeyReader
+from tocsin.store.port.alerts import AlertStore, DeliveryStore, JobAlertStore
 from tocsin.store.port.backfills import BackfillStore
 from tocsin.store.port.calendars import CalendarStore
 from tocsin.store.port.claims import (
@@ -30,12 +30,13 @@ from tocsin.store.port.claims import (
 )
 from tocsin.store.port.components import ComponentStore
 from tocsin.store.port.deferred import DeferredStore
-from tocsin.store.port.dependencies import DependencyStore
+from tocsin.store.port.dependencies import ChildReader, DependencyStore
 from tocsin.store.port.documents import DocumentStore
 from tocsin.store.port.executions import (
     AdmissionCheck,
     BucketCount,
     BucketSample,
+    CancellationStore,
     ExecutionQuery,
     ExecutionStore,
 )
@@ -52,51 +53,75 @@ from tocsin.store.port.jobs import (
     StorageLimits,
     StorageUsage,
 )
-from tocsin.store.port.maintenance import MaintenanceStore, Stats
-from tocsin.store.port.monitors import MonitorStore
-from tocsin.store.port.nodes import Node, NodeStore, Rescuer
+from tocsin.store.port.maintenance import MaintenanceStore, MetadataReader, Stats
+from tocsin.store.port.monitors import MonitorDefinitionStore, MonitorStore
+from tocsin.store.port.nodes import Node, NodeReader, NodeStore, Rescuer
 from tocsin.store.port.outbox import OutboxStore
 from tocsin.store.port.page import Cursor, Page
 from tocsin.store.port.pools import PoolStore
 from tocsin.store.port.reliability import ReliabilityStore
 from tocsin.store.port.requests import IdempotentRequest
-from tocsin.store.port.runners import RunnerStore
+from tocsin.store.port.runners import RunnerReader, RunnerStore
 from tocsin.store.port.search import SearchStore
 from tocsin.store.port.secrets import SecretStore, StoredSecret
 
 __all__ = [
     "AccessStore",
     "AdmissionCheck",
+    "AlertStore",
     "AuditQuery",
+    "AuditStore",
+    "BackfillStore",
     "BucketCount",
     "BucketSample",
+    "CalendarStore",
     "CancelCheck",
+    "CancellationStore",
+    "ChildReader",
     "Claim",
     "ClaimRequest",
     "ClaimResult",
     "ClaimStore",
+    "ComponentStore",
     "CreateOutcome",
     "Cursor",
+    "DeferredStore",
+    "DeliveryStore",
+    "DependencyStore",
+    "DocumentStore",
     "ExecutionQuery",
     "ExecutionStore",
+    "HookStore",
     "IdempotentRequest",
+    "JobAlertStore",
     "JobBatch",
     "JobQuery",
     "JobSort",
     "JobStore",
     "JobView",
     "KeyCount",
+    "KeyReader",
     "MaintenanceStore",
+    "MetadataReader",
+    "MonitorDefinitionStore",
+    "MonitorStore",
     "NewJob",
     "Node",
+    "NodeReader",
     "NodeStore",
+    "OutboxStore",
     "Page",
     "Planner",
+    "PoolStore",
     "RecordResult",
+    "ReliabilityStore",
     "Rescuer",
     "RewindPlanner",
     "RewindResult",
+    "RunnerReader",
+    "RunnerStore",
     "ScheduledJobList",
+    "SearchStore",
     "SecretStore",
     "Stats",
     "StorageLimits",

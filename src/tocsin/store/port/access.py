@@ -56,7 +56,35 @@ class KeyCount:
     """Revoked or expired."""
 
 
-class AccessStore(Protocol):
+class AuditStore(Protocol):
+    """Store methods that write and read the audit log."""
+
+    async def add_audit(self, audit: Sequence[AuditEntry]) -> None:
+        """Store audit entries for actions that change no stored data."""
+
+    async def list_audit(self, query: AuditQuery) -> Page[AuditEntry]:
+        """Return matching audit entries, newest first, from a bounded number of rows.
+
+        A page may be short or empty. Its cursor is ``(id,)``, the next query's ``before``.
+        """
+
+    async def list_actions(self, query: ActionQuery) -> Sequence[AuditEntry]:
+        """Return the newest matching audit entries first, reading none about other subjects."""
+
+    async def list_pauses(
+        self, namespace: str, *, until: Millis, limit: int
+    ) -> Sequence[AuditEntry]:
+        """Return the last ``limit`` audit entries of job pauses and resumes, oldest first."""
+
+
+class KeyReader(Protocol):
+    """The list of API keys."""
+
+    async def list_keys(self, namespace: str | None = None) -> Sequence[ApiKey]:
+        """List keys in creation order, including revoked and expired keys."""
+
+
+class AccessStore(AuditStore, KeyReader, Protocol):
     """Storage for API keys, login sessions and the audit log.
 
     Each write method stores its ``audit`` entries in the same transaction, unless nothing changes.
@@ -74,9 +102,6 @@ class AccessStore(Protocol):
 
     async def get_key(self, key_id: str) -> ApiKey | None:
         """Return an API key by id, even if it is revoked or expired."""
-
-    async def list_keys(self, namespace: str | None = None) -> Sequence[ApiKey]:
-        """List keys in creation order, including revoked and expired keys."""
 
     async def count_keys(self, now: Millis) -> KeyCount:
         """Count the keys that are valid and invalid at ``now``."""
@@ -113,23 +138,6 @@ class AccessStore(Protocol):
 
     async def delete_session(self, hashed: str, *, audit: Sequence[AuditEntry] = ()) -> bool:
         """Delete a session; return whether it existed."""
-
-    async def add_audit(self, audit: Sequence[AuditEntry]) -> None:
-        """Store audit entries for actions that change no stored data."""
-
-    async def list_audit(self, query: AuditQuery) -> Page[AuditEntry]:
-        """Return matching audit entries, newest first, from a bounded number of rows.
-
-        A page may be short or empty. Its cursor is ``(id,)``, the next query's ``before``.
-        """
-
-    async def list_actions(self, query: ActionQuery) -> Sequence[AuditEntry]:
-        """Return the newest matching audit entries first, reading none about other subjects."""
-
-    async def list_pauses(
-        self, namespace: str, *, until: Millis, limit: int
-    ) -> Sequence[AuditEntry]:
-        """Return the last ``limit`` audit entries of job pauses and resumes, oldest first."""
 
     async def delete_audit(self, *, before: Millis, limit: int, entry: AuditEntry) -> int:
         """Delete up to ``limit`` audit entries older than ``before``; return the count.

@@ -75,7 +75,37 @@ class Delivery(
     """The numbers of the incidents in a digest."""
 
 
-class AlertStore(Protocol):
+class DeliveryStore(Protocol):
+    """The log of each channel's deliveries."""
+
+    async def add_delivery(self, delivery: Delivery) -> None:
+        """Add a delivery to a channel's history.
+
+        A successful test delivery also triggers a retry of the channel's failed messages.
+        """
+
+    async def list_deliveries(
+        self, namespace: str, channel: str, *, limit: int = 100, before: str | None = None
+    ) -> Sequence[Delivery]:
+        """Return a page of an alert channel's delivery attempts, newest first."""
+
+    async def last_deliveries(
+        self, namespace: str, channels: Sequence[str]
+    ) -> Mapping[str, Delivery]:
+        """Return the last delivery of each channel that has one."""
+
+    async def failing_channels(self, namespace: str | None) -> Mapping[tuple[str, str], str]:
+        """Return the error of each channel (namespace, name) whose last delivery failed."""
+
+
+class JobAlertStore(Protocol):
+    """The effect of a user's pause on a job's alerts."""
+
+    async def set_job_aside(self, job_id: str, *, now: Millis) -> None:
+        """Take a paused job out of its incident, as a user's pause of an active job does."""
+
+
+class AlertStore(DeliveryStore, JobAlertStore, Protocol):
     """Storage for incidents and the delivery history of alert channels.
 
     Every store method that ends executions or changes jobs or monitors also writes the resulting
@@ -108,9 +138,6 @@ class AlertStore(Protocol):
 
     async def record_overruns(self, found: Mapping[str, Signal]) -> None:
         """Raise alerts for executions (by id) that are late or slow, unless they have finished."""
-
-    async def set_job_aside(self, job_id: str, *, now: Millis) -> None:
-        """Take a paused job out of its incident, as a user's pause of an active job does."""
 
     async def next_alert_due(self, now: Millis) -> Millis | None:
         """Return when ``process_alerts`` should next run; ``now`` if work is already waiting."""
@@ -154,29 +181,10 @@ class AlertStore(Protocol):
     async def undeliverable_incidents(self, namespace: str | None) -> Mapping[str, int]:
         """Return ``{id: number}`` for open, unmuted incidents that have no working channel."""
 
-    async def add_delivery(self, delivery: Delivery) -> None:
-        """Add a delivery to a channel's history.
-
-        A successful test delivery also triggers a retry of the channel's failed messages.
-        """
-
-    async def list_deliveries(
-        self, namespace: str, channel: str, *, limit: int = 100, before: str | None = None
-    ) -> Sequence[Delivery]:
-        """Return a page of an alert channel's delivery attempts, newest first."""
-
-    async def last_deliveries(
-        self, namespace: str, channels: Sequence[str]
-    ) -> Mapping[str, Delivery]:
-        """Return the last delivery of each channel that has one."""
-
     async def incident_deliveries(
         self, state: IncidentState, *, limit: int = 100
     ) -> Sequence[Delivery]:
         """Return the attempts to send any message that mentions an incident, newest first."""
-
-    async def failing_channels(self, namespace: str | None) -> Mapping[tuple[str, str], str]:
-        """Return the error of each channel (namespace, name) whose last delivery failed."""
 
     async def purge_incidents(self, *, before: Millis, limit: int = 1_000) -> int:
         """Delete closed incidents and deliveries older than ``before``.

@@ -31,14 +31,18 @@ class DependencyChanges:
     """Whether it left work for ``check_dependencies``."""
 
 
-class DependencyStore(Protocol):
+class ChildReader(Protocol):
+    """The search for the jobs that wait for a job or monitor."""
+
+    async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
+        """List the jobs whose ``after`` names a job or monitor, oldest first."""
+
+
+class DependencyStore(ChildReader, Protocol):
     """Store methods for dependencies."""
 
     def set_dependency_listener(self, listener: Callable[[DependencyChanges], None]) -> None:
         """Set the function that is called after each commit that has affected children."""
-
-    async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
-        """List the jobs whose ``after`` names a job or monitor, oldest first."""
 
     async def check_dependencies(self, *, now: Millis) -> bool:
         """Handle a batch of waits that are due, and of children whose parent was edited.

@@ -74,7 +74,28 @@ class KnownRetries:
     """A retry that the caller has not seen has no earlier fire time than this."""
 
 
-class ExecutionStore(Protocol):
+class CancellationStore(Protocol):
+    """The cancellation of executions."""
+
+    async def cancel_executions(
+        self,
+        *,
+        reason: Reason,
+        now: Millis,
+        execution_id: str | None = None,
+        job_id: str | None = None,
+        force: bool = False,
+        audit: Sequence[AuditEntry] = (),
+    ) -> Sequence[Execution]:
+        """Cancel one execution, or all unfinished executions of a job.
+
+        Returns the cancelled executions. Each names its owner node, which aborts the call once
+        notified. Without ``force``, a deferred execution that has a worker only gets the reason,
+        and stays claimed until that worker confirms.
+        """
+
+
+class ExecutionStore(CancellationStore, Protocol):
     """Storage for executions."""
 
     async def add_execution(
@@ -135,21 +156,4 @@ class ExecutionStore(Protocol):
         """Count a job's newest ``limit`` executions in each bucket, in the order of ``starts``.
 
         The last bucket ends at ``until``. Empty buckets are included.
-        """
-
-    async def cancel_executions(
-        self,
-        *,
-        reason: Reason,
-        now: Millis,
-        execution_id: str | None = None,
-        job_id: str | None = None,
-        force: bool = False,
-        audit: Sequence[AuditEntry] = (),
-    ) -> Sequence[Execution]:
-        """Cancel one execution, or all unfinished executions of a job.
-
-        Returns the cancelled executions. Each names its owner node, which aborts the call once
-        notified. Without ``force``, a deferred execution that has a worker only gets the reason,
-        and stays claimed until that worker confirms.
         """

@@ -69,7 +69,14 @@ class UpcomingFire(Value, frozen=True, kw_only=True):
     exact: bool
 
 
-class MaintenanceStore(Protocol):
+class MetadataReader(Protocol):
+    """Read access to the store-wide metadata."""
+
+    async def get_metadata(self, name: str) -> str | None:
+        """Return the value of a global metadata key, or ``None`` if unset."""
+
+
+class MaintenanceStore(MetadataReader, Protocol):
     """Store methods for history cleanup, global key-value metadata and statistics."""
 
     async def ping(self) -> None:
@@ -95,9 +102,6 @@ class MaintenanceStore(Protocol):
         execution ended before them. So are all ``exact`` fires while several nodes claim, because
         which of them will call is not known before the fire time.
         """
-
-    async def get_metadata(self, name: str) -> str | None:
-        """Return the value of a global metadata key, or ``None`` if unset."""
 
     async def set_metadata(self, name: str, value: str, *, if_value: str | None) -> bool:
         """Set a metadata key if it holds ``if_value`` (``None`` if unset); return success."""

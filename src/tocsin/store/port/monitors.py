@@ -107,8 +107,8 @@ def monitor_taken_error(monitor: Monitor, field: str) -> InvalidInput:
     return InvalidInput.of(field, messages[field], "name_taken")
 
 
-class MonitorStore(Protocol):
-    """Storage for monitors and their reports."""
+class MonitorDefinitionStore(Protocol):
+    """Store methods that save and find monitors, and read their history."""
 
     async def add_monitor(
         self, current: MonitorWithState, *, limit: int, audit: Sequence[AuditEntry] = ()
@@ -157,6 +157,23 @@ class MonitorStore(Protocol):
     ) -> bool:
         """Delete a monitor and its history; return whether it existed."""
 
+    async def list_reports(
+        self, monitor_id: str, *, limit: int = 100, before: str | None = None
+    ) -> Sequence[Report]:
+        """List a monitor's reports without bodies, newest first; ``before`` is an id cursor."""
+
+    async def load_report_body(self, monitor_id: str, report_id: str) -> bytes | None:
+        """Return a report's body, or ``None`` if it has none."""
+
+    async def list_transitions(
+        self, monitor_id: str, *, limit: int = 100, before: str | None = None
+    ) -> Sequence[tuple[str, Transition]]:
+        """List a monitor's health changes with ids, newest first; ``before`` is an id cursor."""
+
+
+class MonitorStore(MonitorDefinitionStore, Protocol):
+    """Storage for monitors and their reports."""
+
     async def ingest_reports(
         self, reports: Sequence[tuple[str, Report]], ingest: ReportHandler
     ) -> Sequence[MonitorWithState | StoreCorrupt | None]:
@@ -199,19 +216,6 @@ class MonitorStore(Protocol):
 
     async def outages(self, since: Millis) -> Sequence[Outage]:
         """List the periods of Tocsin's own downtime that ended since ``since``, oldest first."""
-
-    async def list_reports(
-        self, monitor_id: str, *, limit: int = 100, before: str | None = None
-    ) -> Sequence[Report]:
-        """List a monitor's reports without bodies, newest first; ``before`` is an id cursor."""
-
-    async def load_report_body(self, monitor_id: str, report_id: str) -> bytes | None:
-        """Return a report's body, or ``None`` if it has none."""
-
-    async def list_transitions(
-        self, monitor_id: str, *, limit: int = 100, before: str | None = None
-    ) -> Sequence[tuple[str, Transition]]:
-        """List a monitor's health changes with ids, newest first; ``before`` is an id cursor."""
 
     async def purge_reports(
         self, *, after: str | None, now: Millis, keep: Millis, limit: int = 1_000

@@ -42,7 +42,14 @@ class Node:
         return frozenset(map(str, found)) if isinstance(found, list) else None
 
 
-class NodeStore(Protocol):
+class NodeReader(Protocol):
+    """The list of nodes."""
+
+    async def nodes(self) -> Sequence[Node]:
+        """List all nodes by name and start time."""
+
+
+class NodeStore(NodeReader, Protocol):
     """Storage for nodes and leases, and the rescue of orphaned executions."""
 
     async def time(self) -> Millis | None:
@@ -65,9 +72,6 @@ class NodeStore(Protocol):
 
     async def leave(self, incarnation: str) -> None:
         """Unregister a node at shutdown, if it is still registered."""
-
-    async def nodes(self) -> Sequence[Node]:
-        """List all nodes by name and start time."""
 
     async def revoke_expired_leases(self, *, now: Millis, by: str) -> Sequence[Node]:
         """Delete the rows of nodes, other than ``by``, whose lease ended before ``now``."""

@@ -8,19 +8,23 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.runners import Runner, RunnerHost
 
 
-class RunnerStore(Protocol):
-    """Storage for registered runners, the programs that execute commands on users' hosts."""
+class RunnerReader(Protocol):
+    """Store methods that find runners."""
 
     async def list_runners(
         self, namespace: str | None, *, name: str | None = None
     ) -> Sequence[Runner]:
         """List the runners of one or all namespaces by name, or only the one with ``name``."""
 
-    async def count_runners(self, namespace: str) -> int:
-        """Count a namespace's runners."""
-
     async def find_runners(self, key_hashes: Collection[str]) -> Mapping[str, Runner]:
         """Look up runners by the hashes of their keys, and return them keyed by hash."""
+
+
+class RunnerStore(RunnerReader, Protocol):
+    """Storage for registered runners, the programs that execute commands on users' hosts."""
+
+    async def count_runners(self, namespace: str) -> int:
+        """Count a namespace's runners."""
 
     async def add_runner(self, runner: Runner, *, audit: Sequence[AuditEntry] = ()) -> bool:
         """Add a runner; return ``False`` if its name is taken."""
