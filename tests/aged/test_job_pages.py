@@ -5,7 +5,7 @@ import random
 import pytest
 
 from tests.aged.history import QUIET
-from tests.aged.test_short_pages import ids, read_pages
+from tests.aged.pages import ids, read_pages
 from tests.api.harness import JOB, JOBS
 from tests.support.build import DAY, MINUTE
 from tocsin.domain.instant import format_instant

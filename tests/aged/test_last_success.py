@@ -5,9 +5,9 @@ from functools import partial
 import pytest
 from sqlalchemy import update
 
-from tests.aged.test_leftovers import require_no_growth
-from tests.aged.test_retention import add_ended
-from tests.aged.test_short_pages import ids, read_pages
+from tests.aged.costs import require_no_growth
+from tests.aged.pages import ids, read_pages
+from tests.aged.rows import add_ended
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW

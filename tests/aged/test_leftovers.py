@@ -1,11 +1,9 @@
 """Past incidents, webhook deliveries, edits and counts do not slow down current work."""
 
 import pytest
-from sqlalchemy import select
 
-from tests.aged.meter import Meter
-from tests.aged.test_cost import OLD, YOUNG, require_same_cost
-from tests.aged.test_retention import add_ended
+from tests.aged.costs import require_no_growth
+from tests.aged.rows import add_ended, first_row, insert
 from tests.api.harness import JOB
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, every
@@ -15,31 +13,6 @@ from tocsin.domain.instant import format_instant
 from tocsin.store.sql import scans
 from tocsin.store.sql.monitoring_tables import incident_subjects
 from tocsin.store.sql.tables import audit, requests, tallies
-
-
-async def insert(api, table, rows):
-    def write(conn):
-        conn.execute(table.insert(), rows)
-        if conn.dialect.name == "postgresql":
-            conn.exec_driver_sql(f"ANALYZE {table.name}")
-
-    await api.store._db.write(write)
-
-
-async def first_row(api, table, **values):
-    query = select(table).filter_by(**values)
-    return await api.store._db.read(lambda conn: conn.execute(query).first()._asdict())
-
-
-async def require_no_growth(api, grow, work):
-    """Compare each of ``work`` at two sizes; ``grow`` adds a row for each number that it gets."""
-    meter, costs = Meter(api.store), [{}, {}]
-    for cost, first, end in zip(costs, (0, 10 * YOUNG), (10 * YOUNG, 10 * OLD), strict=True):
-        await grow(range(first, end))
-        for name, run in work.items():
-            await run()
-            _, cost[name] = await meter.cost_of(run())
-    require_same_cost(*costs)
 
 
 async def test_alerts_do_not_read_past_incidents(api):

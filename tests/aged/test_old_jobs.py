@@ -5,14 +5,9 @@ from itertools import product
 import pytest
 from sqlalchemy import update
 
+from tests.aged.costs import YOUNG, list_requests, measure_requests, require_same_cost
 from tests.aged.meter import Meter
-from tests.aged.test_cost import (
-    YOUNG,
-    list_requests,
-    measure_requests,
-    require_same_cost,
-)
-from tests.aged.test_leftovers import first_row, insert
+from tests.aged.rows import first_row, insert
 from tests.api.harness import JOBS
 from tests.support.build import DAY, NOW
 from tocsin.domain.execution import execution_id

@@ -5,13 +5,14 @@ from dataclasses import replace
 
 import pytest
 
+from tests.aged.rows import add_ended
 from tests.api.dependencies import Site, instant
 from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.drive import executions
-from tocsin.domain.execution import Reason, State, TriggerKind, close_execution, execution_id
+from tocsin.domain.execution import Reason, State, TriggerKind, execution_id
 from tocsin.domain.instant import format_instant
 from tocsin.domain.retention import Retention
 from tocsin.engine.maintenance import retention, rollups
@@ -231,14 +232,6 @@ async def test_alerts_and_health_do_not_change(api, failures):
     api.clock.now += 30 * MINUTE
     assert await observe() == (status, down)
     assert desk.news() == []
-
-
-async def add_ended(api, job_id, times, state, reason=None, *, after=1, **fields):
-    job = (await api.store.get_jobs([job_id]))[job_id]
-    rows = [close_execution(build.execution(job, at), state, reason, at + after) for at in times]
-    rows = [replace(row, **fields) for row in rows]
-    await api.store._db.write(lambda conn: api.store._statements.insert_executions(conn, rows))
-    return rows
 
 
 @pytest.mark.parametrize("state", [one for one in State if one.final and one != State.SUCCEEDED])

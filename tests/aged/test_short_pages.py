@@ -5,6 +5,7 @@ from itertools import product
 import pytest
 
 from tests.aged.history import QUIET, Installation
+from tests.aged.pages import ids, read_pages
 from tests.api.harness import EXECUTIONS
 from tocsin.domain.execution import ErrorKind
 from tocsin.store.port import ExecutionQuery
@@ -16,20 +17,6 @@ async def installation(api):
     made = await Installation(api).open()
     await made.age_to(4)
     return made
-
-
-async def read_pages(api, path, headers=None, **params):
-    pages, params = [], {name: value for name, value in params.items() if value is not None}
-    while True:
-        page = (await api.ask("GET", path, params=params, headers=headers)).json()
-        pages.append(page["items"])
-        if page["next_cursor"] is None:
-            return pages
-        params["cursor"] = page["next_cursor"]
-
-
-def ids(*pages):
-    return [one["id"] for page in pages for one in page]
 
 
 @pytest.mark.parametrize("merged_jobs", [0, 100], ids=["scans", "job by job"])

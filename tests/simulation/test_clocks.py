@@ -8,8 +8,8 @@ from collections import Counter
 
 import pytest
 
+from tests.simulation.definitions import URL, at, every, states
 from tests.simulation.faults import Fate
-from tests.simulation.test_scenarios import URL, at, every, states
 from tests.simulation.world import SimNode, World
 from tests.support.virtual_loop import Process
 from tocsin.domain.execution import State

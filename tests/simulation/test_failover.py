@@ -4,9 +4,9 @@ import random
 
 import pytest
 
+from tests.simulation.definitions import URL
 from tests.simulation.faults import Fate
 from tests.simulation.receiver import OK, Behaviour
-from tests.simulation.test_scenarios import URL
 from tests.simulation.world import World
 from tests.support.scale import scaled
 from tests.support.virtual_loop import Process

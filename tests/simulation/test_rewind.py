@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
+from tests.simulation.definitions import URL, at, every, states
 from tests.simulation.receiver import OK
-from tests.simulation.test_scenarios import URL, at, every, states
 from tests.simulation.world import World
 from tocsin.domain.execution import State
 from tocsin.domain.instant import DAY, HOUR, format_instant

@@ -4,7 +4,10 @@ import asyncio
 from dataclasses import dataclass
 from math import inf
 
+import pytest
+
 from tests.simulation.alerts.clock import from_rfc3339, now
+from tests.simulation.alerts.deployment import STORES
 from tests.simulation.components import installation
 from tests.simulation.components.installation import Installation
 
@@ -14,6 +17,8 @@ NOONS = [f"2027-01-0{day}T12:00:00Z" for day in range(1, 8)]
 
 ALERT_WITHIN = 100
 """Seconds until a backfill's problem opens or closes its incident."""
+MINUTELY = {"cron": "* * * * *"}
+EVERY_STORE = [STORES[0], *(pytest.param(one, marks=pytest.mark.exhaustive) for one in STORES[1:])]
 
 
 @dataclass

@@ -5,8 +5,7 @@ import asyncio
 import pytest
 
 from tests.simulation.alerts.clock import MINUTE
-from tests.simulation.backfills.site import ALERT_WITHIN, NOONS, simulate
-from tests.simulation.backfills.test_periods import EVERY_STORE
+from tests.simulation.backfills.site import ALERT_WITHIN, EVERY_STORE, NOONS, simulate
 
 EARLY = {"cron": "1 0 * * *"}
 

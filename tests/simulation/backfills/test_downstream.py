@@ -5,8 +5,7 @@ import asyncio
 import pytest
 
 from tests.simulation.alerts.clock import MINUTE
-from tests.simulation.backfills.site import ALERT_WITHIN, simulate
-from tests.simulation.backfills.test_periods import EVERY_STORE
+from tests.simulation.backfills.site import ALERT_WITHIN, EVERY_STORE, simulate
 
 DAYS = {"from": "2027-01-01", "to": "2027-01-03", "downstream": True}
 DECLARED = {"mode": {"default": "changes"}}

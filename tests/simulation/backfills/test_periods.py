@@ -5,13 +5,9 @@ import asyncio
 import pytest
 
 from tests.simulation.alerts.clock import HOUR, MINUTE, to_rfc3339
-from tests.simulation.alerts.deployment import STORES
-from tests.simulation.backfills.site import NOONS, WEEK, simulate
+from tests.simulation.backfills.site import EVERY_STORE, MINUTELY, NOONS, WEEK, simulate
 
-MINUTELY = {"cron": "* * * * *"}
 TODAY = {"from": "2027-01-12T00:01"}
-
-EVERY_STORE = [STORES[0], *(pytest.param(one, marks=pytest.mark.exhaustive) for one in STORES[1:])]
 
 
 def minutes(*numbers):

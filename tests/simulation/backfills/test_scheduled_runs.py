@@ -6,8 +6,7 @@ from itertools import combinations
 import pytest
 
 from tests.simulation.alerts.clock import MINUTE
-from tests.simulation.backfills.site import NOONS, simulate
-from tests.simulation.backfills.test_periods import EVERY_STORE, MINUTELY
+from tests.simulation.backfills.site import EVERY_STORE, MINUTELY, NOONS, simulate
 from tests.support.scale import sampled
 
 PAST = {"from": "2027-01-11T00:00", "to": "2027-01-11T00:11"}

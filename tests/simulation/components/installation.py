@@ -9,10 +9,16 @@ from collections import defaultdict
 from contextlib import closing
 from urllib.parse import urlsplit
 
+import pytest
+
 from tests.simulation.alerts.deployment import Deployment
 from tests.support.virtual_loop import VirtualLoop
 
 MINUTE = 60
+STORES = [
+    "sqlite",
+    *(pytest.param(one, marks=pytest.mark.exhaustive) for one in ("postgres", "replicated")),
+]
 
 
 class Installation:

@@ -7,7 +7,7 @@ from uuid import uuid4
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
+from tests.simulation.components.installation import MINUTE, STORES, simulate
 from tests.support.scale import sampled
 from tocsin.api.alerts.render import alerting_json
 from tocsin.channels.registry import all_kinds
@@ -17,10 +17,6 @@ from tocsin.services.alerts.incidents import AlertingStatus
 
 NO_STATUS = AlertingStatus(undeliverable=[], enabled_channels=1, failing_channels={})
 PROBLEM = LIMIT_NEAR.problem("x", cause="It is\nfull", remedy="Empty it.")
-STORES = [
-    "sqlite",
-    *(pytest.param(one, marks=pytest.mark.exhaustive) for one in ("postgres", "replicated")),
-]
 
 
 @pytest.mark.parametrize("store", STORES)

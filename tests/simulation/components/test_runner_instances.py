@@ -5,8 +5,7 @@ from asyncio import sleep
 
 import pytest
 
-from tests.simulation.components.installation import MINUTE, simulate
-from tests.simulation.components.test_incidents import STORES
+from tests.simulation.components.installation import MINUTE, STORES, simulate
 
 
 class Instance:
