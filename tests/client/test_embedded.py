@@ -3,7 +3,6 @@
 import asyncio
 import subprocess
 import sys
-from collections.abc import Iterator
 from contextlib import aclosing
 from pathlib import Path
 from typing import Any
@@ -15,12 +14,6 @@ from fastapi import APIRouter, Depends, FastAPI, Request
 import tocsin
 from tocsin import Execution, Node, scheduled
 from tocsin.node.embedded.declared import declared
-
-
-@pytest.fixture
-def database(tmp_path: Path) -> Iterator[str]:
-    yield f"sqlite:///{tmp_path}/app.db"
-    declared.clear()
 
 
 async def run(node: Node, name: str) -> Execution:

@@ -4,11 +4,8 @@ from datetime import date
 
 import pytest
 
-from tests.client.test_embedded import database
 from tocsin import Node, scheduled
 from tocsin.client import Refused
-
-__all__ = ["database"]
 
 
 @pytest.fixture

@@ -2,11 +2,8 @@
 
 import asyncio
 
-from tests.client.test_embedded import database
 from tocsin import Node, scheduled
 from tocsin.node.embedded.declared import declared
-
-__all__ = ["database"]
 
 
 async def test_a_function_runs_after_another_and_both_are_removed_together(database):

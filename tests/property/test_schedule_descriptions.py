@@ -15,7 +15,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.property.test_schedule_oracle import (
+from tests.property.cron_strategies import (
     ODD_ZONES,
     days,
     hours,

@@ -28,8 +28,17 @@ from cronsim import CronSim
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from tests.property.cron_strategies import (
+    ODD_ZONES,
+    days,
+    hours,
+    minutes,
+    months,
+    readable,
+    weekdays,
+)
 from tests.support.scale import examples
-from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
+from tocsin.domain.schedule.cron_syntax import parse_cron
 from tocsin.domain.schedule.cron_times import CronTimes
 from tocsin.domain.schedule.zones import zone_names, zone_offsets
 
@@ -38,60 +47,12 @@ SECOND = timedelta(seconds=1)
 DAY = timedelta(days=1)
 LAST_YEAR = 2080
 
-# Each is odd in its own way: half an hour, midnight, Ramadan, a lost day, hours off the hour,
-# three quarters, the southern summer, two changes within a week.
-ODD_ZONES = [
-    "Europe/Berlin",
-    "America/New_York",
-    "Australia/Lord_Howe",
-    "Africa/Cairo",
-    "Africa/Casablanca",
-    "Pacific/Apia",
-    "Pacific/Chatham",
-    "Asia/Kathmandu",
-    "America/Sao_Paulo",
-    "America/Havana",
-    "America/St_Johns",
-    "Asia/Gaza",
-    "America/Caracas",
-    "Antarctica/Troll",
-    "Europe/Dublin",
-]
-
 
 # --- what is drawn
 
 
-def field(low: int, high: int, *, star: int = 2, step_from: bool = True) -> st.SearchStrategy[str]:
-    value = st.integers(low, high)
-    span = st.tuples(value, value).filter(lambda ends: ends[0] < ends[1])
-    step = st.integers(1, high)
-    items: list[st.SearchStrategy[str]] = [
-        value.map(str),
-        span.map(lambda ends: f"{ends[0]}-{ends[1]}"),
-        st.tuples(span, step).map(lambda t: f"{t[0][0]}-{t[0][1]}/{t[1]}"),
-    ]
-    if step_from:
-        items.append(st.tuples(st.integers(low, high - 1), step).map(lambda t: f"{t[0]}/{t[1]}"))
-    lists = st.lists(st.one_of(items), min_size=1, max_size=3).map(",".join)
-    stars = st.just("*") | step.map(lambda n: f"*/{n}")
-    return st.one_of([lists, stars, *[st.just("*")] * star])
-
-
-MONTHS = ("jan", "FEB", "Mar", "apr", "may", "JUN", "jul", "aug", "sep", "oct", "nov", "dec")
-WEEKDAYS = ("sun", "MON", "Tue", "wed", "thu", "FRI", "sat")
-
 # Seconds come in few values, or croniter takes minutes for an hour of them.
 seconds = st.one_of(st.integers(0, 59).map(str), st.sampled_from(["0,30", "*/20", "7/26", "58-59"]))
-minutes = field(0, 59, star=1)
-hours = field(0, 23)
-days = field(1, 31, star=5) | st.just("L")
-months = field(1, 12, star=8) | st.sampled_from(MONTHS)
-weekdays = (
-    field(0, 7, star=5, step_from=False)
-    | st.sampled_from(WEEKDAYS)
-    | st.tuples(st.sampled_from(WEEKDAYS), st.integers(1, 5)).map(lambda t: f"{t[0]}#{t[1]}")
-)
 
 
 @st.composite
@@ -162,13 +123,6 @@ anywhere = st.tuples(
 def ours(expression: str, zone: str, second: int) -> int | None:
     found = CronTimes(parse_cron(expression), zone_offsets(zone)).next_after(second * 1_000)
     return None if found is None else found // 1_000
-
-
-def readable(expression: str) -> None:
-    try:
-        parse_cron(expression)
-    except NeverFiresError:
-        assume(False)
 
 
 # --- the oracle

@@ -3,28 +3,13 @@
 import asyncio
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
 
 import pytest
 
+from tests.replicated.membership import members
 from tests.simulation.copies.cluster import Cluster, scenario
-from tocsin.cluster.discovery import PeerDiscovery
 from tocsin.domain.errors import InvalidInput, StoreUnavailable
 from tocsin.node.replication.directory import NodeDirectory
-from tocsin.node.replication.members import MembershipManager
-from tocsin.store.replicated.status import ReplicaStatus
-
-
-def members(status: ReplicaStatus, *, etcd: Any = None, process: Any = None) -> MembershipManager:
-    return MembershipManager(
-        etcd=etcd,
-        process=process,
-        peers=None,
-        status=status,
-        compactor=SimpleNamespace(problem="", used=0, quota=1),
-        seeds=PeerDiscovery(),
-        certified=False,
-    )
 
 
 @scenario

@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from tests.replicated.test_problems import members
+from tests.replicated.membership import members
 from tests.simulation.copies.acts import fact, write
 from tests.simulation.copies.cluster import scenario
 from tests.support import drive

@@ -1,30 +1,18 @@
 """The single file, the runner's options and local file, and the systemd unit."""
 
 import re
-import subprocess
-from pathlib import Path
 
 import pytest
 import typer
 
 import tocsin
-from tests.support.process import WAIT_TIMEOUT, clean_environment, tocsin_command
+from tests.standalone.programs import NOWHERE, ROOT, run
+from tests.support.process import tocsin_command
 from tests.support.refused import REFUSED
 from tocsin.cli.main import app
 from tocsin.standalone.runner.config import MAX_COMMANDS, ConfigError, parse_config
 
 pytestmark = pytest.mark.needs("linux")
-
-ROOT = Path(__file__).parents[2]
-NOWHERE = f"http://127.0.0.1:{REFUSED}"
-
-
-def run(program, *args, **env):
-    line = [*program, *map(str, args)]
-    env = clean_environment({"COLUMNS": "80", **env})
-    return subprocess.run(
-        line, env=env, capture_output=True, text=True, timeout=WAIT_TIMEOUT, check=False
-    )
 
 
 @pytest.mark.needs("python39")

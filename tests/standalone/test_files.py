@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from tests.standalone.test_command_line import run
+from tests.standalone.programs import run
 from tocsin.standalone.runner.config import MAX_COMMANDS
 from tocsin.standalone.runner.files import ConfigFiles
 

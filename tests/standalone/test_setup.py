@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.chaos.installations import single_node
-from tests.standalone.test_command_line import NOWHERE, ROOT, run
+from tests.standalone.programs import NOWHERE, ROOT, run
 from tests.support.process import wait_until
 from tests.support.runner_host import Host
 from tests.support.single_file import PYTHON
