@@ -16,6 +16,7 @@ from tocsin.services.common.ids import Uuid7
 from tocsin.store.port import Store
 
 ADMIN = "tcs_adminkey_" + "a" * 43
+AUDIT = "/api/v1/audit"
 
 
 @dataclass
@@ -93,3 +94,9 @@ async def guarded(store: Store, **options: Any) -> AsyncIterator[Guarded]:
     async with made.api.client:
         yield made
         await made.sign_in.flush_usage()
+
+
+async def log(api: Guarded, **params: Any) -> list[dict[str, Any]]:
+    """The entries, oldest first, but for the making of keys by the tests."""
+    items: list[dict[str, Any]] = (await api.api.get(AUDIT, **params))["items"]
+    return [one for one in reversed(items) if one["action"] != "key.create"]

@@ -4,9 +4,12 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Any
 
-from tests.api.harness import EXECUTIONS, JOBS, Api
+import pytest
+
+from tests.api.harness import EXECUTIONS, JOBS, Api, serving
 from tests.support import build
 from tests.support.no_metrics import NoMetrics
+from tests.support.stores import make_store
 from tocsin.domain.execution import ErrorKind, ResponseExcerpt, State, close_execution
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
@@ -16,6 +19,8 @@ from tocsin.engine.hand_over import DeferredAttemptStarter
 from tocsin.engine.maintenance.deferred import DeferredTimeouts
 from tocsin.engine.options import EngineOptions
 from tocsin.store.port import Claim, JobQuery
+
+BEATING = {"deadline": "2h", "heartbeat_timeout": "1m"}
 
 
 class NodeDied(Exception):
@@ -151,3 +156,14 @@ class Lab:
                 text += (f"<{item['omitted']}>" if item["omitted"] else "") + item["text"]
             offset, more = page["next_offset"], page["more"]
         return text
+
+
+@pytest.fixture(params=["sqlite", "postgres", "replicated"])
+async def lab(request, tmp_path):
+    store = make_store(request.param, tmp_path)
+    await store.open()
+    try:
+        async with serving(store) as api:
+            yield Lab(api)
+    finally:
+        await store.close()

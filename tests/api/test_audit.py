@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from tests.api.access import ADMIN, Guarded, guarded
+from tests.api.access import ADMIN, AUDIT, Guarded, guarded, log
 from tests.api.harness import EXECUTIONS, JOB, JOBS, KEYS
-from tests.api.test_roles import ROUTES
+from tests.api.routes import ROUTES
 from tests.support import build
 from tests.support.build import HOUR, NOW, SECOND
 from tests.support.stores import InMemory
@@ -18,19 +18,11 @@ from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import format_instant
 from tocsin.store.port import Store
 
-AUDIT = "/api/v1/audit"
-
 
 @pytest.fixture
 async def api(store: Store) -> AsyncIterator[Guarded]:
     async with guarded(store) as made:
         yield made
-
-
-async def log(api: Guarded, **params: Any) -> list[dict[str, Any]]:
-    """The entries, oldest first, but for the making of keys by the tests."""
-    items: list[dict[str, Any]] = (await api.api.get(AUDIT, **params))["items"]
-    return [one for one in reversed(items) if one["action"] != "key.create"]
 
 
 async def test_whoever_changes_something_is_told_of(api: Guarded) -> None:

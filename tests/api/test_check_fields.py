@@ -4,7 +4,7 @@ from dataclasses import fields
 
 import pytest
 
-from tests.api.test_checks import ALL, ask, make, ping, where
+from tests.api.healthchecks import ALL, ask, make, ping, where
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tocsin.api.monitors.checks import QUERY_PARAMETERS
 from tocsin.domain.monitors.deadlines import check_deadlines

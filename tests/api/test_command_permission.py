@@ -7,7 +7,7 @@ import pytest
 
 from tests.api.access import ADMIN, guarded
 from tests.api.harness import JOB, JOBS, KEYS
-from tests.api.test_roles import GUARDED
+from tests.api.routes import GUARDED
 from tests.support.stores import InMemory
 
 COMMAND = {**JOB, "target": {"command": "backup", "runner": ["db"]}}

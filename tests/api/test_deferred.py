@@ -6,10 +6,10 @@ import json
 import pytest
 from sqlalchemy import func, select
 
-from tests.api.deferred import Lab, NodeDied
+from tests.api.deferred import BEATING, Lab, NodeDied, lab
 from tests.api.harness import EXECUTIONS, JOB, JOBS, serving
 from tests.support import drive
-from tests.support.stores import InMemory, make_store
+from tests.support.stores import InMemory
 from tocsin.domain.deferral import Deferral, OnSilence
 from tocsin.domain.deferred import Phase, WorkerResult, assign_worker, finish, heartbeat
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
@@ -17,21 +17,11 @@ from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.sql import history
 from tocsin.store.sql.deferred_tables import deferred_attempts, output_chunks
 
-BEATING = {"deadline": "2h", "heartbeat_timeout": "1m"}
+__all__ = ["lab"]
+
 WAITING = BEATING | {"on_silence": "wait"}
 RUNNING = ("claimed", None, [])
 KIB = 1_024
-
-
-@pytest.fixture(params=["sqlite", "postgres", "replicated"])
-async def lab(request, tmp_path):
-    store = make_store(request.param, tmp_path)
-    await store.open()
-    try:
-        async with serving(store) as api:
-            yield Lab(api)
-    finally:
-        await store.close()
 
 
 @pytest.fixture

@@ -2,17 +2,16 @@
 
 import asyncio
 import json
-from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import Any
 from unittest.mock import AsyncMock
 
-import httpx
 import pytest
 
 from tests.api.access import guarded
-from tests.api.harness import JOBS, Api, serving
+from tests.api.event_streams import EVENTS, Event, parse, pass_turns, streaming
+from tests.api.harness import JOBS, serving
 from tests.support import build
 from tests.support.build import MINUTE, NOW
 from tests.support.manual_clock import manual_clock, real_timeout, until
@@ -25,30 +24,11 @@ from tocsin.cluster.bus import Bus, CallsStarted, ExecutionsChanged, JobsChanged
 from tocsin.domain.execution import ResponseExcerpt, State
 from tocsin.domain.instant import format_instant
 
-EVENTS = "/api/v1/events"
 JOB = build.job("report", id="019b5144-0000-7abc-8def-0123456789ab")
-Event = dict[str, str]
-
-
-def parse(text: bytes) -> list[Event]:
-    """The events in a piece of stream, as dicts of their fields; comments are left out."""
-    found = []
-    for block in text.decode().split("\n\n"):
-        fields = [line.partition(": ")[::2] for line in block.split("\n") if line[:1] != ":"]
-        event = {name: value for name, value in fields if name in {"id", "event", "data"}}
-        if event:
-            found.append(event)
-    return found
 
 
 def started(number: int = 0) -> CallsStarted:
     return CallsStarted(executions=(build.execution(JOB, NOW + number),))
-
-
-async def pass_turns() -> None:
-    """Let everything that can go on go on."""
-    for _ in range(100):
-        await asyncio.sleep(0)
 
 
 class Reader:
@@ -308,19 +288,6 @@ class TestLog:
         monkeypatch.setattr(eventlog, "job_event", lambda *row: written.append(row))
         bus.publish(JobsChanged(change="created", jobs=[JOB]))
         assert written == []
-
-
-@asynccontextmanager
-async def streaming(
-    api: Api, path: str, client: httpx.AsyncClient | None = None, **headers: str
-) -> AsyncIterator[asyncio.Task[Any]]:
-    """A request for events that is under way; ends with the log."""
-    request = asyncio.create_task((client or api.client).get(path, headers=headers))
-    await pass_turns()
-    yield request
-    if not request.done():
-        api.context.events.close()
-        await request
 
 
 class TestRoute:

@@ -8,7 +8,7 @@ from limits import RateLimitItemPerMinute
 from structlog.testing import capture_logs
 
 from tests.api.harness import EXECUTIONS, JOBS, serving
-from tests.api.test_waiting_runs import JOB, api, outcomes
+from tests.api.single_job import JOB, api, outcomes
 from tests.support.build import DAY
 from tests.support.stores import InMemory
 from tocsin.api.auth.rates import RateCounters

@@ -3,19 +3,10 @@
 import pytest
 
 from tests.api.access import guarded
+from tests.api.job_runs import fail, run
 from tests.support.stores import InMemory
 
 INCIDENTS = "/api/v1/incidents"
-
-
-async def run(api, name, *, ok=False):
-    await api.ask("POST", f"/api/v1/jobs/{name}/trigger", status=202)
-    await api.run(ok=ok)
-
-
-async def fail(api, name, tag):
-    await api.create(name=name, tags=[tag], retry={"max_attempts": 1})
-    await run(api, name)
 
 
 @pytest.mark.parametrize("others", [1, 51])

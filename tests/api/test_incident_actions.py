@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.access import guarded
-from tests.api.test_incident_access import fail, run
+from tests.api.job_runs import fail, run
 from tests.support.build import HOUR, MINUTE
 from tests.support.stores import InMemory
 from tocsin.domain.instant import format_instant

@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from tests.api.harness import Api
+from tests.api.incidents import fail
 from tests.support.build import MINUTE
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.services.common.ids import Uuid7
@@ -12,16 +13,6 @@ from tocsin.store.port.alerts import Delivery
 
 INCIDENTS = "/api/v1/incidents"
 CHANNEL = {"kind": "webhook", "settings": {"url": "https://hooks.example/alerts"}}
-
-
-async def fail(api: Api, name: str, **fields: Any) -> dict[str, Any]:
-    """A job that fails, and so opens an incident."""
-    job = await api.create(name=name, retry={"max_attempts": 1}, **fields)
-    await api.ask("POST", f"/api/v1/jobs/{name}/trigger", status=202)
-    await api.run(ok=False)
-    # Long enough for the next one not to join.
-    api.clock.now += 30 * MINUTE
-    return job
 
 
 async def numbers(api: Api, **params: Any) -> list[int]:

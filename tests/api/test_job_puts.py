@@ -5,9 +5,8 @@ from typing import Any
 
 import pytest
 
-from tests.api.access import Guarded, guarded
+from tests.api.access import Guarded, guarded, log
 from tests.api.harness import JOB, JOBS, Api
-from tests.api.test_audit import log
 from tests.support.build import HOUR
 from tocsin.store.port import Store
 

@@ -9,8 +9,8 @@ import httpx
 import pytest
 
 from tests.api.access import Guarded, guarded
+from tests.api.event_streams import EVENTS, parse, streaming
 from tests.api.harness import EXECUTIONS, JOB, JOBS
-from tests.api.test_events import EVENTS, parse, streaming
 from tests.support import build
 from tests.support.build import MINUTE, NOW
 from tests.support.process import WAIT_TIMEOUT

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.harness import JOBS
-from tests.api.test_waiting_runs import JOB, api
+from tests.api.single_job import JOB, api
 from tests.support.build import DAY
 
 __all__ = ["api"]

@@ -10,8 +10,8 @@ from structlog.testing import capture_logs
 
 from tests.api.commands import quick
 from tests.api.harness import EXECUTIONS, JOBS
-from tests.api.test_waiting_runs import JOB, api, outcomes
-from tests.released.test_formats import AWS_KEY, EXAMPLES, MINIMAL
+from tests.api.single_job import JOB, api, outcomes
+from tests.released.examples import AWS_KEY, EXAMPLES, MINIMAL
 from tests.support import build
 from tests.support.build import DAY, HOUR, NOW
 from tocsin.delivery.compose import RequestComposer

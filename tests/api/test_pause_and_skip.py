@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS
-from tests.api.test_waiting_runs import JOB, api, once_at, outcomes
+from tests.api.single_job import JOB, api, once_at, outcomes
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tocsin.domain.instant import format_instant

@@ -5,8 +5,11 @@ from dataclasses import replace
 import pytest
 
 from tests.api.access import guarded
+from tests.api.deferred import (
+    BEATING,
+    lab,  # noqa: F401  # a fixture
+)
 from tests.api.harness import EXECUTIONS, JOB, JOBS
-from tests.api.test_deferred import BEATING, lab  # noqa: F401  # a fixture
 from tests.support import build, drive
 from tests.support.build import SECOND
 from tocsin.cluster.bus import WorkDue

@@ -1,20 +1,20 @@
 """Every route times every role: the matrix is made from the application, so none is forgotten."""
 
 import re
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from itertools import pairwise
 from typing import Any
 
 import httpx
 import pytest
 from fastapi import FastAPI, Response
-from fastapi.routing import APIRoute
 
 from tests.api.access import Guarded, guarded
-from tests.api.harness import JOB, JOBS, make_api
+from tests.api.harness import JOB, JOBS
+from tests.api.routes import GUARDED, ROUTES
 from tests.support.scale import sampled
 from tests.support.stores import InMemory
-from tocsin.api.auth.permissions import RoutePermission, get_route_permission, public_route
+from tocsin.api.auth.permissions import public_route
 from tocsin.api.http.routing import Route
 from tocsin.domain.access import ROLE_ACTIONS, Action, Role
 
@@ -43,7 +43,6 @@ PUBLIC = {
 }
 """All that is answered without a key; whoever adds to this has to say why in security.md."""
 
-BEHIND = ("/api", "/metrics", "/healthz", "/readyz")
 
 NEEDS = {
     ("POST", "/api/v1/jobs"): "define",
@@ -177,23 +176,6 @@ NEEDS = {
     ("DELETE", "/api/v1/session"): None,
 }
 """What is more than reading; every other route that is not public must be a GET that reads."""
-
-
-def routes() -> Iterator[tuple[str, str, RoutePermission]]:
-    app: FastAPI = make_api(InMemory(), demo=True).client._transport.app  # type: ignore[attr-defined]
-    for route in app.routes:
-        if isinstance(route, APIRoute):
-            for method in sorted(route.methods):
-                yield method, route.path, get_route_permission(route.endpoint)
-        else:
-            # Files of pages, which are the same for everybody, and not behind the gate.
-            path = getattr(route, "path", "")
-            assert not path.startswith(BEHIND), f"{path} is not behind the gate"
-            assert getattr(route, "methods", None) in ({"GET"}, {"GET", "HEAD"}), path
-
-
-ROUTES = sorted(routes(), key=lambda one: one[:2])
-GUARDED = [one for one in ROUTES if not one[2].public]
 
 
 @pytest.fixture

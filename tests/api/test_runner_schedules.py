@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.commands import RUNNERS, lab, quick
 from tests.api.harness import JOB, JOBS
-from tests.api.test_plans import send as send_files
+from tests.api.plans import send as send_files
 from tocsin.domain.errors import Conflict
 from tocsin.domain.instant import format_instant
 from tocsin.services.common.versions import VersionCondition

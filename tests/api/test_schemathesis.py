@@ -34,7 +34,7 @@ from schemathesis.specs.openapi.checks import (
 
 from tests.api.access import ADMIN, make_guarded
 from tests.api.harness import EXECUTIONS, JOBS, KEYS
-from tests.api.test_incidents import fail
+from tests.api.incidents import fail
 from tests.support import build, scale
 from tests.support.stores import InMemory
 from tocsin.api.http.openapi import openapi_document

@@ -8,6 +8,7 @@ import pytest
 
 from tests.api.access import guarded
 from tests.api.harness import EXECUTIONS, JOBS, Api, serving
+from tests.api.job_runs import fire
 from tests.support import build
 from tests.support.build import DAY, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
@@ -17,16 +18,6 @@ from tocsin.services.stats import job_history
 from tocsin.store.port import Claim
 
 RECENT = f"{JOBS}:recent"
-
-
-async def fire(api: Api, job: dict[str, Any], results: str) -> None:
-    """Let a job fire once a minute: `s` succeeds, `f` fails."""
-    for result in results:
-        api.clock.now += MINUTE
-        for claim in await api.claim():
-            settle = build.succeed if result == "s" else build.fail
-            mine = claim.job.id == job["id"]
-            await api.record((settle if mine else build.succeed)(claim, api.clock.now))
 
 
 class TestRecent:

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from tests.api.harness import JOBS, Api
-from tests.api.test_stats import fire
+from tests.api.job_runs import fire
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, execution, job, new_job
 from tests.support.drive import add, change
 from tocsin.domain.execution import State

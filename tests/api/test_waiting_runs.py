@@ -5,45 +5,22 @@ import asyncio
 import pytest
 
 from tests.api.commands import quick
-from tests.api.harness import EXECUTIONS, JOBS, serving
+from tests.api.harness import EXECUTIONS, JOBS
+from tests.api.single_job import JOB, api, once_at, outcomes
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
-from tests.support.stores import InMemory, make_store
 from tocsin.domain.instant import format_instant
+
+__all__ = ["api"]
 
 __all__ = ["quick"]
 
-JOB = f"{JOBS}/job"
 POOL = "/api/v1/pools/db"
-FURTHER_STORES = [
-    pytest.param(kind, marks=pytest.mark.exhaustive) for kind in ("postgres", "replicated")
-]
-
-
-@pytest.fixture(params=["sqlite", *FURTHER_STORES])
-async def api(request, tmp_path):
-    if request.param == "sqlite":
-        store = InMemory()
-    else:
-        store = make_store(request.param, tmp_path)
-        await store.open()
-    async with serving(store) as api:
-        yield api
-    await store.close()
-
-
-async def outcomes(api):
-    found = await api.get(EXECUTIONS, sort="fire_time")
-    return [(one["state"], one["reason"]) for one in found["items"]]
 
 
 async def trigger(api):
     api.clock.now += 1
     await api.ask("POST", f"{JOB}/trigger", status=202)
-
-
-def once_at(instant):
-    return {"schedule": {"at": format_instant(instant)}}
 
 
 async def waiting_one_off(api, waits_for):

@@ -10,7 +10,7 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 
 from tests.api.harness import EXECUTIONS
-from tests.api.test_waiting_runs import JOB, api
+from tests.api.single_job import JOB, api
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.delivery.compose import RequestComposer

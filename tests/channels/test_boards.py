@@ -6,6 +6,7 @@ from uuid import uuid4
 
 import pytest
 
+from tests.channels.transports import Reached
 from tests.support.alerts import NOW
 from tests.support.slack import TOKEN, FakeSlack
 from tests.support.stores import InMemory
@@ -21,14 +22,6 @@ from tocsin.services.secrets.vault import Vault
 from tocsin.store.port.documents import Document, DocumentKind
 
 OPENED = NOW // (24 * HOUR) * (24 * HOUR)
-
-
-class Reached:
-    def __init__(self, transport: Transport) -> None:
-        self._transport = transport
-
-    def for_namespace(self, namespace: str) -> Transport:
-        return self._transport
 
 
 class Night:

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 
 from tests.api.harness import serving
-from tests.api.test_plans import errors, send
-from tests.channels.test_boards import Reached
+from tests.api.plans import errors, send
+from tests.channels.transports import Reached
 from tests.support import build
 from tests.support.alerts import notice, subject
 from tests.support.engine_lab import turns

@@ -4,22 +4,13 @@ import socket
 
 import httpx
 import pytest
-from prometheus_client.parser import text_string_to_metric_families
 
+from tests.chaos.metrics import total
 from tests.support.cluster import LONG_LEASES
 from tests.support.process import free_port, wait_until
 
 JOB = {"schedule": {"every": "24h"}, "target": {"log": "x"}}
 REQUESTS = "tocsin_http_requests_total"
-
-
-def total(scrape, name, **labels):
-    return sum(
-        sample.value
-        for family in text_string_to_metric_families(scrape.raise_for_status().text)
-        for sample in family.samples
-        if sample.name == name and sample.labels.items() >= labels.items()
-    )
 
 
 def get_without_key(port, path="/metrics"):

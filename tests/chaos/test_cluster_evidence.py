@@ -8,7 +8,7 @@ import pytest
 
 from tests.chaos.cluster_evidence import check_shots
 from tests.chaos.evidence import OneShot
-from tests.chaos.test_evidence import ANSWERED, FIRE, ID, JOB, ROW, SECOND
+from tests.chaos.evidence_samples import ANSWERED, FIRE, ID, JOB, ROW, SECOND
 from tests.support.cluster import Disturbance, Life
 from tests.support.process import Row, rfc3339
 from tests.support.receiver import Arrival

@@ -6,36 +6,12 @@ from typing import Any
 
 import pytest
 
-from tests.chaos.evidence import (
-    Interruption,
-    OneShot,
-    check_gapless,
-    check_once,
-    check_one_shots,
-)
+from tests.chaos.evidence import Interruption, OneShot, check_gapless, check_once, check_one_shots
+from tests.chaos.evidence_samples import FIRE, ID, JOB, ROW, SECOND
 from tests.support.process import Row, rfc3339
 from tests.support.receiver import Arrival
 
-FIRE = 1_800_000_000_000
-ID = f"{FIRE:012x}"[:8] + "-" + f"{FIRE:012x}"[8:] + "-8000-8000-000000000001"
-JOB = OneShot(name="once", fire_time=FIRE, url="http://127.0.0.1:9/ok")
-ANSWERED = {"number": 1, "http_status": 200, "error_kind": None}
 LOST = {"number": 1, "http_status": None, "error_kind": "lost"}
-ROW = Row(
-    id=ID,
-    job_id="job",
-    job_name="once",
-    fire_time=FIRE,
-    due=FIRE,
-    available_at=None,
-    state="succeeded",
-    reason=None,
-    owner="first",
-    skipped_until=None,
-    skipped_count=None,
-    attempts=[ANSWERED],
-)
-SECOND = {**ANSWERED, "number": 2}
 KILL = Interruption(
     began_ns=(FIRE + 100) * 1_000_000,
     dead_ns=(FIRE + 101) * 1_000_000,

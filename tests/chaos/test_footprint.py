@@ -3,8 +3,8 @@
 import re
 from pathlib import Path
 
+from tests.support.migrations import upgrade_to
 from tests.support.process import Tocsin
-from tests.unit.test_sqlite_migrations import upgrade_to
 from tocsin.store.migrations import REVISIONS
 
 UNUSED = {

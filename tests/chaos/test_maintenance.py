@@ -6,7 +6,7 @@ from contextlib import closing
 import pytest
 
 from tests.chaos.evidence import check_gapless
-from tests.cli.test_database_upkeep import WASTE
+from tests.cli.free_pages import WASTE
 from tests.support.cluster import LONG_LEASES
 from tests.support.process import now_ms, rfc3339, wait_until
 from tests.support.replicas import command

@@ -6,7 +6,7 @@ from collections import Counter
 import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
-from tests.chaos.test_api_metrics import total
+from tests.chaos.metrics import total
 from tests.support.cluster import LONG_LEASES
 from tests.support.collector import collecting
 from tests.support.listener import listening

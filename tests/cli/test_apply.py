@@ -2,98 +2,13 @@
 
 import json
 import os
-import re
-import socket
-from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tests.support.process import KEY, Tocsin, now_ms, rfc3339, wait_until
+from tests.cli.shell import Shell
+from tests.support.process import now_ms, rfc3339, wait_until
 from tests.support.refused import REFUSED
-from tocsin.cli.main import run
-
-Captured = pytest.CaptureFixture[str]
-
-FILE = """\
-owner: shop
-jobs:
-  - name: yearly
-    schedule: {cron: "0 0 1 1 *"}
-    target: {log: "{{ fire_time }}"}
-    tags: [old]
-    metadata: {ticket: null}
-  - name: resting
-    status: paused
-    schedule: {every: 1s}
-    target: {log: hi}
-monitors:
-  - {name: import, schedule: {every: 30d}}
-channels:
-  - {name: ops, kind: webhook, settings: {url: "http://127.0.0.1:PORT/alerts"}}
-rules:
-  - {name: loud, when: {tags: [old]}, failures: 2, channels: [ops]}
-silences:
-  - {name: night, recurring: {every: 1d}, duration: 8h}
-"""
-
-
-class Shell:
-    """Runs commands in a folder, against a server."""
-
-    def __init__(self, server: Tocsin, folder: Path, capfd: Captured) -> None:
-        self.server = server
-        self.path = folder / "tocsin.yaml"
-        self.capfd = capfd
-        self.text = ""
-        self.port = 0
-        """Ours, so that nobody else is called."""
-
-    def write(self, text: str) -> None:
-        """Make it the file."""
-        self.text = text
-        self.path.write_text(text)
-
-    def edit(self, old: str, new: str) -> None:
-        """Change the file."""
-        assert old in self.text
-        self.write(self.text.replace(old, new))
-
-    def apply(self, *options: str, status: int = 0) -> str:
-        """Apply the file; what was printed."""
-        return self.run("apply", str(self.path), *options, status=status)
-
-    def run(self, *words: str, status: int = 0) -> str:
-        """Run a command; what was printed."""
-        found = run(list(words))
-        out, err = self.capfd.readouterr()
-        assert found == status, out + err
-        return err + out
-
-
-@pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tocsin]:
-    """A server of this file."""
-    made = Tocsin(tmp_path_factory.mktemp("server")).start()
-    yield made
-    made.close()
-
-
-@pytest.fixture
-def shell(
-    server: Tocsin, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: Captured,
-    request: pytest.FixtureRequest,
-) -> Iterator[Shell]:  # fmt: skip
-    """A namespace of its own, and a file of which the port of its channel is ours."""
-    monkeypatch.setenv("TOCSIN_SERVER", f"http://127.0.0.1:{server.port}")
-    monkeypatch.setenv("TOCSIN_KEY", KEY)
-    monkeypatch.setenv("TOCSIN_NAMESPACE", re.sub(r"[_\W]", "-", request.node.name)[:40])
-    made = Shell(server, tmp_path, capfd)
-    with socket.create_server(("127.0.0.1", 0)) as taken:
-        made.port = taken.getsockname()[1]
-        made.write(FILE.replace("PORT", str(made.port)))
-        yield made
 
 
 def test_a_plan_comes_first_and_drift_has_an_exit_code(shell: Shell) -> None:

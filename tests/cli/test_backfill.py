@@ -5,11 +5,8 @@ from datetime import UTC, date, datetime
 
 import pytest
 
-from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
 from tests.support.process import KEY
 from tocsin.client import Client, Conflict, Forbidden, NotFound
-
-# ruff: noqa: F811  # the fixtures
 
 RANGE = ("--from", "2024-03-30", "--to", "2024-03-31")
 JOB = {"cron": "0 3 * 3 *", "log": "hi"}

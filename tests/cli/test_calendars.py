@@ -5,10 +5,7 @@ from datetime import date, timedelta
 
 import pytest
 
-from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
 from tocsin.client import Client, Conflict
-
-# ruff: noqa: F811  # the fixtures
 
 FILE = """\
 calendars:

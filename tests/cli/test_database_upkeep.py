@@ -10,17 +10,13 @@ from pathlib import Path
 
 import pytest
 
+from tests.cli.free_pages import WASTE
 from tests.released.releases import LATEST, read
 from tocsin.cli.host import upkeep as commands
 from tocsin.cli.main import run
 from tocsin.node.replication.directory import NodeDirectory
 from tocsin.store.sqlite import upkeep
 
-WASTE = """
-    CREATE TABLE waste (x);
-    WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000)
-    INSERT INTO waste SELECT zeroblob(2000) FROM n;
-    DROP TABLE waste"""
 RUNNING = f"INSERT INTO nodes VALUES ('i', 'alpha', '', '', 0, 0, {1 << 46}, NULL)"
 
 

@@ -5,11 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from tests.cli.test_apply import server, shell
 from tests.support.process import KEY, wait_until
 from tocsin.client import Client, Conflict
-
-__all__ = ["server", "shell"]
 
 FILE = """\
 owner: shop

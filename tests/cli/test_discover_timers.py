@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.cli.import_samples import SERVICE, TIMER
 from tocsin.cli.discover.sources import local_crontabs
 from tocsin.cli.main import run
 from tocsin.domain.schedule import parse_schedule
@@ -94,25 +95,7 @@ def test_lengths_of_time() -> None:
             parse_timespan(text)
 
 
-TIMER = """
-[Unit]
-Description=Backs up
-
-[Timer]
-OnCalendar=weekly
-# A drop-in:
-OnCalendar=
-OnCalendar=*-*-* 02:00
-RandomizedDelaySec=10min
-"""
 IGNORED = "systemd ignores this command's failures (ExecStart=-), but the monitor reports them"
-SERVICE = """
-[Service]
-Type=oneshot
-User=backup
-ExecStart=-/opt/backup.sh --to %H \\
-    "$TARGET"
-"""
 
 
 @pytest.fixture

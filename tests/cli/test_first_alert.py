@@ -7,7 +7,6 @@ from typing import get_type_hints
 
 import pytest
 
-from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
 from tests.support.process import wait_until
 from tests.unit.fake_api import serving_fake
 from tocsin.channels.registry import all_kinds
@@ -15,8 +14,6 @@ from tocsin.cli.remote import short_ids
 from tocsin.services.alerts.schemas import ChannelIn, RuleIn, SilenceIn
 from tocsin.services.credentials.schemas import CredentialIn
 from tocsin.services.reliability.digests import DigestIn
-
-# ruff: noqa: F811  # the fixtures
 
 
 @pytest.fixture

@@ -5,11 +5,11 @@ import re
 import pytest
 
 from tests.cli.importing import convert_fixture
+from tests.cli.terraform_samples import LAMBDA, SCHEDULE
 from tocsin.domain.instant import format_instant
 from tocsin.domain.schedule import parse_schedule
 
 convert = convert_fixture
-LAMBDA = "arn:aws:lambda:eu-west-1:123456789012:function:bill:live"
 
 
 def test_google_jobs_share_a_key_for_each_service_account(convert):
@@ -193,13 +193,6 @@ resource "aws_cloudwatch_event_target" "t" {{
   rule = aws_cloudwatch_event_rule.r.name
   arn = "{LAMBDA}"
 }}
-"""
-SCHEDULE = f"""resource "aws_scheduler_schedule" "s" {{
-  NAME
-  schedule_expression = "rate(1 minute)"
-  target {{ arn = "{LAMBDA}" }}
-}}
-resource "aws_scheduler_schedule_group" "g" {{}}
 """
 
 

@@ -9,8 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.cli.test_discover_timers import SERVICE, TIMER
-from tests.cli.test_import import (
+from tests.cli.import_samples import (
     APP_ENGINE,
     CLOUD_SCHEDULER,
     CRONTAB,
@@ -18,10 +17,12 @@ from tests.cli.test_import import (
     EVENTBRIDGE,
     HEALTHCHECKS,
     KUBERNETES,
+    SERVICE,
+    TIMER,
     VERCEL,
+    WORKFLOW,
 )
-from tests.cli.test_import_github import WORKFLOW
-from tests.cli.test_import_terraform import EXPRESSIONS, MODULE, job
+from tests.cli.terraform_samples import EXPRESSIONS, MODULE, job
 from tests.support.scale import SCALE
 from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.files.definitions import parse_documents

@@ -6,40 +6,11 @@ from textwrap import dedent
 import pytest
 import yaml
 
+from tests.cli.import_samples import WORKFLOW
 from tests.cli.importing import convert_fixture
 
 convert = convert_fixture
 
-WORKFLOW = """\
-name: Shop
-on:
-  schedule:
-    - cron: "0 2 * * *"
-    - {cron: "30 6 * * 1", timezone: Europe/Berlin}
-  workflow_dispatch:
-concurrency: shop
-env:
-  BASE: ${{ vars.SHOP_URL }}
-jobs:
-  call:
-    runs-on: ubuntu-latest
-    timeout-minutes: 5
-    steps:
-      - uses: actions/checkout@v4
-      - run: echo starting
-      - name: Bill
-        if: github.event.schedule == '0 2 * * *' || github.event_name == 'workflow_dispatch'
-        run: |
-          curl -fsS -X POST "$BASE/bill?mode=${{ inputs.mode || 'full' }}" \\
-            -H 'Authorization: Bearer ${{ secrets.CRON }}'
-      - if: ${{ !(github.event.schedule != '30 6 * * 1') }}
-        env: {WHAT: report}
-        run: curl ${{ env.BASE }}/$WHAT
-      - {if: failure(), uses: some/alert@v1}
-  manual:
-    if: github.event.inputs.task == 'all'
-    steps: [{run: make}]
-"""
 URL = ("--set", "SHOP_URL=https://shop.example")
 
 

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from tests.cli.importing import cron_job, manifests
-from tests.cli.test_import_terraform import job
+from tests.cli.terraform_samples import job
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.reader import import_file
 

@@ -6,7 +6,7 @@ import hcl2.parser
 import pytest
 
 from tests.cli.importing import convert_fixture, cron_job, manifests
-from tests.cli.test_import_terraform import job, show_json
+from tests.cli.terraform_samples import job, show_json
 
 convert = convert_fixture
 

@@ -9,21 +9,9 @@ import pytest
 import yaml
 from joserfc.jwk import RSAKey
 
-from tests.cli.test_apply import server, shell  # noqa: F401
+from tests.cli.terraform_samples import TERRAFORM
 from tocsin.cli.imports.source import identify_source
 from tocsin.cli.main import run
-
-TERRAFORM = """resource "google_cloud_scheduler_job" "a" {{
-  name = "{name}"
-  schedule = "0 3 1 1 *"
-  http_target {{
-    uri = "https://{host}/{name}"
-    oidc_token {{
-      service_account_email = google_service_account.scheduler.email
-      audience = "{audience}"
-    }}
-  }}
-}}"""
 
 
 @cache
@@ -34,7 +22,7 @@ def google_key():
 
 
 @pytest.fixture
-def pipeline(shell, tmp_path, monkeypatch):  # noqa: F811
+def pipeline(shell, tmp_path, monkeypatch):
     """Import a text as a file, store the secrets that it needs, and apply it."""
     monkeypatch.setattr("tocsin.cli.imports.cron_session.ETC", tmp_path / "etc")
 
@@ -83,7 +71,7 @@ def test_two_crontabs_for_one_runner_are_two_jobs_and_mailto_needs_no_channel(pi
     assert "cron.d/noon" in pipeline("cron.d/copy", table, *option, status=5)
 
 
-def test_what_has_no_source_is_replaced_and_a_pipe_gets_a_warning(pipeline, shell):  # noqa: F811
+def test_what_has_no_source_is_replaced_and_a_pipe_gets_a_warning(pipeline, shell):
     shell.write(json.dumps({"monitors": [{"name": "backup"}]}))
     shell.apply()
     assert "another file" not in pipeline("-", "0 3 1 1 * /opt/backup.sh\n")
@@ -91,7 +79,7 @@ def test_what_has_no_source_is_replaced_and_a_pipe_gets_a_warning(pipeline, shel
 
 
 @pytest.mark.parametrize("host", ["a.example", "b.example"], ids=["same", "other"])
-def test_one_label_in_two_folders(pipeline, shell, host):  # noqa: F811
+def test_one_label_in_two_folders(pipeline, shell, host):
     first = TERRAFORM.format(name="bill", host="a.example", audience="one")
     second = TERRAFORM.format(name="mail", host=host, audience="two")
     pipeline("a/main.tf", first)

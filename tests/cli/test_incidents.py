@@ -4,12 +4,9 @@ import json
 
 import pytest
 
-from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
 from tests.support.process import wait_until
 from tests.unit.fake_api import serving_fake
 from tocsin.domain.instant import HOUR, parse_instant
-
-# ruff: noqa: F811  # the fixtures
 
 FAILING = """\
 jobs:

@@ -2,10 +2,6 @@
 
 import pytest
 
-from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
-
-# ruff: noqa: F811  # the fixtures
-
 
 @pytest.mark.exhaustive
 def test_limits_are_set_one_by_one_listed_and_lifted(shell):

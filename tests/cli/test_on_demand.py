@@ -5,11 +5,8 @@ from datetime import date
 
 import httpx
 
-from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
 from tests.support.process import KEY
 from tocsin.client import Client
-
-# ruff: noqa: F811  # the fixtures
 
 FILE = """
 jobs:

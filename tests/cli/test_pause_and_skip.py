@@ -4,11 +4,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
 from tests.support.process import KEY, wait_until
 from tocsin.client import Client
-
-# ruff: noqa: F811  # the fixtures
 
 
 def test_a_skip_and_a_timed_pause_are_shown_and_outlast_apply(shell):

@@ -6,11 +6,8 @@ from datetime import timedelta
 import pytest
 import yaml
 
-from tests.cli.test_apply import server, shell  # noqa: F401  # fixtures
 from tests.support.process import KEY, wait_until
 from tocsin.client import Client, Conflict
-
-# ruff: noqa: F811  # the fixtures
 
 POOL = "pools:\n  - {name: db, concurrency: 0}\n"
 FILE = f"""\

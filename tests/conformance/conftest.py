@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.alert_desk import AlertDesk
 from tests.support.stores import STORES, make_store
 from tocsin.store.port import Store
 
@@ -22,3 +23,8 @@ async def store(store_kind: str, tmp_path: Path) -> AsyncIterator[Store]:
     await made.open()
     yield made
     await made.close()
+
+
+@pytest.fixture
+async def desk(store: Store) -> AlertDesk:
+    return await AlertDesk(store).open()

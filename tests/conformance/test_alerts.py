@@ -3,10 +3,7 @@
 What follows from which signal is tested in ``tests/unit/test_alert_*.py``.
 """
 
-from collections.abc import Sequence
-
-import pytest
-
+from tests.conformance.rows import sql
 from tests.support import drive
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every, triggered
@@ -18,28 +15,11 @@ from tocsin.domain.alerts.policy import AlertPolicy
 from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.notifier import NotificationError
-from tocsin.store.port import Store
 from tocsin.store.port.alerts import IncidentQuery
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.maintenance import PendingWork
-from tocsin.store.sql.base import StoreBase
 
 HOSTILE = "long " * 2_000 + "\0 \ud83d \U0001f600 ' \" \\ %s :name {}"
-
-
-@pytest.fixture
-async def desk(store: Store) -> AlertDesk:
-    return await AlertDesk(store).open()
-
-
-async def sql(store: Store, statement: str) -> Sequence[object]:
-    assert isinstance(store, StoreBase)
-
-    def run(conn: object) -> Sequence[object]:
-        result = conn.exec_driver_sql(statement)  # type: ignore[attr-defined]
-        return list(result) if result.returns_rows else []
-
-    return await store._db.write(run)
 
 
 async def test_a_life_of_an_incident(desk: AlertDesk) -> None:

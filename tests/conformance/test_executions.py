@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from tests.conformance.rows import ended, history
 from tests.support.build import (
     HOUR,
     MINUTE,
@@ -21,7 +22,6 @@ from tests.support.build import (
 )
 from tests.support.drive import (
     add,
-    change,
     claim,
     claim_all,
     claim_one,
@@ -45,19 +45,6 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.domain.retry import RetryPolicy
 from tocsin.store.port import ExecutionQuery, NewJob, Store
-
-
-def ended(of: Job, fire_time: Millis, state: State = State.SUCCEEDED, **fields: Any) -> Execution:
-    return execution(
-        of, fire_time, **{"state": state, "available_at": None, "finished_at": NOW, **fields}
-    )
-
-
-async def history(store: Store, of: Job, *rows: Execution) -> None:
-    """Put ended executions into the store as they are."""
-    await add(store, of)
-    await change(store, of, closing=rows)
-
 
 # --- one execution ------------------------------------------------------------------------------
 

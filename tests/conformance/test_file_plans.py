@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.api.test_plans import apply_random_files
+from tests.api.plans import apply_random_files
 
 
 @pytest.mark.exhaustive

@@ -1,11 +1,8 @@
 """Which subjects an incident shows, and under which names, on every store."""
 
-from tests.conformance.test_alerts import desk  # noqa: F401  # fixtures
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.monitors.service import MonitorService
 from tocsin.store.port.alerts import IncidentQuery
-
-# ruff: noqa: F811  # the fixtures
 
 
 async def test_a_tag_filter_pages_past_incidents_that_only_mention_the_tag(desk):

@@ -2,15 +2,13 @@
 
 import pytest
 
-from tests.conformance.test_alerts import desk, sql  # noqa: F401  # fixtures
+from tests.conformance.rows import sql
 from tests.support import build, drive
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.execution import Reason
 from tocsin.domain.job import Misfire, Overlap
 from tocsin.domain.retry import RetryPolicy
-
-# ruff: noqa: F811  # the fixtures
 
 SLOW_RETRIES = RetryPolicy(max_attempts=100, initial=5 * MINUTE)
 

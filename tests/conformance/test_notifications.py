@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from tests.conformance.test_alerts import desk, sql  # noqa: F401  # fixtures
+from tests.conformance.rows import sql
 from tests.support import drive
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, every
 from tocsin.domain.alerts.lifecycle import acknowledge_incident, close_manually
@@ -13,8 +13,6 @@ from tocsin.domain.alerts.policy import SubjectSelector
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.notifier import NotificationError
 from tocsin.store.port.documents import DocumentKind
-
-# ruff: noqa: F811  # the fixtures
 
 
 async def ack(desk):

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from structlog.testing import capture_logs
 
-from tests.conformance.test_alerts import desk, sql  # noqa: F401  # fixtures
+from tests.conformance.rows import sql
 from tests.support import build, drive
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, every
@@ -20,8 +20,6 @@ from tocsin.domain.monitors.state import ReportStatus
 from tocsin.domain.retry import RetryPolicy
 from tocsin.engine.maintenance.alert_timers import AlertTimers
 from tocsin.store.sql import alert_transactions
-
-# ruff: noqa: F811  # the fixtures
 
 
 async def says(desk: AlertDesk, said: ReportStatus, *names: str) -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.conformance.test_pools import add_due, one_offs, queue, started
+from tests.conformance.pools import add_due, one_offs, queue, started
 from tests.support import drive
 from tests.support.build import (
     HOUR,

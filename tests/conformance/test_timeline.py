@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.conformance.test_executions import ended, history
+from tests.conformance.rows import ended, history
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, every, execution, job, triggered
 from tests.support.drive import add, change, claim_one, delete, join, pause, trigger
 from tocsin.domain.execution import State

@@ -35,6 +35,8 @@ CUT_OFF = """() => {
   }).map((one) => one.outerHTML.slice(0, 160));
 }"""
 """The elements that are cut off."""
+FIRST_PAGE = 300_000
+"""Bytes of JavaScript, compressed, that the overview may need."""
 
 
 def resize(look: Visit, width: int, height: int = 800) -> None:

@@ -5,7 +5,7 @@ import re
 
 from playwright.sync_api import expect
 
-from tests.e2e.test_namespaces import call
+from tests.e2e.api_calls import call
 
 JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
 

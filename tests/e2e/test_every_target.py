@@ -23,7 +23,7 @@ from typer.testing import CliRunner
 from tests.api.commands import CommandLab
 from tests.api.harness import EXECUTIONS, JOB, serving
 from tests.e2e.conftest import STATIC
-from tests.released.test_formats import AWS_KEY, EXAMPLES, MINIMAL
+from tests.released.examples import AWS_KEY, EXAMPLES, MINIMAL
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE
 from tests.support.scale import sampled

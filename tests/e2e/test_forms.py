@@ -9,8 +9,8 @@ import trustme
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import ROOT
+from tests.e2e.job_fields import COMMON, JOBS, jobs, known_fields, text_of
 from tests.e2e.layout import assert_all_usable, light_or_all
-from tests.e2e.test_editing import COMMON, JOBS, jobs, known_fields, text_of
 from tests.support.process import KEY, Tocsin
 from tests.support.scale import sampled
 from tocsin.domain.instant import DAY, parse_instant

@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import Request, Route, expect
 
 from tests.e2e.conftest import STATIC, NodeFactory, VisitFactory
-from tests.e2e.test_size import FIRST_PAGE
+from tests.e2e.layout import FIRST_PAGE
 from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339, wait_until
 from tests.support.scale import sampled
 from tocsin.domain.instant import HOUR, MINUTE

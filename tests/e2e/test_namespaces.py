@@ -3,21 +3,14 @@
 import json
 import re
 from collections.abc import Iterator
-from typing import Any
 
 import pytest
 from playwright.sync_api import Page, expect
 
+from tests.e2e.api_calls import call
 from tests.e2e.conftest import VisitFactory
 from tests.support.listener import Listener, listening
 from tests.support.process import Receiver, Tocsin, wait_until
-
-
-def call(node: Tocsin, namespace: str, method: str, path: str, body: Any = None) -> Any:
-    headers = {"Tocsin-Namespace": namespace}
-    response = node.client.request(method, f"/api/v1{path}", json=body, headers=headers)
-    assert response.is_success, response.text
-    return response.json()
 
 
 @pytest.fixture

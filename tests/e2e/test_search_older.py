@@ -6,7 +6,7 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 from playwright.sync_api import Route, expect
 
-from tests.e2e.test_namespaces import call
+from tests.e2e.api_calls import call
 
 JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
 

@@ -7,9 +7,7 @@ import re
 import pytest
 
 from tests.e2e.conftest import ROOT, STATIC
-
-FIRST_PAGE = 300_000
-"""Bytes of JavaScript, compressed, that the overview may need."""
+from tests.e2e.layout import FIRST_PAGE
 
 
 def scripts_of_the_first_page() -> set[str]:

@@ -41,3 +41,15 @@ def sql(url: str) -> Sql:
     """Runs a statement beside the stores."""
     name = url.rpartition("/")[2]
     return lambda statement: shared_server().execute(statement, name)
+
+
+@pytest.fixture
+def deadlocks() -> Callable[[], int]:
+    """How many there were during the test, by the log of the server."""
+    log = shared_server()._base / "log"
+
+    def count() -> int:
+        return log.read_text().count("deadlock detected")
+
+    before = count()
+    return lambda: count() - before

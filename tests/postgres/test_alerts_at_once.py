@@ -6,7 +6,6 @@ from collections.abc import Callable, Sequence
 
 import pytest
 
-from tests.postgres.test_races import deadlocks  # noqa: F401  # a fixture
 from tests.support import drive
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE, NOW, every, fail
@@ -26,7 +25,7 @@ NODES = 3
 
 async def test_each_trouble_is_told_once_by_one_node(
     stores: Sequence[PostgresStore],
-    deadlocks: Callable[[], int],  # noqa: F811
+    deadlocks: Callable[[], int],
 ) -> None:
     nodes = [AlertDesk(store) for store in stores[:NODES]]
     await nodes[0].open()
@@ -92,7 +91,7 @@ async def test_each_trouble_is_told_once_by_one_node(
 
 async def test_jobs_that_fail_while_they_are_deleted_leave_no_incident_and_no_deadlock(
     stores: Sequence[PostgresStore],
-    deadlocks: Callable[[], int],  # noqa: F811
+    deadlocks: Callable[[], int],
 ) -> None:
     desk = await AlertDesk(stores[0]).open()
     await drive.join(desk.store)

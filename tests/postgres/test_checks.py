@@ -1,17 +1,16 @@
 """Databases that differ from ours: encodings, other roles, other applications and other schemas."""
 
 import asyncio
-import itertools
 import json
 import os
 from dataclasses import replace
 
-import psycopg
 import pytest
 
-from tests.postgres.test_partitions import daily_partition
+from tests.postgres.partitions import daily_partition
+from tests.postgres.roles import GRANTS, _numbers, as_new_role, sql
+from tests.released.databases import restored
 from tests.released.releases import LAST_WITH_ALEMBIC_TABLE
-from tests.released.test_released import restored
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, fail, job, new_job, node
 from tests.support.engine_lab import INCARNATION, ManualClock
 from tests.support.no_metrics import NoMetrics
@@ -35,14 +34,6 @@ OTHER_APPLICATION = """
     CREATE TABLE alembic_version (version_num varchar(32) PRIMARY KEY);
     INSERT INTO alembic_version VALUES ('0012')"""
 
-_numbers = itertools.count()
-
-
-def sql(url, statement):
-    with psycopg.connect(url, autocommit=True, client_encoding="UTF8") as conn:
-        cursor = conn.execute(statement)
-        return cursor.fetchall() if cursor.description else []
-
 
 def encoded(encoding):
     name = f"encoded{os.getpid()}_{next(_numbers)}"
@@ -50,12 +41,6 @@ def encoded(encoding):
         f"CREATE DATABASE {name} TEMPLATE template0 ENCODING '{encoding}' LOCALE 'C'"
     )
     return shared_server().url(name)
-
-
-def as_new_role(url, grants):
-    role = f"role{os.getpid()}_{next(_numbers)}"
-    sql(url, f"CREATE ROLE {role} LOGIN; {grants.format(role=role)}")
-    return url.replace("postgres@", f"{role}@")
 
 
 def warnings(url):
@@ -168,9 +153,6 @@ async def test_an_installation_with_another_encoding_warns_and_stores_all_result
         assert json.loads(spec)["description"] == "".join(errors)
     finally:
         await store.close()
-
-
-GRANTS = "GRANT ALL ON SCHEMA public TO {role}; GRANT ALL ON ALL TABLES IN SCHEMA public TO {role}"
 
 
 async def test_a_role_that_owns_nothing_warns_starts_and_deletes_history(url, store):

@@ -10,12 +10,9 @@ import pytest
 
 from tests.api.dependencies import Site, instant
 from tests.api.harness import JOBS, Clock, serving
-from tests.postgres.test_races import deadlocks
 from tests.postgres.waiting import until_waiting
 from tests.support import build
 from tocsin.store.postgres import PostgresStore
-
-__all__ = ["deadlocks"]
 
 pytestmark = pytest.mark.needs("postgres")
 

@@ -4,8 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.postgres.test_leases import Held
-from tests.postgres.waiting import until_waiting
+from tests.postgres.waiting import Held, until_waiting
 from tests.support import drive
 from tests.support.build import NOW, SECOND, every, job
 from tests.support.process import WAIT_TIMEOUT, wait_until

@@ -1,7 +1,6 @@
 """Leases go by the database's clock, and locks keep them apart from claims."""
 
 import asyncio
-import threading
 import time
 from dataclasses import replace
 
@@ -9,14 +8,11 @@ import psycopg
 import pytest
 
 from tests.postgres.conftest import Sql
-from tests.postgres.waiting import until_waiting
+from tests.postgres.waiting import Held, until_waiting
 from tests.support.build import MINUTE, NOW, claim_request, job, node, succeed
 from tests.support.drive import add, claim_all, claim_one, record
-from tests.support.process import WAIT_TIMEOUT, wait_until
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import State
-from tocsin.domain.job import Job
-from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer, plan_fires
 from tocsin.store.postgres import PostgresStore
 
 pytestmark = pytest.mark.needs("postgres")
@@ -27,21 +23,6 @@ WRONG = (-10 * MINUTE, 0, 10 * MINUTE)
 
 def present() -> int:
     return time.time_ns() // 1_000_000
-
-
-class Held:
-    """A planner that stops in the middle of a claim until it is let go."""
-
-    def __init__(self) -> None:
-        self.there, self.go_on = threading.Event(), threading.Event()
-
-    def __call__(self, job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
-        self.there.set()
-        wait_until(self.go_on.is_set, "the transaction may continue")
-        return plan_fires(job, timer, live, window)
-
-    async def reached(self) -> None:
-        assert await asyncio.to_thread(self.there.wait, WAIT_TIMEOUT)
 
 
 async def test_the_time_is_that_of_the_server(store: PostgresStore) -> None:

@@ -7,9 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 import psycopg
 import pytest
 
-from tests.postgres.test_checks import GRANTS, as_new_role, sql
+from tests.postgres.roles import GRANTS, as_new_role, sql
+from tests.released.databases import restored
 from tests.released.releases import LAST_WITH_ALEMBIC_TABLE
-from tests.released.test_released import restored
 from tests.support.process import (
     WAIT_TIMEOUT,
     Tocsin,

@@ -1,11 +1,11 @@
 """The daily partitions of older releases are merged into one table while the nodes work."""
 
 import asyncio
-import time
 
 import psycopg
 import pytest
 
+from tests.postgres.partitions import OLD, daily_partition, ended
 from tests.postgres.waiting import until_waiting
 from tests.support.build import DAY, HOUR, NOW, current_node, execution, job, node, succeed
 from tests.support.drive import add, claim, executions, record
@@ -15,26 +15,12 @@ from tocsin.domain.execution import Execution, State, TriggerKind, close_executi
 from tocsin.domain.job import Job
 from tocsin.domain.retention import Retention
 from tocsin.store.postgres import partitions
-from tocsin.store.sql.ids import min_id_at_time
 from tocsin.store.transfer.endpoints import PostgresEndpoint
 
 pytestmark = pytest.mark.needs("postgres")
 
-OLD = NOW - 40 * DAY
 TABLES = "SELECT tablename FROM pg_tables WHERE tablename ~ '^executions_' ORDER BY 1"
 MERGED = [("executions_default",)]
-
-
-def daily_partition(at):
-    """The statement that creates a day's partition as releases up to 0.2.0 did."""
-    day = at - at % DAY
-    name = time.strftime("executions_p%Y%m%d", time.gmtime(day / 1_000))
-    bounds = f"FROM ('{min_id_at_time(day)}') TO ('{min_id_at_time(day + DAY)}')"
-    return f"CREATE TABLE {name} PARTITION OF executions FOR VALUES {bounds}"
-
-
-def ended(of: Job, fire_time: int, salt: str = "") -> Execution:
-    return close_execution(execution(of, fire_time, salt=salt), State.FAILED, None, fire_time + 1)
 
 
 def succeeded(of: Job, fire_time: int, **fields) -> Execution:

@@ -10,7 +10,7 @@ from psycopg._queries import PostgresQuery
 from psycopg.adapt import Transformer
 from sqlalchemy import Connection
 
-from tests.postgres.test_partitions import OLD, ended
+from tests.postgres.partitions import OLD, ended
 from tests.support import watch_work
 from tests.support.build import (
     DAY,

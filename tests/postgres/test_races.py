@@ -12,8 +12,7 @@ from typing import Any
 import pytest
 
 from tests.postgres.conftest import Sql
-from tests.postgres.test_leases import Held
-from tests.postgres.waiting import until_waiting
+from tests.postgres.waiting import Held, until_waiting
 from tests.support.build import (
     MINUTE,
     NO_LIMITS,
@@ -34,7 +33,6 @@ from tests.support.build import (
     triggered,
 )
 from tests.support.drive import add, claim, claim_all, executions, join, record, rescue_all, trigger
-from tests.support.postgres import shared_server
 from tests.support.scale import seeds
 from tocsin.domain.counters import ExecutionCounters
 from tocsin.domain.errors import CapacityExceeded, StoreUnavailable
@@ -62,18 +60,6 @@ _COUNTED = "SELECT name, sum(value)::bigint FROM counters WHERE name <> 'ping' G
 _ENDED = """
     SELECT state, sum(coalesce(skipped_count, 1))::bigint FROM executions
     WHERE finished_at IS NOT NULL GROUP BY state"""
-
-
-@pytest.fixture
-def deadlocks() -> Callable[[], int]:
-    """How many there were during the test, by the log of the server."""
-    log = shared_server()._base / "log"
-
-    def count() -> int:
-        return log.read_text().count("deadlock detected")
-
-    before = count()
-    return lambda: count() - before
 
 
 def counted(sql: Sql) -> dict[object, object]:

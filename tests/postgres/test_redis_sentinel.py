@@ -11,7 +11,7 @@ import pytest
 from redis.asyncio import Redis
 from redis.asyncio.sentinel import MasterNotFoundError
 
-from tests.postgres.test_redis_transport import Ear, started
+from tests.postgres.redis_listeners import Ear, started
 from tests.support.process import WAIT_TIMEOUT, die_together, free_port, wait_until
 from tests.support.redis import RedisServer, redis_with_tls
 from tocsin.api.auth.rates import RateCounters, parse_rate

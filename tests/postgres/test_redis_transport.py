@@ -1,71 +1,20 @@
 """News between nodes by way of a real Redis, and by another while it is away."""
 
-import asyncio
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
+from tests.postgres.redis_listeners import OLD, Ear, started
 from tests.support.process import WAIT_TIMEOUT
 from tests.support.redis import RedisServer, redis_with_tls
-from tocsin.cluster.redis_transport import RedisTransport
 
 pytestmark = pytest.mark.needs("redis")
-
-OLD = "tocsin:news:/tocsin"
-"""What older nodes call their channel, in all clusters whose databases have the same name."""
-
-
-class OtherWay:
-    """Remembers what was sent by it."""
-
-    def __init__(self) -> None:
-        self.sent: list[bytes] = []
-
-    async def send(self, message: bytes) -> None:
-        self.sent.append(message)
-
-
-class Ear:
-    """A node that listens."""
-
-    def __init__(self, server: RedisServer, channel: str = "tocsin:news:a") -> None:
-        self.other_way = OtherWay()
-        self.heard: list[bytes] = []
-        self.missed = 0
-        self._changed = asyncio.Event()
-        self.news = RedisTransport(
-            server.url, channel=channel, old_channel=OLD, fallback=self.other_way
-        )
-        self.news.receive = self._receive
-        self.news.missed = self._miss
-
-    def _receive(self, message: bytes) -> None:
-        self.heard.append(message)
-        self._changed.set()
-
-    def _miss(self) -> None:
-        self.missed += 1
-        self._changed.set()
-
-    async def until(self, condition: Callable[[], bool]) -> None:
-        async with asyncio.timeout(WAIT_TIMEOUT):
-            while not condition():
-                self._changed.clear()
-                await self._changed.wait()
 
 
 @pytest.fixture(autouse=True)
 def _no_redis_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     """A slow machine must not look like a Redis that is down."""
     monkeypatch.setattr("tocsin.cluster.redis_transport.TIMEOUT", WAIT_TIMEOUT)
-
-
-async def started(*ears: Ear) -> None:
-    for ear in ears:
-        await ear.news.start()
-    for ear in ears:
-        await ear.until(lambda ear=ear: ear.news.up)  # type: ignore[misc]
 
 
 async def test_news_reaches_every_node_of_the_channel() -> None:

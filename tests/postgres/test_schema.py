@@ -15,7 +15,7 @@ from alembic.autogenerate import compare_metadata
 from alembic.config import Config
 from alembic.runtime.migration import MigrationContext
 
-from tests.postgres.test_partitions import daily_partition
+from tests.postgres.partitions import daily_partition
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, job, new_job, node
 from tests.support.one_connection import Within, with_claim_schema
 from tests.support.postgres import PostgresServer, default_version, installed, shared_server

@@ -1,10 +1,13 @@
 """Seeing from outside that something waits."""
 
 import asyncio
+import threading
 
 import psycopg
 
-from tests.support.process import WAIT_TIMEOUT
+from tests.support.process import WAIT_TIMEOUT, wait_until
+from tocsin.domain.job import Job
+from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer, plan_fires
 
 _WAITING = """
     SELECT count(*) FROM pg_stat_activity
@@ -20,3 +23,18 @@ async def until_waiting(url: str, sessions: int = 1) -> None:
             if found is not None and found[0] >= sessions:
                 return
             await asyncio.sleep(0.01)
+
+
+class Held:
+    """A planner that stops in the middle of a claim until it is let go."""
+
+    def __init__(self) -> None:
+        self.there, self.go_on = threading.Event(), threading.Event()
+
+    def __call__(self, job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
+        self.there.set()
+        wait_until(self.go_on.is_set, "the transaction may continue")
+        return plan_fires(job, timer, live, window)
+
+    async def reached(self) -> None:
+        assert await asyncio.to_thread(self.there.wait, WAIT_TIMEOUT)

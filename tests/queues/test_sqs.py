@@ -9,8 +9,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.queues.jobs import error_kinds, put, run
+from tests.queues.jobs import error_kinds, run
 from tests.queues.relay import relay_to
+from tests.queues.sqs import add_credential, create, receive
 from tests.support.moto import ISOLATED, moto_server
 from tests.support.process import Tocsin, free_port, wait_until
 
@@ -27,10 +28,6 @@ def sqs(moto):
         yield client
 
 
-def create(sqs, name, **attributes):
-    return sqs.create_queue(QueueName=name, Attributes=attributes)["QueueUrl"]
-
-
 @pytest.fixture(scope="module")
 def inputs(sqs):
     dead = create(sqs, "dead")
@@ -41,19 +38,6 @@ def inputs(sqs):
         "default": create(sqs, "reports", VisibilityTimeout="0"),
         "team": create(sqs, "team", VisibilityTimeout="0", RedrivePolicy=policy),
     }
-
-
-def add_credential(node, moto, name, origin, namespace="default"):
-    headers = {"Tocsin-Namespace": namespace}
-    put(node, "/secrets/AWS", {"value": moto.secret_access_key}, headers=headers)
-    credential = {
-        "type": "aws",
-        "origins": [origin],
-        "region": moto.region,
-        "access_key_id": moto.access_key_id,
-        "secret_access_key": "{{ secret.AWS }}",
-    }
-    put(node, f"/credentials/{name}", credential, headers=headers)
 
 
 @pytest.fixture(scope="module")
@@ -68,12 +52,6 @@ def node(moto, inputs, tmp_path_factory):
         yield node
         assert node.terminate() == 0
         assert "Traceback" not in node.log()
-
-
-def receive(sqs, url):
-    return sqs.receive_message(
-        QueueUrl=url, MaxNumberOfMessages=10, AttributeNames=["All"], MessageAttributeNames=["All"]
-    ).get("Messages", [])
 
 
 def send(sqs, url, body):

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.api.harness import JOB, JOBS, serving
+from tests.released.examples import AWS_KEY, EXAMPLES, MINIMAL, OAUTH_CLIENT
 from tests.released.features import declared_features
 from tests.released.releases import FORMATS, LATEST, RELEASES, read_json
 from tests.support import build
@@ -13,120 +14,6 @@ from tocsin.domain import formats
 from tocsin.domain.formats import FEATURES, Feature, current_format
 from tocsin.services.jobs.creation import EAGER_GUARD_SIZE
 from tocsin.store.port.documents import DocumentKind
-
-BASIC_AUTH = {"type": "basic", "username": "tocsin", "password": "{{ secret.TOKEN }}"}
-CALENDAR = {"oncalendar": "daily"}
-EMAIL = {"host": "mail.example.com", "from": "tocsin@example.com", "to": ["ops@example.com"]}
-OAUTH = {
-    "user": "tocsin",
-    "oauth_token_url": "https://example.com/token",
-    "oauth_client_id": "tocsin",
-    "oauth_client_secret": "a secret",
-    "oauth_refresh_token": "a token",
-    "oauth_scope": "mail",
-}
-OAUTH_CLIENT = {
-    "type": "oauth2",
-    "origins": ["https://example.com"],
-    "token_url": "https://example.com/token",
-    "client_id": "tocsin",
-    "client_secret": "{{ secret.TOKEN }}",
-}
-AWS_KEY = {
-    "type": "aws",
-    "origins": ["https://example.com"],
-    "region": "eu-west-1",
-    "access_key_id": "EXAMPLE",
-    "secret_access_key": "{{ secret.TOKEN }}",
-}
-
-MINIMAL = {
-    "board": {"channel": "slack"},
-    "calendar": {},
-    "channel": {"kind": "email", "settings": EMAIL},
-    "credential": OAUTH_CLIENT,
-    "digest": {"channel": "slack"},
-    "job": JOB,
-    "key": {"role": "editor"},
-    "limit": {"max_jobs": 1},
-    "monitor": {},
-    "pool": {"concurrency": 1},
-    "rule": {},
-    "runner": {},
-    "secret": {"value": "a secret"},
-    "silence": {},
-}
-"""For each resource, a request that uses only what its first format has."""
-
-DAY_FIELDS = {
-    "business_day": {"calendar": "office", "business_day": -1},
-    "calendar": {"calendar": "office"},
-    "repeat": {"repeat": {"days": 2, "from": "2026-01-01"}},
-    "when_closed": {"calendar": "office", "when_closed": "next"},
-}
-
-EXAMPLES = {
-    **{
-        (resource, f"{schedule}.{name}"): {schedule: {"cron": "@daily", **fields}, **others}
-        for resource, schedule, others in (
-            ("job", "schedule", {}),
-            ("monitor", "schedule", {}),
-            ("silence", "recurring", {"duration": "1h"}),
-        )
-        for name, fields in DAY_FIELDS.items()
-    },
-    **{
-        ("channel", f"settings.{name}"): {"settings": EMAIL | OAUTH}
-        for name in OAUTH.keys() - {"user"}
-    },
-    ("job", "after"): {"after": ["load"]},
-    ("job", "wait"): {"after": ["load"], "wait": "1h"},
-    ("job", "links"): {"links": [{"title": "Runbook", "url": "https://example.com"}]},
-    ("job", "notify_output"): {"notify_output": ["mail"]},
-    ("job", "owner"): {"owner": "ops"},
-    ("job", "pool"): {"pool": "db"},
-    ("job", "retention"): {"retention": "90d"},
-    ("job", "success_retention"): {"success_retention": "2d"},
-    ("job", "retry.on=exit"): {"retry": {"on": ["exit"]}},
-    ("job", "retry.on=keyword"): {"retry": {"on": ["keyword"]}},
-    ("job", "target.failure_keywords"): {"target": JOB["target"] | {"failure_keywords": ["error"]}},
-    ("job", "target.success_keywords"): {"target": JOB["target"] | {"success_keywords": ["done"]}},
-    ("job", "params"): {"params": {"customer": {"default": "all"}}},
-    ("job", "schedule.on_demand"): {"schedule": {"on_demand": True}},
-    ("job", "schedule.oncalendar"): {"schedule": CALENDAR},
-    ("job", "target.amqp"): {
-        "target": {"amqp": "amqps://example.com", "routing_key": "jobs", "auth": BASIC_AUTH}
-    },
-    ("job", "target.command"): {"target": {"command": "backup", "runner": ["db"]}},
-    ("job", "target.credential"): {"target": JOB["target"] | {"credential": "billing"}},
-    ("job", "target.deferred"): {"target": JOB["target"] | {"deferred": {"deadline": "1h"}}},
-    ("job", "target.function"): {"target": {"function": "shop/clean-up"}},
-    ("job", "target.sqs"): {
-        "target": {
-            "sqs": "https://example.com/1/jobs",
-            "credential": "aws",
-            "body": 1,
-        }
-    },
-    ("key", "actions=acknowledge"): {"actions": ["acknowledge"]},
-    ("key", "actions=command"): {"actions": ["command"]},
-    ("monitor", "failure_keywords"): {"failure_keywords": ["ERROR"]},
-    ("monitor", "ignore_keywords"): {"ignore_keywords": True},
-    ("monitor", "schedule.oncalendar"): {"schedule": CALENDAR},
-    ("monitor", "shortest_run"): {"shortest_run": "1m"},
-    ("monitor", "start_keywords"): {"start_keywords": ["BEGIN"]},
-    ("monitor", "success_codes"): {"success_codes": [24]},
-    ("monitor", "success_keywords"): {"success_keywords": ["OK"]},
-    ("monitor", "unmatched"): {"unmatched": "fail"},
-    ("pool", "expire_after"): {"expire_after": "1h"},
-    ("rule", "skipped_percent"): {"skipped_percent": 50},
-    ("rule", "when.kinds=component"): {"when": {"kinds": ["component"]}},
-    ("silence", "when.kinds=component"): {"when": {"kinds": ["component"]}},
-    ("runner", "allow_schedules"): {"allow_schedules": True},
-    ("secret", "source"): {"value": None, "source": "file:/run/secrets/token"},
-    ("silence", "recurring.oncalendar"): {"recurring": CALENDAR, "duration": "1h"},
-}
-"""For each entry of ``FEATURES`` with a selector, the fields that make a minimal request use it."""
 
 
 @pytest.fixture

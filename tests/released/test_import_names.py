@@ -7,10 +7,9 @@ import sys
 
 import pytest
 
-from tests.cli import test_import as samples
+from tests.cli import import_samples as samples
 from tests.cli.importing import units
-from tests.cli.test_import_credentials import LAMBDA, SCHEDULE
-from tests.cli.test_import_sources import TERRAFORM
+from tests.cli.terraform_samples import LAMBDA, SCHEDULE, TERRAFORM
 from tests.released.releases import FORMATS, RELEASES, released_code
 
 GOOGLE = {"schedule": "0 3 * * *", "name": "bill"}

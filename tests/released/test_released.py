@@ -1,6 +1,5 @@
 """Data that a release stored opens with this version, and the API returns it unchanged."""
 
-import subprocess
 from collections.abc import Iterator, Mapping
 from contextlib import closing
 from itertools import product
@@ -10,6 +9,7 @@ from typing import Any
 import httpx
 import pytest
 
+from tests.released.databases import restored
 from tests.released.releases import (
     FORMATS,
     LATEST,
@@ -50,23 +50,6 @@ MOVES = {
 """What changes with time, or with being looked at."""
 
 UNPAGED_LISTS = ("channels", "rules", "silences", "pools", "credentials", "digests", "runners")
-
-
-def restored(kind: str, release: str, home: Path) -> str:
-    """The URL of a database with what was stored."""
-    if kind == "sqlite":
-        (home / "tocsin.db").write_bytes(read(release, "sqlite.db"))
-        return f"sqlite:///{home}/tocsin.db"
-    server = shared_server()
-    url = server.create()
-    dump = read(release, "postgres.sql")
-    subprocess.run(
-        [server.binaries / "psql", "--quiet", "--set=ON_ERROR_STOP=1", url],
-        input=dump.replace(b"SET transaction_timeout = 0;", b""),  # unknown before PostgreSQL 17
-        stdout=subprocess.DEVNULL,
-        check=True,
-    )
-    return url
 
 
 def listed(client: httpx.Client, path: str, **headers: str) -> list[Any]:

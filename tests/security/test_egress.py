@@ -1,32 +1,16 @@
 """The egress guard of a node as people start it."""
 
 import json
-from typing import Any
 
 import httpx
 import pytest
 
 from tests.chaos.conftest import NodeFactory
+from tests.security.nodes import ended, job
 from tests.support.listener import listening
-from tests.support.process import Receiver, Tocsin, wait_until
+from tests.support.process import Receiver
 
 DEFAULT = {"TOCSIN_EGRESS_ALLOW": ""}
-
-
-def ended(tocsin: Tocsin, job: str) -> dict[str, Any]:
-    """The execution of a job that fires once, when it has ended."""
-    tocsin.post(f"/jobs/{job}/trigger", expect=202)
-
-    def last() -> Any:
-        found = tocsin.get(f"/jobs/{job}/executions")["items"]
-        return found[0] if found and found[0]["finished_at"] else None
-
-    execution: dict[str, Any] = wait_until(last, f"an execution of {job} has ended")
-    return execution
-
-
-def job(name: str, url: str, **fields: Any) -> dict[str, Any]:
-    return {"name": name, "schedule": {"every": "30d"}, "target": {"url": url}, **fields}
 
 
 def test_by_default_nothing_private_is_called(node: NodeFactory, receiver: Receiver) -> None:

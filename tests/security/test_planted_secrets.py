@@ -2,7 +2,7 @@
 
 import json
 
-from tests.security.test_secrets import ENV, cli
+from tests.security.nodes import ENV, cli
 from tests.support.listener import listening
 from tests.support.process import wait_until
 from tests.support.refused import REFUSED

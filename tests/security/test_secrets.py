@@ -13,15 +13,9 @@ import pytest
 from standardwebhooks import Webhook
 
 from tests.chaos.conftest import ClusterFactory, NodeFactory
-from tests.security.test_egress import ended, job
+from tests.security.nodes import ENV, MASTER, cli, ended, job
 from tests.support.listener import Listener, listening
-from tests.support.process import (
-    KEY,
-    Tocsin,
-    clean_environment,
-    run_tocsin,
-    wait_until,
-)
+from tests.support.process import KEY, Tocsin, wait_until
 from tests.support.redis import RedisServer
 from tocsin.cluster.messages import SubscribeItem, encode_item
 
@@ -30,13 +24,6 @@ WANTED = encode_item(SubscribeItem()).decode()
 
 VALUE = "hunted-4f9a1c77e2/+ value"
 PASSWORD = "hunted-password-81b2"
-MASTER = base64.b64encode(b"m" * 32).decode()
-ENV = {
-    "TOCSIN_SECRET_KEY": MASTER,
-    "TOCSIN_LOG_LEVEL": "debug",
-    "TOCSIN_LEASE_TTL": "60s",
-    "TOCSIN_HEARTBEAT_INTERVAL": "500ms",
-}
 
 
 def spellings(value: str) -> list[bytes]:
@@ -83,13 +70,6 @@ def every_page(tocsin: Tocsin, **refs: str) -> dict[str, str]:
     lines = tocsin.client.get("/api/v1/audit", headers={"Accept": "application/x-ndjson"})
     assert lines.headers["content-type"].startswith("application/x-ndjson")
     return {**found, "/api/v1/audit as lines": lines.text}
-
-
-def cli(tocsin: Tocsin, *words: str, stdin: str = "", code: int = 0) -> str:
-    server = ("--server", f"http://127.0.0.1:{tocsin.port}")
-    done = run_tocsin(*words, *server, env=clean_environment({"TOCSIN_KEY": KEY}), stdin=stdin)
-    assert done.returncode == code, done.stdout
-    return done.stdout
 
 
 def test_secrets_are_in_the_calls_and_in_no_output(

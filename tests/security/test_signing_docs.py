@@ -16,8 +16,7 @@ from standardwebhooks import Webhook
 from tools import ui
 
 from tests.chaos.conftest import NodeFactory
-from tests.security.test_egress import ended, job
-from tests.security.test_secrets import ENV, cli
+from tests.security.nodes import ENV, cli, ended, job
 from tests.suite.needs import require
 from tests.support.process import die_together
 from tocsin.delivery.signing import Signer

@@ -14,6 +14,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.padding import PKCS1v15
 from cryptography.hazmat.primitives.hashes import SHA256
 
+from tests.security.sso import ACCOUNTS, AUDIENCE, JOB, PUBLIC_URL, ROLES, SESSION, Browser, send
 from tests.support.oidc_provider import CLIENT_SECRET, OidcProvider, new_key
 from tests.support.postgres import new_database
 from tests.support.process import Tocsin, now_ms, wait_until
@@ -21,23 +22,6 @@ from tests.support.replicas import STEADY, command
 from tocsin.node.settings import Settings
 from tocsin.node.sso import make_sso
 from tocsin.services.access.sso_errors import InvalidToken, ProviderUnavailable
-
-PUBLIC_URL = "https://tocsin.example.com"
-AUDIENCE = "urn:tocsin"
-ROLES = r"""
-    editor@shop:groups=shop, viewer@shop:groups=support, operator@billing:groups=support
-    viewer@*:groups=staff, admin@shop:realm.roles=lead, operator@default:sub=machine
-    admin@*:email=root@example.com, viewer@ldap:https://example.com/dn=CN=a\,DC=b
-    viewer@api:scope=read, admin@team:groups=owners
-"""
-ACCOUNTS = {
-    "editor": {"email": "editor@example.com", "groups": ["shop", "support"]},
-    "guest": {"name": "Guest"},
-    "leaver": {"email": "leaver@example.com", "groups": ["owners"]},
-    "colleague": {"groups": ["owners"]},
-}
-JOB = {"schedule": {"every": "1d"}, "target": {"log": "text"}}
-SESSION = "/api/v1/session"
 
 
 @pytest.fixture(scope="module")
@@ -72,24 +56,6 @@ def nodes(tmp_path_factory, provider):
     assert "Traceback" not in a.whole_log() + b.whole_log()
 
 
-class Browser(httpx.Client):
-    def at(self, node, method, path=SESSION, **options):
-        return self.request(method, f"http://127.0.0.1:{node.port}{path}", **options)
-
-    def authorize(self, node, login, **changed):
-        """Visit the provider, and return the parameters of its redirect."""
-        url = httpx.URL(self.at(node, "POST", f"{SESSION}/oidc").json()["url"])
-        url = url.copy_merge_params(changed)
-        while url.host == "127.0.0.1":
-            form = url.path.startswith("/interaction/")
-            response = self.post(url, data={"login": login}) if form else self.get(url)
-            url = url.join(response.headers["location"])
-        return {name: url.params[name] for name in ("code", "state")}
-
-    def complete(self, node, redirect, **options):
-        return self.at(node, "POST", f"{SESSION}/oidc/callback", json=redirect, **options)
-
-
 @pytest.fixture
 def browser():
     with Browser(timeout=60, trust_env=False, verify=False) as client:
@@ -119,11 +85,6 @@ def sign(provider, *, key=None, header=(), **claims):
         case _:
             signature = key.private_key.sign(body, PKCS1v15(), SHA256())
     return (body + b"." + encode(signature)).decode()
-
-
-def send(node, token, path=SESSION, body=None):
-    headers = {"Authorization": f"Bearer {token}"}
-    return node.client.request("POST" if body else "GET", path, json=body, headers=headers)
 
 
 @pytest.mark.needs("postgres")

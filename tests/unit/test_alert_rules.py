@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 import yaml
-from tests.unit.test_helm_chart import ALL, ROOT, render
+from tests.unit.deploy_files import ROOT
+from tests.unit.helm import ALL, render
 
 RULES = yaml.safe_load((ROOT / "deploy/prometheus/rules.yml").read_text())
 

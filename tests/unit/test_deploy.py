@@ -17,9 +17,9 @@ import jsonschema_rs
 import kubernetes_validate  # type: ignore[import-untyped]
 import promql_parser
 import pytest
-import yaml  # type: ignore[import-untyped]
 from prometheus_client.parser import text_string_to_metric_families
 from tests.support import build
+from tests.unit.deploy_files import DEPLOY, KUBERNETES, ROOT, manifest, nodes, pod, read
 
 from tocsin.cli.host.catalogue import settings_catalogue
 from tocsin.domain.counters import ExecutionCounters
@@ -32,10 +32,6 @@ from tocsin.store.port import Stats, StorageLimits, StorageUsage
 from tocsin.store.port.replication import ReplicaInfo, ReplicationOverview
 from tocsin.telemetry.metrics import Metrics
 from tocsin.telemetry.replication import ReplicationMetrics
-
-ROOT = Path(__file__).parents[2]
-DEPLOY = ROOT / "deploy"
-KUBERNETES = DEPLOY / "kubernetes"
 
 API_GRACE_MS = 5_000
 """What the API's last requests get after the calls under way; see ``node/node.py``."""
@@ -73,10 +69,6 @@ EXPECTED = {
 EXACT = (promql_parser.MatchOp.Equal, promql_parser.MatchOp.NotEqual)
 
 Series = dict[str, dict[str, set[str]]]
-
-
-def read(path: Path) -> Any:
-    return yaml.safe_load(path.read_text(encoding="utf-8"))
 
 
 # --- What Prometheus sees
@@ -139,11 +131,6 @@ def series() -> Series:
         labels["job"] = jobs
         labels["namespace"] = labels["service"] = {"tocsin"}
     return exposed
-
-
-def nodes() -> list[str]:
-    """The nodes of the Compose file."""
-    return [name for name in read(DEPLOY / "compose.yaml")["services"] if name.startswith("tocsin")]
 
 
 def rules() -> list[dict[str, Any]]:
@@ -594,10 +581,6 @@ def manifests() -> list[Path]:
     return [KUBERNETES / name for name in kustomization["resources"]]
 
 
-def manifest(name: str) -> Any:
-    return read(KUBERNETES / f"{name}.yaml")
-
-
 @pytest.mark.parametrize("version", ["1.30", "1.37"])
 @pytest.mark.parametrize(
     "path", [*manifests(), KUBERNETES / "secret.example.yaml"], ids=lambda path: path.name
@@ -622,11 +605,6 @@ def test_every_manifest_is_used_or_said_to_be_optional() -> None:
     assert all((KUBERNETES / file).exists() for file in generated["envs"])
     used = {image["name"] for image in kustomization["images"]}
     assert used == {container["image"] for container in containers()}
-
-
-def pod() -> dict[str, Any]:
-    loaded: dict[str, Any] = manifest("deployment")["spec"]["template"]
-    return loaded
 
 
 def containers() -> list[dict[str, Any]]:

@@ -6,18 +6,11 @@ from pathlib import Path
 
 import pytest
 from pydantic import ValidationError
+from tests.unit.deploy_files import ROOT, shell
 
 from tocsin.node.first_key import STRONG_KEY_LENGTH
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.encryption import parse_master_keys
-
-ROOT = Path(__file__).parents[2]
-
-
-def shell(heading: str, page: str = "deployment") -> str:
-    """The first commands to copy below a heading of the documentation."""
-    text = next(ROOT.glob(f"docs/*/{page}.md")).read_text(encoding="utf-8")
-    return text.split(f"\n## {heading}\n")[1].split("\n```sh\n")[1].split("```")[0]
 
 
 def run(commands: str, folder: Path) -> None:

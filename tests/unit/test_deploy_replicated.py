@@ -8,8 +8,7 @@ from typing import Any
 
 import kubernetes_validate  # type: ignore[import-untyped]
 import pytest
-from tests.unit.test_deploy import DEPLOY, manifest, nodes, pod, read
-from tests.unit.test_deploy_docs import shell
+from tests.unit.deploy_files import DEPLOY, manifest, nodes, pod, read, shell
 
 from tocsin.cli.host.catalogue import settings_catalogue
 from tocsin.cluster.addresses import Address

@@ -8,10 +8,10 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from alembic import command
 from alembic.config import Config
 from alembic.script import ScriptDirectory
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, job, new_job, node
+from tests.support.migrations import upgrade_to
 from tests.support.one_connection import Within, with_claim_schema
 
 from tocsin.domain.errors import SchemaMismatch
@@ -163,15 +163,3 @@ async def test_what_an_older_program_stored_is_kept(tmp_path: Path) -> None:
         done.id: stored,
     }
     assert found[done.id].version == 2
-
-
-def upgrade_to(revision: str, path: Path) -> None:
-    config = Config()
-    config.set_main_option("script_location", str(Path(migrations.__file__).parent))
-    conn = connect(str(path), "rwc")
-    with transaction(conn, "BEGIN IMMEDIATE"):
-        # It also begins SQLAlchemy's own transaction; or Alembic would, and end ours with it.
-        assert migrations.current_revision(conn) is None
-        config.attributes["connection"] = conn
-        command.upgrade(config, revision)
-    conn.close()

@@ -25,8 +25,8 @@ from tests.support.build import (
 )
 from tests.support.build import request as keyed
 from tests.support.drive import by_overlap
+from tests.support.migrations import upgrade_to
 from tests.support.one_connection import Within
-from tests.unit.test_sqlite_migrations import upgrade_to
 
 from tocsin.domain.execution import ErrorKind, Reason, State, close_execution
 from tocsin.domain.job import JobStatus, Overlap
@@ -40,12 +40,7 @@ from tocsin.store.sql.statements import ClaimExclusions
 from tocsin.store.sqlite import migrate
 from tocsin.store.sqlite.batches import BatchStatement
 from tocsin.store.sqlite.engine import connect, transaction
-from tocsin.store.sqlite.queries import (
-    END_TIMERS,
-    MOVE_TIMERS,
-    STORE_RESULTS,
-    STORE_SUCCESSES,
-)
+from tocsin.store.sqlite.queries import END_TIMERS, MOVE_TIMERS, STORE_RESULTS, STORE_SUCCESSES
 from tocsin.store.sqlite.statements import SqliteStatements, raw_connection
 
 STATEMENTS = SqliteStatements()

@@ -9,8 +9,8 @@ from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.installations import replicated_cluster
 from tests.credentials.conftest import bearer, save
 from tests.queues.jobs import put, run
-from tests.queues.test_sqs import add_credential, create, receive
-from tests.security.test_sso import ACCOUNTS, AUDIENCE, JOB, PUBLIC_URL, ROLES, Browser, send
+from tests.queues.sqs import add_credential, create, receive
+from tests.security.sso import ACCOUNTS, AUDIENCE, JOB, PUBLIC_URL, ROLES, Browser, send
 from tests.support.moto import ISOLATED, moto_server
 from tests.support.oidc_provider import CLIENT_SECRET, OidcProvider
 from tests.support.process import wait_until

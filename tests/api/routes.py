@@ -1,0 +1,29 @@
+"""Every route of the API, with the permission that it requires."""
+
+from collections.abc import Iterator
+
+from fastapi import FastAPI
+from fastapi.routing import APIRoute
+
+from tests.api.harness import make_api
+from tests.support.stores import InMemory
+from tocsin.api.auth.permissions import RoutePermission, get_route_permission
+
+BEHIND = ("/api", "/metrics", "/healthz", "/readyz")
+
+
+def routes() -> Iterator[tuple[str, str, RoutePermission]]:
+    app: FastAPI = make_api(InMemory(), demo=True).client._transport.app  # type: ignore[attr-defined]
+    for route in app.routes:
+        if isinstance(route, APIRoute):
+            for method in sorted(route.methods):
+                yield method, route.path, get_route_permission(route.endpoint)
+        else:
+            # Files of pages, which are the same for everybody, and not behind the gate.
+            path = getattr(route, "path", "")
+            assert not path.startswith(BEHIND), f"{path} is not behind the gate"
+            assert getattr(route, "methods", None) in ({"GET"}, {"GET", "HEAD"}), path
+
+
+ROUTES = sorted(routes(), key=lambda one: one[:2])
+GUARDED = [one for one in ROUTES if not one[2].public]

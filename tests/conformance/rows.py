@@ -1,0 +1,34 @@
+"""Put rows into a store, and query them with SQL."""
+
+from collections.abc import Sequence
+from typing import Any
+
+from tests.support.build import NOW, execution
+from tests.support.drive import add, change
+from tocsin.domain.execution import Execution, State
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job
+from tocsin.store.port import Store
+from tocsin.store.sql.base import StoreBase
+
+
+async def sql(store: Store, statement: str) -> Sequence[object]:
+    assert isinstance(store, StoreBase)
+
+    def run(conn: object) -> Sequence[object]:
+        result = conn.exec_driver_sql(statement)  # type: ignore[attr-defined]
+        return list(result) if result.returns_rows else []
+
+    return await store._db.write(run)
+
+
+def ended(of: Job, fire_time: Millis, state: State = State.SUCCEEDED, **fields: Any) -> Execution:
+    return execution(
+        of, fire_time, **{"state": state, "available_at": None, "finished_at": NOW, **fields}
+    )
+
+
+async def history(store: Store, of: Job, *rows: Execution) -> None:
+    """Put ended executions into the store as they are."""
+    await add(store, of)
+    await change(store, of, closing=rows)
