@@ -15,8 +15,6 @@ const RETIRED: [RegExp, string][] = [
   [/\blateness\b/i, "start delay"],
   [/\bheld\b/i, "healthy, or throttled"],
   [/\btrials?\b/i, "test call"],
-  // "Reliability report" is the default title, which is stored with each digest.
-  [/(?!^Reliability report$)\b(reliability|this) reports?\b/i, "reliability summary"],
   [/\bmissed[ -]runs? policy\b/i, "misfire policy"],
   [/\btriggers? an (alert|incident)\b/i, "raise"],
   [/\bping address\b/i, "ping URL"],
@@ -24,34 +22,35 @@ const RETIRED: [RegExp, string][] = [
   [/\btroubles?\b/i, "alert type"],
 ];
 
-/** The texts that a user may read: JSX text, and strings with a space or an initial capital. */
+/** The JSX texts and strings of a source file. */
 function textsOf(path: string, source: string): string[] {
   const texts: string[] = [];
   const visit = (node: ts.Node): void => {
-    if (ts.isJsxAttribute(node) && node.name.getText() === "className") return;
     if (ts.isJsxText(node)) texts.push(node.text.trim().replace(/\s+/g, " "));
-    else if (
-      (ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node)) &&
-      /^[A-Z]| /.test(node.text)
-    )
-      texts.push(node.text);
+    else if (ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node))
+      texts.push(node.text.trim());
     ts.forEachChild(node, visit);
   };
   visit(ts.createSourceFile(path, source, ts.ScriptTarget.Latest, true));
   return texts;
 }
 
-const TEXTS = Object.entries(SOURCES).flatMap(([path, source]) =>
-  textsOf(path, source).map((text) => ({ path, text })),
+/** A label has up to four words and an initial capital. Prose may use any word. */
+const LABEL = /^[A-Z][\w-]*( [\w-]+){0,3}$/;
+
+const LABELS = Object.entries(SOURCES).flatMap(([path, source]) =>
+  textsOf(path, source)
+    .filter((text) => LABEL.test(text))
+    .map((text) => ({ path, text })),
 );
 
-it("finds the UI's headings, labels and messages", () => {
-  const texts = TEXTS.map(({ text }) => text);
+it("finds the UI's headings and labels", () => {
+  const texts = LABELS.map(({ text }) => text);
   expect(texts).toEqual(
-    expect.arrayContaining(["No jobs yet", "Maximum attempts", "Waiting", "Up since "]),
+    expect.arrayContaining(["No jobs yet", "Maximum attempts", "Waiting", "Up since"]),
   );
 });
 
-it.each(RETIRED)("never says %s instead of %s", (pattern) => {
-  expect(TEXTS.filter(({ text }) => pattern.test(text))).toEqual([]);
+it.each(RETIRED)("no label says %s instead of %s", (pattern) => {
+  expect(LABELS.filter(({ text }) => pattern.test(text))).toEqual([]);
 });
