@@ -1,4 +1,4 @@
-"""Grants: what they allow, where, on what, and which covers which."""
+"""Which actions, namespaces and tags a grant allows, and which grants cover others."""
 
 import itertools
 
@@ -26,7 +26,7 @@ GRANTS = [
 
 
 @pytest.mark.parametrize("grant", GRANTS)
-def test_what_a_grant_allows(grant: Grant) -> None:
+def test_a_grant_allows_only_its_actions_namespace_and_tags(grant: Grant) -> None:
     for action in Action:
         expected = action in ROLE_ACTIONS[grant.role] and (
             grant.actions is None or action in grant.actions
@@ -38,7 +38,7 @@ def test_what_a_grant_allows(grant: Grant) -> None:
     assert grant.allows_tags([]) is (grant.tags is None)
 
 
-def test_whoever_covers_may_do_whatever_the_covered_may() -> None:
+def test_a_covering_grant_allows_everything_that_the_covered_grant_allows() -> None:
     """Checked against what the two can do, one thing at a time."""
     things = list(itertools.product(Action, ("a", "b", "c"), ((), ("a",), ("b",), ("a", "b"))))
 
@@ -57,7 +57,7 @@ def test_whoever_covers_may_do_whatever_the_covered_may() -> None:
             assert able[other] <= able[one], f"{one} covers {other}"
 
 
-def test_all_covers_everything_and_nothing_else_covers_all() -> None:
+def test_only_the_unrestricted_grant_covers_every_grant() -> None:
     assert all(UNLIMITED.covers(grant) for grant in GRANTS)
     assert [grant for grant in GRANTS if grant.covers(UNLIMITED)] == [UNLIMITED]
 
@@ -68,12 +68,12 @@ def test_a_grant_covers_itself(grant: Grant) -> None:
 
 
 @pytest.mark.parametrize("name", ["default", "a", "team-1", "0.a_b", "x" * 63])
-def test_names_of_namespaces(name: str) -> None:
+def test_valid_namespace_names_are_accepted(name: str) -> None:
     assert is_namespace(name)
 
 
 @pytest.mark.parametrize("name", ["", "*", "A", "-a", "a@b", "a\n", "\uff41", "x" * 64, "a/b"])
-def test_no_names_of_namespaces(name: str) -> None:
+def test_invalid_namespace_names_are_rejected(name: str) -> None:
     assert not is_namespace(name)
 
 
@@ -91,7 +91,7 @@ def key(**fields: object) -> ApiKey:
     return ApiKey(**made)  # type: ignore[arg-type]
 
 
-def test_when_a_key_works() -> None:
+def test_a_key_is_accepted_until_it_expires_or_is_revoked() -> None:
     rotated = {"old_hash": "old", "old_until": 50}
     assert key().accepts("new", 10**15)
     assert not key().accepts("old", 0)
@@ -106,6 +106,6 @@ def test_when_a_key_works() -> None:
     assert key(expires_at=1).status(5) is KeyStatus.EXPIRED
 
 
-def test_the_hash_is_that_of_the_standard() -> None:
+def test_the_secret_hash_is_sha256() -> None:
     assert secret_hash("abc") == "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
     assert len(secret_hash("\udc80 any text")) == 64

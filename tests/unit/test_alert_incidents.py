@@ -1,4 +1,4 @@
-"""Which incidents open, grow and close, and what people hear of it."""
+"""How incidents open, grow and close, and which notifications follow."""
 
 from collections.abc import AsyncIterator
 
@@ -27,7 +27,7 @@ async def closing(desk: AlertDesk) -> Closing | None:
     return (await desk.incidents())[0].state.closing
 
 
-async def test_the_first_failure_is_told_at_once_and_so_is_the_recovery(desk: AlertDesk) -> None:
+async def test_the_first_failure_and_the_recovery_are_notified_at_once(desk: AlertDesk) -> None:
     await desk.fail("import", error="disk full")
     assert [(one.at, str(one)) for one in desk.channels.news] == [(NOW, "ops opened import")]
     assert desk.channels.news[0].notice.incident.subjects[0].error == "disk full"
@@ -39,14 +39,14 @@ async def test_the_first_failure_is_told_at_once_and_so_is_the_recovery(desk: Al
     assert await closing(desk) is Closing.RECOVERED
 
 
-async def test_a_recovery_that_nobody_wants_to_hear_of_is_not_told(desk: AlertDesk) -> None:
+async def test_a_recovery_is_not_notified_if_that_is_turned_off(desk: AlertDesk) -> None:
     await desk.rule(recovered=False)
     await desk.fail("import")
     await desk.succeed("import")
     assert (desk.news(), await desk.down()) == (["ops opened import"], {})
 
 
-async def test_failures_of_monitors_are_each_ones_own(desk: AlertDesk) -> None:
+async def test_each_failed_monitor_gets_its_own_incident(desk: AlertDesk) -> None:
     await desk.fail("a", "b")
     assert await desk.down() == {1: ["a"], 2: ["b"]}
 
@@ -60,7 +60,9 @@ async def test_monitors_that_fall_silent_together_are_one_incident(desk: AlertDe
     assert (await desk.down(), desk.news()) == ({1: names}, ["ops opened m0 m1 m2"])
 
 
-async def test_those_that_join_later_are_told_together_once_it_is_calm(desk: AlertDesk) -> None:
+async def test_subjects_that_join_later_are_notified_together_after_a_quiet_period(
+    desk: AlertDesk,
+) -> None:
     for number in range(4):
         await desk.monitor(f"m{number}", schedule=every(HOUR + number * 9 * SECOND), grace=0)
     await desk.succeed("m0", "m1", "m2", "m3")
@@ -75,14 +77,14 @@ async def test_jobs_that_fail_alike_at_one_host_are_one_incident(desk: AlertDesk
     assert await desk.down() == {1: ["a", "b"], 2: ["c"]}
 
 
-async def test_what_depends_on_a_monitor_that_is_down_joins_it(desk: AlertDesk) -> None:
+async def test_a_dependent_of_a_down_monitor_joins_its_incident(desk: AlertDesk) -> None:
     await desk.fail("database")
     await desk.monitor("import", parent="database")
     await desk.fail("import")
     assert await desk.down() == {1: ["database", "import"]}
 
 
-async def test_only_who_is_told_of_an_incident_anyway_hears_of_those_that_join(
+async def test_monitors_with_different_channels_get_separate_incidents(
     desk: AlertDesk,
 ) -> None:
     await desk.channel("sales", default=False)
@@ -93,7 +95,7 @@ async def test_only_who_is_told_of_an_incident_anyway_hears_of_those_that_join(
     assert sorted(desk.news()) == ["ops opened ours", "sales opened theirs"]
 
 
-async def test_what_is_down_again_within_ten_minutes_reopens_the_incident(desk: AlertDesk) -> None:
+async def test_a_relapse_within_ten_minutes_reopens_the_incident(desk: AlertDesk) -> None:
     await desk.fail("import")
     await desk.succeed("import")
     await desk.wait(10 * MINUTE - 5 * SECOND)
@@ -116,7 +118,7 @@ async def test_flapping_reports_the_first_relapse_and_the_last_recovery(desk: Al
     assert desk.news() == ["ops closed"]
 
 
-async def test_what_fails_after_it_was_closed_by_hand_is_a_new_incident(desk: AlertDesk) -> None:
+async def test_a_failure_after_a_manual_close_opens_a_new_incident(desk: AlertDesk) -> None:
     await desk.fail("import")
     await desk.by_hand(lambda state: close_manually(state, desk.clock.now()))
     assert await closing(desk) is Closing.BY_HAND
@@ -124,7 +126,7 @@ async def test_what_fails_after_it_was_closed_by_hand_is_a_new_incident(desk: Al
     assert await desk.down() == {2: ["import"]}
 
 
-async def test_an_incident_ends_in_silence_with_its_subject(desk: AlertDesk) -> None:
+async def test_an_incident_ends_with_its_subject_without_a_notification(desk: AlertDesk) -> None:
     await desk.fail("a", "b")
     await desk.pause("a")
     assert await closing(desk) is None
@@ -135,7 +137,7 @@ async def test_an_incident_ends_in_silence_with_its_subject(desk: AlertDesk) -> 
     ]
 
 
-async def test_a_corrected_schedule_closes_what_it_had_missed(desk: AlertDesk) -> None:
+async def test_a_corrected_schedule_closes_the_incident_of_its_misses(desk: AlertDesk) -> None:
     await desk.monitor("import", schedule=every(HOUR), grace=0)
     await desk.succeed("import")
     await desk.wait(HOUR)
@@ -143,14 +145,14 @@ async def test_a_corrected_schedule_closes_what_it_had_missed(desk: AlertDesk) -
     assert await desk.down() == {}
 
 
-async def test_the_failure_of_what_happens_once_is_over_after_a_day(desk: AlertDesk) -> None:
+async def test_the_incident_of_a_one_off_job_expires_after_a_day(desk: AlertDesk) -> None:
     await desk.job("once", schedule=at(NOW))
     await desk.job_ends("once", count=1)
     await desk.wait(DAY)
     assert await closing(desk) is Closing.EXPIRED
 
 
-async def test_what_happens_once_and_what_recurs_have_incidents_of_their_own(
+async def test_one_off_and_recurring_jobs_have_separate_incidents(
     desk: AlertDesk,
 ) -> None:
     await desk.job("once", schedule=at(NOW))
@@ -161,7 +163,7 @@ async def test_what_happens_once_and_what_recurs_have_incidents_of_their_own(
     assert await desk.down() == {2: ["often"]}
 
 
-async def test_a_retry_that_succeeds_ends_the_failure_of_what_happens_once(
+async def test_a_successful_retry_closes_the_incident_of_a_one_off_job(
     desk: AlertDesk,
 ) -> None:
     await desk.job("once", schedule=at(NOW))
@@ -170,7 +172,7 @@ async def test_a_retry_that_succeeds_ends_the_failure_of_what_happens_once(
     assert await closing(desk) is Closing.RECOVERED
 
 
-async def test_a_rule_says_how_many_failures_it_takes_each_time(desk: AlertDesk) -> None:
+async def test_the_failure_threshold_of_a_rule_applies_each_time(desk: AlertDesk) -> None:
     await desk.rule(failures=3)
     await desk.job("a")
     await desk.job("b")
@@ -179,7 +181,7 @@ async def test_a_rule_says_how_many_failures_it_takes_each_time(desk: AlertDesk)
     assert await desk.down() == {1: ["b"]}
 
 
-async def test_a_rule_says_which_troubles_count_and_how_much(desk: AlertDesk) -> None:
+async def test_a_rule_selects_alert_types_and_their_severity(desk: AlertDesk) -> None:
     await desk.rule("deaf", scope=SubjectSelector(names=("test-*",)), troubles=(Trouble.MISSED,))
     await desk.rule(
         "mild", scope=SubjectSelector(kinds=(SubjectKind.MONITOR,)), severity=Severity.INFO
@@ -188,7 +190,7 @@ async def test_a_rule_says_which_troubles_count_and_how_much(desk: AlertDesk) ->
     assert [view.state.severity for view in await desk.incidents()] == [Severity.INFO]
 
 
-async def test_who_fails_too_seldom_for_its_rule_and_then_falls_silent_is_told_of(
+async def test_misses_alert_after_a_failure_below_the_threshold(
     desk: AlertDesk,
 ) -> None:
     await desk.rule(failures=3)
@@ -201,7 +203,7 @@ async def test_who_fails_too_seldom_for_its_rule_and_then_falls_silent_is_told_o
     assert (subject.trouble, subject.count) == (Trouble.MISSED, 3)
 
 
-async def test_what_misses_again_after_it_was_closed_by_hand_is_told_again(desk: AlertDesk) -> None:
+async def test_a_miss_after_a_manual_close_is_notified_again(desk: AlertDesk) -> None:
     await desk.monitor("import", schedule=every(DAY), grace=0)
     await desk.succeed("import")
     await desk.wait(DAY)
@@ -229,7 +231,7 @@ async def test_an_old_incident_does_not_swallow_a_new_failure(desk: AlertDesk) -
     assert await desk.down() == {1: ["forgotten"], 2: ["payments"]}
 
 
-async def test_a_new_channel_hears_of_what_goes_on_failing(desk: AlertDesk) -> None:
+async def test_a_new_channel_is_notified_of_continuing_failures(desk: AlertDesk) -> None:
     await desk.fail("import")
     await desk.channel("pager")
     await desk.fail("import")
@@ -244,7 +246,7 @@ async def test_a_channel_that_does_not_exist_silences_nothing(desk: AlertDesk) -
     assert desk.news() == ["ops opened mistyped"]
 
 
-async def test_a_monitor_says_when_its_incident_is_reopened(desk: AlertDesk) -> None:
+async def test_a_monitor_sets_its_own_reopen_period(desk: AlertDesk) -> None:
     await desk.monitor("import", reopen_within=HOUR, reopen_quiet=0)
     await desk.fail("import")
     await desk.succeed("import")

@@ -1,4 +1,4 @@
-"""How channels come to be told: at least once, in order, or another one in their place."""
+"""Delivery to channels: at least once, in order, with a fallback."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -22,7 +22,7 @@ async def desk() -> AsyncIterator[AlertDesk]:
     await store.close()
 
 
-async def test_a_channel_that_fails_is_tried_again_and_told_the_present_state(
+async def test_a_failed_channel_is_retried_with_the_current_state(
     desk: AlertDesk,
 ) -> None:
     desk.channels.broken["ops"] = NotificationError("it answered 503")
@@ -42,7 +42,7 @@ async def test_a_channel_that_fails_is_tried_again_and_told_the_present_state(
     assert await desk.store.failing_channels("default") == {}
 
 
-async def test_what_is_over_before_a_channel_could_be_told_is_told_as_over(
+async def test_an_incident_that_closes_before_delivery_is_sent_as_closed(
     desk: AlertDesk,
 ) -> None:
     desk.channels.broken["ops"] = NotificationError("it answered 503")
@@ -53,7 +53,7 @@ async def test_what_is_over_before_a_channel_could_be_told_is_told_as_over(
     assert desk.news() == ["ops closed"]
 
 
-async def test_a_channel_is_asked_to_wait_as_long_as_it_says(desk: AlertDesk) -> None:
+async def test_the_retry_delay_that_a_channel_requests_is_respected(desk: AlertDesk) -> None:
     desk.channels.broken["ops"] = NotificationError("slow down", retry_after=30 * MINUTE)
     await desk.fail("import")
     desk.channels.broken.clear()
@@ -61,7 +61,7 @@ async def test_a_channel_is_asked_to_wait_as_long_as_it_says(desk: AlertDesk) ->
     assert [one.at for one in desk.channels.news] == [NOW + 30 * MINUTE]
 
 
-async def test_another_channel_is_told_where_one_never_can_be(desk: AlertDesk) -> None:
+async def test_a_permanent_channel_failure_notifies_another_channel(desk: AlertDesk) -> None:
     await desk.channel("spare", default=False)
     desk.channels.broken["ops"] = NotificationError("the token was revoked", permanent=True)
     await desk.fail("import")
@@ -81,7 +81,7 @@ async def test_a_channel_gets_a_fallback_after_two_minutes_of_failures(desk: Ale
     assert desk.news() == ["spare opened import"]
 
 
-async def test_a_repaired_channel_is_no_longer_said_to_fail(desk: AlertDesk) -> None:
+async def test_a_repaired_channel_is_no_longer_marked_as_failing(desk: AlertDesk) -> None:
     desk.channels.broken["ops"] = NotificationError("the token was revoked", permanent=True)
     await desk.fail("a")
     desk.channels.broken.clear()
@@ -113,7 +113,7 @@ async def test_a_repeat_keeps_its_key_although_the_incident_has_changed(desk: Al
     )
 
 
-async def test_a_broken_channel_is_replaced_once_and_not_by_one_after_the_other(
+async def test_a_broken_channel_gets_only_one_fallback(
     desk: AlertDesk,
 ) -> None:
     for name in ("spare", "the-board"):
@@ -125,7 +125,7 @@ async def test_a_broken_channel_is_replaced_once_and_not_by_one_after_the_other(
     assert desk.news() == ["spare opened import"]
 
 
-async def test_who_is_told_anyway_hears_that_another_channel_is_broken(desk: AlertDesk) -> None:
+async def test_a_notification_mentions_that_another_channel_is_broken(desk: AlertDesk) -> None:
     await desk.channel("pager")
     await desk.channel("sales", default=False)
     desk.channels.broken["pager"] = NotificationError("revoked", permanent=True)
@@ -134,7 +134,7 @@ async def test_who_is_told_anyway_hears_that_another_channel_is_broken(desk: Ale
     assert desk.news() == ["ops opened import", "ops grew import"]
 
 
-async def test_a_channel_that_works_again_is_told_afresh(desk: AlertDesk) -> None:
+async def test_a_recovered_channel_is_notified_again(desk: AlertDesk) -> None:
     desk.channels.broken["ops"] = NotificationError("not in the channel", permanent=True)
     await desk.fail("import")
     desk.channels.broken.clear()
@@ -143,7 +143,7 @@ async def test_a_channel_that_works_again_is_told_afresh(desk: AlertDesk) -> Non
     assert [one.notice.quiet for one in desk.channels.news] == [False, True]
 
 
-async def test_an_acknowledgement_while_a_channel_is_told_is_told_too(desk: AlertDesk) -> None:
+async def test_an_acknowledgement_during_a_delivery_is_sent_too(desk: AlertDesk) -> None:
     desk.outbox_sleeps = True
     await desk.fail("import")
     now = desk.clock.now()
@@ -155,7 +155,7 @@ async def test_an_acknowledgement_while_a_channel_is_told_is_told_too(desk: Aler
     assert desk.news() == ["ops acknowledged import"]
 
 
-async def test_what_follows_while_a_channel_is_told_is_told_too(desk: AlertDesk) -> None:
+async def test_a_change_during_a_delivery_is_sent_too(desk: AlertDesk) -> None:
     """A notice has the state of when it was taken."""
     store = desk.store
     await desk.fail("database")
@@ -178,7 +178,7 @@ async def test_what_follows_while_a_channel_is_told_is_told_too(desk: AlertDesk)
     assert desk.news() == ["ops grew database a b"]
 
 
-async def test_who_was_told_later_is_not_told_again_by_who_slept(desk: AlertDesk) -> None:
+async def test_a_stale_delivery_result_does_not_repeat_a_notification(desk: AlertDesk) -> None:
     store = desk.store
     desk.outbox_sleeps = True
     await desk.fail("import")

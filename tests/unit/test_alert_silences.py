@@ -1,4 +1,4 @@
-"""What is told later, again, to others, or not at all."""
+"""Reminders, escalations and silences."""
 
 from collections.abc import AsyncIterator
 from functools import partial
@@ -29,7 +29,7 @@ async def take_care(desk: AlertDesk) -> None:
 # --- reminders and escalations
 
 
-async def test_people_are_reminded_until_somebody_takes_care(desk: AlertDesk) -> None:
+async def test_reminders_repeat_until_the_incident_is_acknowledged(desk: AlertDesk) -> None:
     await desk.rule(remind=HOUR)
     await desk.fail("import")
     await desk.wait(2 * HOUR)
@@ -42,7 +42,7 @@ async def test_people_are_reminded_until_somebody_takes_care(desk: AlertDesk) ->
     assert desk.news() == ["ops reminder import"]
 
 
-async def test_others_are_told_where_nobody_takes_care(desk: AlertDesk) -> None:
+async def test_an_unacknowledged_incident_escalates(desk: AlertDesk) -> None:
     await desk.channel("boss", default=False)
     await desk.rule(escalate_after=30 * MINUTE, escalate_to=("boss",))
     await desk.fail("import")
@@ -52,7 +52,7 @@ async def test_others_are_told_where_nobody_takes_care(desk: AlertDesk) -> None:
     assert sorted(desk.news()) == ["boss closed", "ops closed"]
 
 
-async def test_an_acknowledgement_puts_off_the_escalation(desk: AlertDesk) -> None:
+async def test_an_acknowledgement_postpones_the_escalation(desk: AlertDesk) -> None:
     await desk.channel("boss", default=False)
     await desk.rule(escalate_after=30 * MINUTE, escalate_to=("boss",))
     await desk.fail("import")
@@ -64,7 +64,7 @@ async def test_an_acknowledgement_puts_off_the_escalation(desk: AlertDesk) -> No
     assert desk.news() == ["boss escalated import"]
 
 
-async def test_what_is_down_again_escalates_again(desk: AlertDesk) -> None:
+async def test_a_relapse_escalates_again(desk: AlertDesk) -> None:
     await desk.channel("boss", default=False)
     await desk.rule(escalate_after=30 * MINUTE, escalate_to=("boss",))
     await desk.fail("import")
@@ -75,7 +75,7 @@ async def test_what_is_down_again_escalates_again(desk: AlertDesk) -> None:
     assert desk.news() == ["boss escalated import"]
 
 
-async def test_what_others_are_told_of_in_time_joins_no_incident_of_which_they_are_not(
+async def test_an_escalating_subject_joins_no_incident_without_that_escalation(
     desk: AlertDesk,
 ) -> None:
     await desk.channel("boss", default=False)
@@ -92,7 +92,7 @@ async def test_what_others_are_told_of_in_time_joins_no_incident_of_which_they_a
 # --- silences
 
 
-async def test_what_is_still_down_at_the_end_of_a_silence_is_told_then(desk: AlertDesk) -> None:
+async def test_a_subject_still_down_when_a_silence_ends_is_notified_then(desk: AlertDesk) -> None:
     await desk.quiet(ends_at=NOW + 8 * HOUR)
     await desk.fail("a", "b")
     await desk.succeed("b")
@@ -101,7 +101,7 @@ async def test_what_is_still_down_at_the_end_of_a_silence_is_told_then(desk: Ale
     assert (str(told), told.at) == ("ops opened a", NOW + 8 * HOUR)
 
 
-async def test_recoveries_are_told_in_a_silence_too(desk: AlertDesk) -> None:
+async def test_recoveries_are_sent_in_a_silence_too(desk: AlertDesk) -> None:
     await desk.fail("import")
     await desk.quiet()
     await desk.succeed("import")
@@ -119,7 +119,7 @@ async def test_a_silence_does_not_hold_back_what_it_does_not_cover(desk: AlertDe
     assert await desk.down() == {1: ["test-1", "test-2"], 2: ["import", "export"]}
 
 
-async def test_what_matters_enough_passes(desk: AlertDesk) -> None:
+async def test_a_severe_enough_alert_passes_a_silence(desk: AlertDesk) -> None:
     await desk.quiet(passes=Severity.CRITICAL)
     await desk.monitor("import", schedule=every(HOUR))
     await desk.wait(2 * HOUR)
@@ -128,7 +128,7 @@ async def test_what_matters_enough_passes(desk: AlertDesk) -> None:
     assert desk.news() == ["ops opened import"]
 
 
-async def test_what_becomes_worse_in_a_silence_passes_then(desk: AlertDesk) -> None:
+async def test_an_alert_passes_a_silence_once_its_severity_rises(desk: AlertDesk) -> None:
     await desk.quiet(passes=Severity.CRITICAL)
     await desk.monitor("import", longest_run=HOUR)
     await desk.say(ReportStatus.STARTED, "import")
@@ -138,7 +138,7 @@ async def test_what_becomes_worse_in_a_silence_passes_then(desk: AlertDesk) -> N
     assert desk.news() == ["ops opened import"]
 
 
-async def test_a_silence_that_is_taken_back_holds_nothing_any_more(desk: AlertDesk) -> None:
+async def test_a_deleted_silence_suppresses_nothing(desk: AlertDesk) -> None:
     await desk.quiet()
     await desk.fail("import")
     await desk.wait(HOUR)
@@ -147,7 +147,7 @@ async def test_a_silence_that_is_taken_back_holds_nothing_any_more(desk: AlertDe
     assert desk.news() == ["ops opened import"]
 
 
-async def test_escalations_count_from_when_people_were_told(desk: AlertDesk) -> None:
+async def test_escalations_count_from_the_first_notification(desk: AlertDesk) -> None:
     await desk.channel("boss", default=False)
     await desk.rule(escalate_after=30 * MINUTE, escalate_to=("boss",))
     await desk.quiet(ends_at=NOW + 8 * HOUR)
@@ -168,7 +168,7 @@ def test_quiet_hours_recur(hour: int, until: int | None) -> None:
     assert ends == (None if until is None else NOW + until * HOUR)
 
 
-def test_quiet_hours_begin_and_end_for_good_where_they_say_so() -> None:
+def test_quiet_hours_apply_only_between_their_start_and_end() -> None:
     quiet = Silence(
         name="quiet",
         recurring=cron("0 22 * * *"),
@@ -193,7 +193,7 @@ def test_the_next_start_of_a_recurring_silence_lies_within_its_bounds(starts, en
     assert quiet.next_start(NOW) == expected
 
 
-async def test_a_new_rule_keeps_to_an_acknowledgement(desk: AlertDesk) -> None:
+async def test_a_new_rule_respects_an_acknowledgement(desk: AlertDesk) -> None:
     await desk.fail("import")
     await take_care(desk)
     desk.news()

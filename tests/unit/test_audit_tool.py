@@ -1,4 +1,4 @@
-"""`make check` fails for a known weakness, and says where nobody could be asked for any."""
+"""`make check` fails for a known vulnerability, and warns if the audit could not run."""
 
 import importlib.util
 import json
@@ -49,7 +49,7 @@ def output(*packages: Any) -> str:
         ([], "unasked", (0, 1), "NOT ASKED FOR"),
     ],
 )
-def test_verdicts(
+def test_the_audit_output_decides_the_verdict_and_exit_code(
     tool: ModuleType, packages: list[Any], state: str, codes: tuple[int, int], said: str
 ) -> None:
     verdict = tool.judge(output(*packages), "")
@@ -59,7 +59,9 @@ def test_verdicts(
 
 
 @pytest.mark.parametrize("written", ["", "Traceback", "[]", "{}"])
-def test_what_is_no_answer_is_told_as_that(tool: ModuleType, written: str) -> None:
+def test_unreadable_output_is_reported_as_an_audit_that_did_not_run(
+    tool: ModuleType, written: str
+) -> None:
     verdict = tool.judge(written, "a\nConnectionError: Failed to resolve 'pypi.org'\n")
     assert verdict.state == "unasked"
     assert verdict.text.endswith("Failed to resolve 'pypi.org'")
@@ -87,7 +89,7 @@ class Uv:
         return len(self.asked.read_text().split()) if self.asked.exists() else 0
 
 
-def test_it_is_asked_once_a_day_and_for_each_lock_file(
+def test_the_audit_runs_once_a_day_and_for_each_lock_file(
     tool: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     uv = Uv(tmp_path)
@@ -119,6 +121,6 @@ def test_it_is_asked_once_a_day_and_for_each_lock_file(
     assert tool.main(run) == 1
 
 
-def test_without_uv_nobody_was_asked(tool: ModuleType, tmp_path: Path) -> None:
+def test_missing_uv_fails_only_in_strict_mode(tool: ModuleType, tmp_path: Path) -> None:
     assert tool.main(["--uv", str(tmp_path / "none")]) == 0
     assert tool.main(["--uv", str(tmp_path / "none"), "--strict"]) == 1

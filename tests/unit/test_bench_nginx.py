@@ -19,7 +19,7 @@ def test_a_line_is_an_arrival_with_the_instant_in_whole_milliseconds() -> None:
     assert arrival.fire_ms == int("019ac5d3f400", 16)
 
 
-def test_headers_that_did_not_come_are_empty() -> None:
+def test_missing_headers_are_empty() -> None:
     arrival = read_line("1764276000.999\t-\t-\t-\t-\t-\t-\t/ok?job=17&fire=1764276000000\n")
     assert arrival.at_ns == 1_764_276_000_999_000_000
     assert arrival.attempt == 0
@@ -28,7 +28,7 @@ def test_headers_that_did_not_come_are_empty() -> None:
     assert arrival.path == "/ok?job=17&fire=1764276000000"
 
 
-def test_marks_are_no_arrivals(tmp_path: Path) -> None:
+def test_marker_lines_are_not_arrivals(tmp_path: Path) -> None:
     log = tmp_path / "log"
     log.write_text(
         "1.001\t-\t-\t-\t-\t-\t-\t/ok?job=1\n"

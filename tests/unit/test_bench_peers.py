@@ -1,4 +1,4 @@
-"""What the comparison with other schedulers makes of arrivals and of several runs."""
+"""How the comparison with other schedulers evaluates arrivals and merges runs."""
 
 from pathlib import Path
 
@@ -21,7 +21,7 @@ def call(at_ms: float, job: int = 0, fire: int | None = None) -> Arrival:
 # --- lateness
 
 
-def test_calls_that_tell_their_fire_time_are_compared_with_the_plan() -> None:
+def test_calls_with_a_fire_time_are_compared_with_the_plan() -> None:
     by_job = {
         0: [
             call(START + 3, fire=START),
@@ -42,7 +42,7 @@ def test_the_fire_time_of_tocsin_is_in_its_execution_id() -> None:
     assert workloads.fire_of(arrival) == START
 
 
-def test_calls_that_do_not_tell_are_counted_out_in_order() -> None:
+def test_calls_without_a_fire_time_are_matched_by_order() -> None:
     base = START - 1_000
     by_job = {0: [call(base + 2), call(START + 700), call(START + 1_300)]}
     late, missing, double = workloads.by_order(
@@ -52,7 +52,7 @@ def test_calls_that_do_not_tell_are_counted_out_in_order() -> None:
     assert (missing, double) == (1, 0)
 
 
-def test_a_call_before_its_fire_time_is_one_too_many() -> None:
+def test_a_call_before_its_fire_time_counts_as_extra() -> None:
     by_job = {0: [call(START + 1), call(START + 400), call(START + 1_001)]}
     late, missing, double = workloads.by_order(
         by_job, [0], base=START, start=START, end=START + 2_000
@@ -94,7 +94,7 @@ def results(*peers: PeerResult, quick: bool = False) -> Results:
     return Results(machine=machine, quick=quick, peers={peer.name: peer for peer in peers})
 
 
-def test_the_middle_of_the_runs_is_shown_and_the_worst_of_what_is_missing() -> None:
+def test_runs_are_summarized_by_their_median_and_the_most_missing_calls() -> None:
     peer = result("other")
     for rate, missing in ((100, 0), (300, 7), (200, 0)):
         peer.add({"fires_per_s": rate, "burst_missing": missing})
@@ -158,7 +158,7 @@ def test_the_report_shows_ratios_failures_and_what_a_peer_does_not_have() -> Non
     assert "### Waiting" not in report(results(own, other)).splitlines()
 
 
-def test_markdown_has_its_columns_in_line() -> None:
+def test_markdown_columns_are_aligned() -> None:
     table = markdown(["", "n"], [["a", "1"], ["long name", "10,000"]])
     assert table.splitlines() == [
         "|           |      n |",
@@ -185,7 +185,7 @@ def test_each_peer_is_compared_with_a_tocsin_that_is_measured() -> None:
         assert peer.note
 
 
-def test_a_tree_of_processes_starts_with_the_one_that_is_asked_for() -> None:
+def test_a_process_tree_starts_with_the_requested_process() -> None:
     import os
 
     assert tree(os.getpid())[0] == os.getpid()

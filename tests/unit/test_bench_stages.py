@@ -1,4 +1,4 @@
-"""The table of stages names what is there, and sorts stacks as it says."""
+"""The table of profiling stages names existing code and classifies stacks."""
 
 import ast
 from functools import cache
@@ -25,14 +25,14 @@ def functions_of(module: str) -> frozenset[str]:
 
 
 @pytest.mark.parametrize(("stage", "place", "functions"), stages.PLACES)
-def test_what_the_table_names_is_there(stage: str, place: str, functions: str) -> None:
+def test_the_code_that_the_table_names_exists(stage: str, place: str, functions: str) -> None:
     """Renamed or moved, it would count for another stage without a word: name it anew."""
     assert stage in {*stages.STAGES, stages.SHARED}
     assert (ROOT / place).exists()
     assert set(functions.split()) <= (functions_of(place) if functions else set())
 
 
-def test_no_place_is_named_twice() -> None:
+def test_no_code_location_is_named_twice() -> None:
     places = [
         (place, function)
         for _, place, functions in stages.PLACES
@@ -41,7 +41,7 @@ def test_no_place_is_named_twice() -> None:
     assert len(places) == len(set(places))
 
 
-def test_every_stage_has_a_place() -> None:
+def test_every_stage_has_a_code_location() -> None:
     assert {stage for stage, _, _ in stages.PLACES} | {stages.REST} == {
         *stages.STAGES,
         stages.SHARED,
@@ -68,7 +68,7 @@ def test_a_stack_belongs_to_its_innermost_frame_that_is_named(innermost: str, st
     assert stages.stage_of([*outer, innermost, *reversed(library)]) == stage
 
 
-def test_samples_are_counted_by_thread_and_what_rests_is_not_busy() -> None:
+def test_samples_are_counted_by_thread_and_idle_ones_are_not_busy() -> None:
     samples = Samples()
     read_samples(
         [

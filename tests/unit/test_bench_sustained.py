@@ -50,7 +50,9 @@ def test_a_longer_warm_up_excludes_a_slow_start() -> None:
 
 @pytest.mark.parametrize("capacity", [400, 3_000, 8_100, 30_000])
 @pytest.mark.parametrize("lasting", [1, 0.85])
-def test_the_search_ends_just_below_what_lasts(capacity: int, lasting: float) -> None:
+def test_the_search_ends_just_below_the_highest_sustained_rate(
+    capacity: int, lasting: float
+) -> None:
     runs = []
 
     def attempt(rate: int, seconds: int) -> Trial:
@@ -65,7 +67,7 @@ def test_the_search_ends_just_below_what_lasts(capacity: int, lasting: float) ->
     assert len(runs) <= 11
 
 
-def test_the_search_gives_up_where_nothing_holds() -> None:
+def test_the_search_gives_up_if_no_rate_is_sustained() -> None:
     with pytest.raises(PeerError, match="not even"):
         highest(lambda *_: Trial(failure="late", achieved=0, values={}), probe=15, seconds=300)
 

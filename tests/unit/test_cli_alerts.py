@@ -20,7 +20,9 @@ INCIDENT = {
 }
 
 
-def test_what_is_down_on_one_line_each(api: FakeApi, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_incident_list_has_one_line_per_incident(
+    api: FakeApi, capsys: pytest.CaptureFixture[str]
+) -> None:
     api.on("GET", "/incidents", {"items": [INCIDENT], "next_cursor": None})
     assert api.tocsin("incidents", "list") == 0
     head, line = capsys.readouterr().out.splitlines()
@@ -31,7 +33,9 @@ def test_what_is_down_on_one_line_each(api: FakeApi, capsys: pytest.CaptureFixtu
     assert api.asked[-1].query["open"] == ["true"]
 
 
-def test_an_incident_is_taken_care_of(api: FakeApi, capsys: pytest.CaptureFixture[str]) -> None:
+def test_acknowledge_prints_the_acknowledged_incident(
+    api: FakeApi, capsys: pytest.CaptureFixture[str]
+) -> None:
     api.on("POST", "/incidents/7/acknowledge", INCIDENT)
     assert api.tocsin("incidents", "acknowledge", "7") == 0
     assert "acknowledged incident 7: Nightly import and 2 more" in capsys.readouterr().out
@@ -95,7 +99,7 @@ def test_an_incident_is_shown_with_its_timeline_and_what_is_left(
     ]
 
 
-def test_a_channel_is_set_up_from_a_file_and_tried(
+def test_a_channel_is_set_up_from_a_file_and_tested(
     api: FakeApi, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = tmp_path / "ops.yaml"

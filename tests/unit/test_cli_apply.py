@@ -52,7 +52,7 @@ def file_of(tmp_path: Path, *names: str, **more: Any) -> str:
     return str(path)
 
 
-def test_only_what_differs_is_sent_and_a_refused_job_does_not_stop_the_others(
+def test_only_changed_jobs_are_sent_and_a_refused_job_does_not_stop_the_others(
     api: FakeApi, tmp_path: Path, capsys: Captured
 ) -> None:
     server = Server(api)

@@ -1,4 +1,4 @@
-"""``tocsin executions`` against a server that answers as it is told."""
+"""``tocsin executions`` against a fake server."""
 
 import json
 from types import SimpleNamespace
@@ -82,7 +82,7 @@ def test_list_passes_its_filters_on(api: FakeApi) -> None:
     }
 
 
-def test_show(api: FakeApi, capsys: Captured) -> None:
+def test_show_prints_attempts_and_a_sanitized_response(api: FakeApi, capsys: Captured) -> None:
     first = an_attempt(error_kind="http_status", http_status=503, error="503 Busy")
     last = an_attempt(2, response={"excerpt": "bad\x1b[2J\nthings", "truncated": True})
     last["steps"] = [
@@ -117,7 +117,7 @@ def test_show(api: FakeApi, capsys: Captured) -> None:
         ("unheard-of", "unheard-of"),
     ],
 )
-def test_show_says_what_triggered_it(
+def test_show_prints_the_trigger_source(
     api: FakeApi, capsys: Captured, trigger: str, words: str
 ) -> None:
     api.on("GET", "/executions/e", an_execution("succeeded", trigger=trigger))
@@ -125,7 +125,7 @@ def test_show_says_what_triggered_it(
     assert f"Triggered by  {words}\n" in capsys.readouterr().out
 
 
-def test_show_of_skipped_fire_times(api: FakeApi, capsys: Captured) -> None:
+def test_show_prints_the_range_of_skipped_fire_times(api: FakeApi, capsys: Captured) -> None:
     skipped = an_execution(
         "skipped",
         reason="misfire",
@@ -142,7 +142,7 @@ def test_show_of_skipped_fire_times(api: FakeApi, capsys: Captured) -> None:
     assert "Started" not in shown
 
 
-def test_cancel_and_retry(api: FakeApi, capsys: Captured) -> None:
+def test_cancel_and_retry_send_their_requests(api: FakeApi, capsys: Captured) -> None:
     api.on("POST", "/executions/e/cancel", an_execution("cancelled"))
     again = an_execution("pending", finished_at=None, retry_of="e")
     api.on("POST", "/executions/e/retry", again, status=202)
@@ -155,7 +155,7 @@ def test_cancel_and_retry(api: FakeApi, capsys: Captured) -> None:
     assert api.asked[1].headers["idempotency-key"] == "k"
 
 
-def test_what_has_ended_cannot_be_cancelled(api: FakeApi) -> None:
+def test_an_ended_execution_cannot_be_cancelled(api: FakeApi) -> None:
     api.on("POST", "/executions/e/cancel", problem(409, "The execution has ended"))
     assert api.tocsin("executions", "cancel", "e") == 5
 

@@ -50,7 +50,7 @@ B = A.replace("name: a", "name: b")
         ' {"name": "b", "schedule": {"every": "15m"}, "target": {"log": "hi"}}]}',
     ],
 )
-def test_several_jobs_in_every_form(path: Path, text: str) -> None:
+def test_several_jobs_are_read_from_every_file_layout(path: Path, text: str) -> None:
     path.write_text(text)
     assert read_jobs(str(path)) == [
         {"name": name, "schedule": {"every": "15m"}, "target": {"log": "hi"}} for name in "ab"
@@ -61,7 +61,7 @@ def test_several_jobs_in_every_form(path: Path, text: str) -> None:
 @pytest.mark.parametrize(
     "text", [A, A.replace("\n", "\r\n"), '{"name": "a", "description": "é"}\n']
 )
-def test_every_encoding_of_unicode_by_file_and_standard_input(
+def test_every_unicode_encoding_is_read_from_files_and_standard_input(
     path: Path, monkeypatch: pytest.MonkeyPatch, encoding: str, text: str
 ) -> None:
     saved = text.encode(encoding)
@@ -73,7 +73,7 @@ def test_every_encoding_of_unicode_by_file_and_standard_input(
     assert expected[0].get("description", "é") == "é"
 
 
-def test_another_encoding_is_named_with_the_place(
+def test_another_encoding_is_rejected_with_the_position(
     path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     saved = "- name: a\n  description: Grüße\n".encode("cp1252")
@@ -92,7 +92,7 @@ def test_a_file_that_is_too_large_is_refused_at_once(
     assert "is larger than 1 MiB" in refused(path, "#" * (1024 * 1024 + 1))
 
 
-def test_yaml_means_what_people_mean_by_it(path: Path) -> None:
+def test_ambiguous_yaml_scalars_keep_their_intended_meaning(path: Path) -> None:
     path.write_text(
         "name: a\n"
         "schedule: {at: 2026-12-24T18:00:00Z, starts_at: 2026-12-24}\n"
@@ -114,7 +114,7 @@ def test_anchors_and_merges_work(path: Path) -> None:
     assert [job["target"] for job in read_jobs(str(path))] == [{"log": "hi"}, {"log": "hi"}]
 
 
-def test_what_was_shown_can_be_applied_again(path: Path) -> None:
+def test_a_printed_job_can_be_applied_again(path: Path) -> None:
     path.write_text(
         json.dumps(
             {
@@ -151,7 +151,7 @@ def test_what_was_shown_can_be_applied_again(path: Path) -> None:
         ("[" * 5_000, "nested deeper"),
     ],
 )
-def test_an_unusable_file_is_refused_with_the_place(path: Path, text: str, message: str) -> None:
+def test_an_unusable_file_is_refused_with_the_position(path: Path, text: str, message: str) -> None:
     assert message in refused(path, text)
 
 
@@ -177,7 +177,7 @@ def test_an_unusable_file_is_refused_with_the_place(path: Path, text: str, messa
         ("x: .nan", "x: .nan would be"),
     ],
 )
-def test_a_mistake_in_yaml_is_named_with_line_and_cure(path: Path, line: str, cure: str) -> None:
+def test_a_yaml_error_names_its_line_and_fix(path: Path, line: str, cure: str) -> None:
     message = refused(path, f"# one\n{line}\n")
     assert f"{path}, line {2 + line.count(chr(10))}, column " in message
     assert cure in message
@@ -197,7 +197,7 @@ def test_a_mistake_in_yaml_is_named_with_line_and_cure(path: Path, line: str, cu
         ("misfire: {max: 010}", 10, ""),
     ],
 )
-def test_numbers_that_may_be_text_are_taken_and_told(
+def test_numbers_in_text_fields_are_accepted_with_a_warning(
     path: Path, line: str, value: float, told: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path.write_text(f"name: a\n{line}\n")
@@ -233,17 +233,17 @@ def test_all_numbers_that_should_be_text_are_named(path: Path) -> None:
         (f'{{"name": "a", "x": {{"y": {2**64}}}}}', "x.y holds a number that is not valid JSON"),
     ],
 )
-def test_a_mistake_in_json_is_named(path: Path, text: str, message: str) -> None:
+def test_a_json_syntax_error_is_reported(path: Path, text: str, message: str) -> None:
     assert message in refused(path, text)
 
 
-def test_aliases_cannot_stand_for_more_than_memory_holds(path: Path) -> None:
+def test_yaml_alias_expansion_is_bounded(path: Path) -> None:
     lines = ["a0: &a0 [x, x, x, x, x, x, x, x, x, x]"]
     lines += [f"a{n}: &a{n} [{', '.join([f'*a{n - 1}'] * 10)}]" for n in range(1, 10)]
     assert "aliases repeat more than" in refused(path, "\n".join(lines))
 
 
-def test_files_that_cannot_be_read(tmp_path: Path) -> None:
+def test_unreadable_files_are_reported(tmp_path: Path) -> None:
     with pytest.raises(CommandFailed, match="No such file"):
         read_jobs(str(tmp_path / "missing.yaml"))
     (tmp_path / "latin").write_bytes(b"name: caf\xe9")

@@ -1,4 +1,4 @@
-"""``tocsin jobs`` against a server that answers as it is told."""
+"""``tocsin jobs`` against a fake server."""
 
 import json
 from pathlib import Path
@@ -74,7 +74,7 @@ def test_tables_fit_80_columns(
             assert lines[1].endswith("succeeded 200")
 
 
-def test_nothing_is_cut_off_where_no_person_reads(api: FakeApi, capsys: Captured) -> None:
+def test_output_is_not_truncated_outside_a_terminal(api: FakeApi, capsys: Captured) -> None:
     api.on("GET", "/jobs", {"items": [a_job(LONG)], "next_cursor": None})
     assert api.tocsin("jobs", "list") == 0
     shown = capsys.readouterr().out
@@ -121,7 +121,7 @@ def test_an_empty_list_says_so(api: FakeApi, capsys: Captured) -> None:
     assert capsys.readouterr() == ("", "there are no such jobs\n")
 
 
-def test_show(api: FakeApi, capsys: Captured) -> None:
+def test_show_prints_the_job(api: FakeApi, capsys: Captured) -> None:
     api.on("GET", "/jobs/nightly-report", a_job())
     assert api.tocsin("jobs", "show", "nightly-report") == 0
     shown = capsys.readouterr().out
@@ -140,7 +140,7 @@ def test_show(api: FakeApi, capsys: Captured) -> None:
     assert not [line for line in shown.splitlines() if line != line.rstrip()]
 
 
-def test_show_as_json_is_what_the_server_said(api: FakeApi, capsys: Captured) -> None:
+def test_show_as_json_prints_the_server_response(api: FakeApi, capsys: Captured) -> None:
     job = a_job(description="ümläut", metadata={"n": 1.50})
     api.on("GET", "/jobs/a%2Fb", job)
     assert api.tocsin("jobs", "show", "a/b", "--json") == 0
@@ -156,7 +156,7 @@ def created(api: FakeApi, *args: str) -> Any:
     return api.asked[-1].body
 
 
-def test_create_sends_only_what_was_said(api: FakeApi, capsys: Captured) -> None:
+def test_create_sends_only_the_given_options(api: FakeApi, capsys: Captured) -> None:
     body = created(api, "--cron", "0 2 * * *", "--url", "https://example.com")
     assert body == {"schedule": {"cron": "0 2 * * *"}, "target": {"url": "https://example.com"}}
     shown = capsys.readouterr().out
@@ -178,7 +178,7 @@ def test_create_warns_of_redirects_that_lose_the_body(
     assert (f"this {method} goes on as GET, without its body" in capsys.readouterr().out) is told
 
 
-def test_create_knows_every_field(api: FakeApi, tmp_path: Path) -> None:
+def test_create_accepts_every_field(api: FakeApi, tmp_path: Path) -> None:
     (tmp_path / "body.json").write_text('{"hello": ["world"]}')
     args = [
         *("report", "--every", "15m", "--anchor", "2026-01-01T00:00:00Z"),
@@ -261,9 +261,7 @@ def test_create_refuses_what_it_cannot_send(
     assert api.asked == []
 
 
-def test_what_the_server_says_about_a_field_is_said_about_its_option(
-    api: FakeApi, capsys: Captured
-) -> None:
+def test_a_field_error_from_the_server_names_the_cli_option(api: FakeApi, capsys: Captured) -> None:
     errors = [
         ("schedule.cron", "has 2 fields; 5 or 6 are needed"),
         ("target.headers.Host", "is set by Tocsin"),
@@ -283,7 +281,9 @@ def test_what_the_server_says_about_a_field_is_said_about_its_option(
 @pytest.mark.parametrize(
     ("command", "done"), [("pause", "paused"), ("resume", "resumed"), ("cancel", "cancelled")]
 )
-def test_steering(api: FakeApi, command: str, done: str, capsys: Captured) -> None:
+def test_lifecycle_commands_apply_to_each_named_job(
+    api: FakeApi, command: str, done: str, capsys: Captured
+) -> None:
     api.on("POST", f"/jobs/a/{command}", a_job("a"))
     api.on("POST", f"/jobs/b/{command}", a_job("b"))
     assert api.tocsin("jobs", command, "a", "b") == 0
@@ -301,13 +301,13 @@ def test_one_refusal_does_not_stop_the_others(api: FakeApi, capsys: Captured) ->
     assert captured.err == "Error: 1 of 2 failed\n  a: there is no job 'a'\n"
 
 
-def test_delete(api: FakeApi, capsys: Captured) -> None:
+def test_delete_prints_the_deleted_job(api: FakeApi, capsys: Captured) -> None:
     api.on("DELETE", "/jobs/a", Answer(None, 204))
     assert api.tocsin("jobs", "delete", "a") == 0
     assert capsys.readouterr().out == "deleted a\n"
 
 
-def test_trigger(api: FakeApi, capsys: Captured) -> None:
+def test_trigger_sends_the_body_and_idempotency_key(api: FakeApi, capsys: Captured) -> None:
     api.on("POST", "/jobs/a/trigger", an_execution("claimed", finished_at=None), status=202)
     args = ("--body", '{"n": 1}', "--idempotency-key", "k")
     assert api.tocsin("jobs", "trigger", "a", *args) == 0
@@ -339,7 +339,7 @@ PREVIEW = {
 }
 
 
-def test_preview_of_a_schedule_that_is_not_saved(api: FakeApi, capsys: Captured) -> None:
+def test_preview_accepts_an_unsaved_schedule(api: FakeApi, capsys: Captured) -> None:
     api.on("POST", "/schedules:preview", PREVIEW)
     args = ("--cron", "30 2 * * *", "--tz", "Europe/Berlin", "-n", "2")
     assert api.tocsin("jobs", "preview", *args, "--after", "2027-03-27T00:00:00Z") == 0
@@ -357,7 +357,7 @@ def test_preview_of_a_schedule_that_is_not_saved(api: FakeApi, capsys: Captured)
     assert "the clocks have changed" in captured.err
 
 
-def test_preview_tells_what_a_new_job_would_be_refused_for(api: FakeApi, capsys: Captured) -> None:
+def test_preview_warns_if_a_new_job_would_be_rejected(api: FakeApi, capsys: Captured) -> None:
     wrong = {"field": "schedule.every", "message": "fires every 2s", "code": "too_often"}
     api.on("POST", "/schedules:preview", {**PREVIEW, "errors": [wrong]})
     assert api.tocsin("jobs", "preview", "--every", "2s") == 0
@@ -366,7 +366,7 @@ def test_preview_tells_what_a_new_job_would_be_refused_for(api: FakeApi, capsys:
     assert "a new job would be refused: --every: fires every 2s" in captured.err
 
 
-def test_preview_of_a_saved_job(api: FakeApi, capsys: Captured) -> None:
+def test_preview_accepts_a_saved_job(api: FakeApi, capsys: Captured) -> None:
     fires = {**PREVIEW, "timezone": "UTC"}
     api.on("GET", "/jobs/nightly-report/preview", fires)
     assert api.tocsin("jobs", "preview", "nightly-report") == 0
@@ -376,13 +376,13 @@ def test_preview_of_a_saved_job(api: FakeApi, capsys: Captured) -> None:
     assert lines[2].startswith("Sat 2027-03-27 01:30:00 UTC")
 
 
-def test_preview_needs_one_of_both(api: FakeApi, capsys: Captured) -> None:
+def test_preview_requires_either_a_job_or_a_schedule(api: FakeApi, capsys: Captured) -> None:
     assert api.tocsin("jobs", "preview") == 2
     assert api.tocsin("jobs", "preview", "a", "--every", "1m") == 2
     assert "a job or a schedule, not both" in capsys.readouterr().err
 
 
-def test_colours_are_there_on_request_only(
+def test_colours_are_used_on_request_only(
     api: FakeApi, capsys: Captured, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     api.on("GET", "/jobs", {"items": [a_job()], "next_cursor": None})

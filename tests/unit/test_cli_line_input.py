@@ -50,6 +50,6 @@ def test_a_document_is_refused_once_and_before_anything_is_sent(tmp_path: Path, 
 
 
 @pytest.mark.parametrize("first", ['{"name": "a", "sch', "nonsense", '{"jobs": 1}', "3"])
-def test_one_bad_line_is_no_document(tmp_path: Path, first: str) -> None:
+def test_one_bad_line_is_not_mistaken_for_a_document(tmp_path: Path, first: str) -> None:
     text = f"{first}\n{LINE}"
     assert read(tmp_path / "jobs", text.encode()) == text.encode()

@@ -55,7 +55,7 @@ def test_a_stale_variable_is_named_with_the_key_that_it_hides(
     ]
 
 
-def test_the_only_key_is_named_too(
+def test_an_authentication_error_names_the_source_of_the_key(
     api: FakeApi, capsys: Captured, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert refused(api, capsys).startswith(
@@ -69,7 +69,7 @@ def test_the_only_key_is_named_too(
     assert refused(api, capsys, status=403) == ""
 
 
-def test_a_key_of_one_command_line_is_not_that_of_the_next(api: FakeApi) -> None:
+def test_a_key_option_does_not_carry_over_to_the_next_command(api: FakeApi) -> None:
     api.on("GET", "/jobs", {"items": [], "next_cursor": None})
     api.tocsin("--key", "typed", "--namespace", "team", "jobs", "list")
     api.tocsin("jobs", "list", "--key", "later")
@@ -90,7 +90,7 @@ def test_the_first_key_of_a_container_is_used_on_its_own_machine_only(
     assert find_key_candidates("https://tocsin.example.com") == []
 
 
-def test_login_says_which_key_goes_before_the_saved_one(
+def test_login_says_which_key_overrides_the_saved_one(
     api: FakeApi, capsys: Captured, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     api.on("GET", "/session", SESSION)

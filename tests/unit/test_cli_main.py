@@ -30,7 +30,7 @@ def test_help_has_a_short_option(command: str, capsys: pytest.CaptureFixture[str
     assert f"Usage: tocsin {command}" in capsys.readouterr().out
 
 
-def test_without_a_command_there_is_help(capsys: pytest.CaptureFixture[str]) -> None:
+def test_no_command_prints_the_help(capsys: pytest.CaptureFixture[str]) -> None:
     assert run([]) == 2
     captured = capsys.readouterr()
     assert "Usage: tocsin" in captured.out
@@ -48,7 +48,7 @@ def test_without_a_command_there_is_help(capsys: pytest.CaptureFixture[str]) -> 
         (["jobs", "create", "x"], "missing schedule: use --cron, --every or --at"),
     ],
 )
-def test_wrong_usage_is_told_in_two_lines(
+def test_a_usage_error_takes_two_lines(
     args: list[str], message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(args) == 2
@@ -58,7 +58,7 @@ def test_wrong_usage_is_told_in_two_lines(
     assert captured.out == ""
 
 
-def test_version(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_version_option_prints_the_version(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["version"]) == 0
     assert capsys.readouterr().out.startswith("tocsin 0.")
     assert run(["version", "--json"]) == 0
@@ -79,7 +79,9 @@ def test_the_server_may_be_named_before_the_command(
     assert api.calls() == ["GET /jobs"] * 2
 
 
-def test_a_server_out_of_reach(nowhere: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_unreachable_server_exits_with_code_3(
+    nowhere: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(["jobs", "list", "--server", nowhere]) == 3
     captured = capsys.readouterr()
     assert f"cannot reach the server at http://{nowhere}: connection refused" in captured.err
@@ -96,12 +98,14 @@ def test_the_server_comes_from_the_environment(
 
 
 @pytest.mark.parametrize("server", ["ftp://x", "http://", "http://[::1", "a b", ""])
-def test_an_address_that_is_none(server: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_invalid_server_url_is_a_usage_error(
+    server: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(["jobs", "list", "--server", server]) == 2
     assert "URL of a server" in capsys.readouterr().err
 
 
-def test_a_proxy_is_not_asked_for_this_machine(
+def test_a_proxy_is_bypassed_for_localhost(
     api: FakeApi, nowhere: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("HTTP_PROXY", f"http://{nowhere}")
@@ -130,7 +134,7 @@ def test_a_proxy_is_not_asked_for_this_machine(
         (Answer([1], 404), 4, "the server returned 404"),
     ],
 )
-def test_what_the_server_refuses_has_its_exit_code(
+def test_each_server_error_has_its_exit_code(
     api: FakeApi,
     answer: Answer,
     exit_code: int,
@@ -152,7 +156,9 @@ def test_a_refused_parameter_is_named_as_its_option(
     assert "--last-result: is odd" in capsys.readouterr().err
 
 
-def test_status(api: FakeApi, capsys: pytest.CaptureFixture[str]) -> None:
+def test_status_prints_job_and_execution_counts(
+    api: FakeApi, capsys: pytest.CaptureFixture[str]
+) -> None:
     stats = {
         "window": "1h",
         "jobs": {"active": 3, "paused": 0},
@@ -227,7 +233,7 @@ def test_commands_import_only_what_they_need(
     assert done.stdout.rstrip().endswith("loaded: []")
 
 
-def test_a_pipe_that_is_closed_early_is_no_error(api: FakeApi) -> None:
+def test_a_pipe_that_is_closed_early_is_not_an_error(api: FakeApi) -> None:
     api.on("GET", "/executions", {"items": [an_execution()] * 5_000, "next_cursor": None})
     command = f'"{sys.executable}" -c "$PROGRAM" executions list --json -n 5000 | head -n 1'
     done = subprocess.run(
@@ -251,7 +257,7 @@ def test_a_pipe_that_is_closed_early_is_no_error(api: FakeApi) -> None:
         ("tocsin jobs show night", ["nightly-report"]),
     ],
 )
-def test_the_shell_completes(
+def test_shell_completion_suggests_candidates(
     api: FakeApi, typed: str, offered: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     items = [{"name": "nightly-report"}]
@@ -274,7 +280,7 @@ def test_the_shell_completes(
     assert done.stderr == ""
 
 
-def test_the_completion_is_silent_where_the_server_is_away(nowhere: str) -> None:
+def test_the_completion_is_silent_if_the_server_is_unreachable(nowhere: str) -> None:
     done = subprocess.run(
         [sys.executable, "-c", PROGRAM],
         capture_output=True,

@@ -1,4 +1,4 @@
-"""``tocsin nodes`` against a server that answers as it is told."""
+"""``tocsin nodes`` against a fake server."""
 
 import json
 from typing import Any
@@ -20,7 +20,7 @@ def a_node(**more: Any) -> dict[str, Any]:
     return EXAMPLE["nodes"][0] | more
 
 
-def test_list_shows_who_lives_and_who_does_not(api: FakeApi, capsys: Captured) -> None:
+def test_list_shows_healthy_and_unreachable_nodes(api: FakeApi, capsys: Captured) -> None:
     api.on("GET", "/cluster", EXAMPLE)
     assert api.tocsin("nodes", "list") == 0
     captured = capsys.readouterr()
@@ -55,7 +55,7 @@ def test_list_fits_a_terminal(
     assert max(map(len, capsys.readouterr().out.splitlines())) <= 100
 
 
-def test_list_shows_what_it_is_told_and_no_more(api: FakeApi, capsys: Captured) -> None:
+def test_list_shows_only_what_the_server_reports(api: FakeApi, capsys: Captured) -> None:
     bare = a_node(
         load={"held": 3, "in_flight": None},
         clock_offset_ms=None,
@@ -76,7 +76,7 @@ def test_list_as_json_is_one_node_per_line(api: FakeApi, capsys: Captured) -> No
     assert captured.err == ""
 
 
-def test_list_without_any_node(api: FakeApi, capsys: Captured) -> None:
+def test_an_empty_list_warns_that_no_job_runs(api: FakeApi, capsys: Captured) -> None:
     api.on("GET", "/cluster", cluster())
     assert api.tocsin("nodes", "list") == 0
     captured = capsys.readouterr()
@@ -84,7 +84,7 @@ def test_list_without_any_node(api: FakeApi, capsys: Captured) -> None:
     assert "no job runs" in captured.err
 
 
-def test_list_where_the_store_does_not_answer(api: FakeApi, capsys: Captured) -> None:
+def test_list_fails_if_the_store_is_unavailable(api: FakeApi, capsys: Captured) -> None:
     api.on("GET", "/cluster", problem(503, "The store does not respond", detail="try again"))
     assert api.tocsin("nodes", "list") == 1
     assert "try again" in capsys.readouterr().err
@@ -100,14 +100,16 @@ def test_status_counts_the_nodes(api: FakeApi, capsys: Captured) -> None:
     assert json.loads(capsys.readouterr().out)["cluster"] == EXAMPLE
 
 
-def test_status_of_a_server_that_does_not_show_its_nodes(api: FakeApi, capsys: Captured) -> None:
+def test_status_omits_nodes_if_the_server_does_not_list_them(
+    api: FakeApi, capsys: Captured
+) -> None:
     api.on("GET", "/readyz", {"ready": True, "checks": []})
     api.on("GET", "/stats", {"jobs": {}, "executions": {}, "next_fires": []})
     assert api.tocsin("status") == 0
     assert "Nodes" not in capsys.readouterr().out
 
 
-def test_status_where_the_nodes_cannot_be_read(api: FakeApi, capsys: Captured) -> None:
+def test_status_fails_if_the_nodes_cannot_be_read(api: FakeApi, capsys: Captured) -> None:
     api.on("GET", "/readyz", {"ready": True, "checks": []})
     api.on("GET", "/stats", {"jobs": {}, "executions": {}, "next_fires": []})
     api.on("GET", "/cluster", problem(503, "The store does not respond", detail="try again"))

@@ -1,4 +1,4 @@
-"""``tocsin rehearse``: what people and pipelines get to see."""
+"""The output and exit codes of ``tocsin rehearse``."""
 
 import json
 from pathlib import Path
@@ -60,7 +60,7 @@ def files(tmp_path: Path) -> tuple[str, str]:
     return new, old
 
 
-def test_it_prints_what_people_want_to_know_first_within_80_columns(
+def test_the_report_leads_with_the_main_findings_and_fits_80_columns(
     files: tuple[str, str], capsys: Captured
 ) -> None:
     new, old = files
@@ -95,7 +95,7 @@ def test_it_prints_what_people_want_to_know_first_within_80_columns(
         ("crowd", 0, ""),
     ],
 )
-def test_it_fails_on_what_was_named_and_comes_with_the_change(
+def test_fail_on_applies_only_to_findings_that_the_change_introduces(
     files: tuple[str, str], capsys: Captured, words: str, code: int, found: str
 ) -> None:
     new, old = files
@@ -104,7 +104,7 @@ def test_it_fails_on_what_was_named_and_comes_with_the_change(
     assert error == (f"Error: the change has what --fail-on names: {found}\n" if found else "")
 
 
-def test_a_crowd_fails_from_the_number_that_was_named(tmp_path: Path, capsys: Captured) -> None:
+def test_fail_on_crowd_fails_from_the_given_threshold(tmp_path: Path, capsys: Captured) -> None:
     old = file_of(tmp_path / "old.json", definition("a", "0 5 * * *"))
     new = file_of(tmp_path / "new.json", *(definition(f"job-{n}", "0 5 * * *") for n in range(20)))
     for most, code in ((20, 1), (21, 0)):
@@ -112,7 +112,7 @@ def test_a_crowd_fails_from_the_number_that_was_named(tmp_path: Path, capsys: Ca
     assert "20 calls go to api.example.com at 05:00 on 19 December" in capsys.readouterr().out
 
 
-def test_markdown_shows_the_first_things_and_folds_the_others(
+def test_markdown_shows_the_first_findings_and_folds_the_others(
     files: tuple[str, str], capsys: Captured
 ) -> None:
     new, old = files
@@ -126,7 +126,7 @@ def test_markdown_shows_the_first_things_and_folds_the_others(
     assert escape_markdown("a_b *c* <d> `e`") == r"a\_b \*c\* \<d\> \`e\`"
 
 
-def test_json_is_what_the_api_answers(files: tuple[str, str], capsys: Captured) -> None:
+def test_json_output_equals_the_api_response(files: tuple[str, str], capsys: Captured) -> None:
     new, old = files
     args = ["--from", "2027-03-01T00:00:00Z", "--for", "30d", "--format", "json"]
     assert run(["rehearse", new, "--against", old, *args]) == 0
@@ -188,7 +188,7 @@ def test_files_are_compared_with_what_the_server_has(
     assert api.calls() == ["POST /plan", "GET /jobs"]
 
 
-def test_a_definition_that_the_server_refuses_is_told_as_apply_would(
+def test_a_rejected_definition_is_reported_as_by_apply(
     api: FakeApi, tmp_path: Path, capsys: Captured
 ) -> None:
     problem = {"title": "Not valid", "errors": [{"field": "schedule.cron", "message": "is odd"}]}
@@ -256,7 +256,7 @@ def test_a_time_of_the_day_ends_an_outage_that_day_or_the_next() -> None:
         (["--outage", "2026-12-01/1d", "--fail-on", "moved"], "exclude each other"),
     ],
 )
-def test_wrong_usage_is_told_before_anything_is_read(
+def test_wrong_usage_is_reported_before_anything_is_read(
     capsys: Captured, args: list[str], message: str
 ) -> None:
     assert run(["rehearse", *args]) == 2

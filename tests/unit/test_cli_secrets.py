@@ -1,4 +1,4 @@
-"""``tocsin secrets`` and ``tocsin signing``, and a server that asks for patience."""
+"""``tocsin secrets``, ``tocsin signing``, and rate-limited commands."""
 
 import io
 import time
@@ -50,7 +50,7 @@ def test_a_value_is_read_from_a_file(
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "utf-32"])
 @pytest.mark.parametrize("from_file", [True, False])
-def test_the_encoding_of_a_value_is_no_part_of_it(
+def test_the_encoding_of_the_input_is_not_part_of_the_value(
     api: FakeApi, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, encoding: str, from_file: bool
 ) -> None:
     api.on("PUT", "/secrets/TOKEN", SECRET)
@@ -83,7 +83,7 @@ def test_the_signing_key_is_the_first_line(
     assert api.asked[-1].body == {"overlap": "2h"}
 
 
-def test_the_command_line_waits_where_it_asked_too_often(
+def test_a_rate_limited_command_waits_and_retries(
     api: FakeApi, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     waited: list[float] = []
@@ -96,7 +96,7 @@ def test_the_command_line_waits_where_it_asked_too_often(
     assert waited == [7, 7]
 
 
-def test_but_not_for_long(
+def test_a_command_fails_instead_of_waiting_out_a_long_retry_after(
     api: FakeApi, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(time, "sleep", lambda _: pytest.fail("it waits"))
@@ -139,6 +139,6 @@ def test_a_job_is_given_credentials_by_the_names_of_secrets(
 @pytest.mark.parametrize(
     "words", [("--basic", "nobody"), ("--basic", "a:"), ("--basic", "a:B", "--bearer", "C")]
 )
-def test_credentials_that_cannot_be_are_refused(api: FakeApi, words: tuple[str, ...]) -> None:
+def test_invalid_credentials_are_rejected(api: FakeApi, words: tuple[str, ...]) -> None:
     assert api.tocsin("jobs", "create", "--every", "1h", "--url", "https://x/", *words) == 2
     assert api.asked == []

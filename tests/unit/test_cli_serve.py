@@ -79,7 +79,7 @@ def test_options_make_the_settings(app: App, monkeypatch: pytest.MonkeyPatch) ->
     assert settings.max_held == 20_000
 
 
-def test_empty_variables_are_no_options(app: App, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_empty_variables_are_ignored(app: App, monkeypatch: pytest.MonkeyPatch) -> None:
     for setting in settings_catalogue():
         monkeypatch.setenv(setting.variable, "")
     for command in ("serve", "migrate"):
@@ -126,7 +126,9 @@ def test_a_misspelt_variable_is_reported(
 
 
 @pytest.mark.parametrize("args", [["migrate"], ["migrate", "--check"]])
-def test_migrate(app: App, args: list[str], capsys: Captured) -> None:
+def test_migrate_reports_success_or_a_schema_mismatch(
+    app: App, args: list[str], capsys: Captured
+) -> None:
     assert run([*args, "--database", "sqlite:///other.db"]) == 0
     assert app.settings[0].database == "sqlite:///other.db"
     assert capsys.readouterr().out == "the database is up to date\n"
@@ -160,7 +162,9 @@ def test_config_shows_every_setting_with_its_source(
     assert list(config(capsys, "--changed")) == ["database", "bootstrap_key", "lease_ttl"]
 
 
-def test_config_for_people(capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_config_prints_a_table_and_warns_of_unknown_variables(
+    capsys: Captured, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("TOCSIN_PORT", "9000")
     monkeypatch.setenv("TOCSIN_PROT", "9000")
     assert run(["config", "show"]) == 0

@@ -21,7 +21,7 @@ def parsed(text):
     return [(one.type, one.data, one.id) for one in events if one]
 
 
-def test_events_are_read_as_the_standard_has_it() -> None:
+def test_events_are_parsed_according_to_the_standard() -> None:
     assert parsed(": hello\n\nretry: 2000\n\n") == []
     assert parsed("data: 1\n\ndata: [2,\ndata:3]\n\n") == [
         ("message", 1, ""),
@@ -46,7 +46,7 @@ def following(api, waits, told, **params):
     return take
 
 
-def test_it_goes_on_from_the_last_event_where_the_connection_breaks(api: FakeApi) -> None:
+def test_a_broken_stream_resumes_from_the_last_event(api: FakeApi) -> None:
     waits: list[float] = []
     told: list[Any] = []
     api.on(
@@ -62,7 +62,7 @@ def test_it_goes_on_from_the_last_event_where_the_connection_breaks(api: FakeApi
     assert told == [True, "the server ended it", False]
 
 
-def test_it_waits_longer_with_each_try_in_vain(api: FakeApi) -> None:
+def test_the_reconnect_delay_grows_with_each_failure(api: FakeApi) -> None:
     waits: list[float] = []
     told: list[Any] = []
     busy = problem(503, "Starting")
@@ -72,7 +72,7 @@ def test_it_waits_longer_with_each_try_in_vain(api: FakeApi) -> None:
     assert waits == [0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 8.0, 0.25]
 
 
-def test_what_is_wrong_from_the_start_is_told(api: FakeApi) -> None:
+def test_an_error_on_the_first_connection_is_reported(api: FakeApi) -> None:
     api.on("GET", "/events", problem(404, "Not found", detail="there is no job 'x'"))
     with pytest.raises(CommandFailed, match="there is no job 'x'") as caught:
         following(api, [], [])(1)
@@ -83,7 +83,7 @@ def test_what_is_wrong_from_the_start_is_told(api: FakeApi) -> None:
     assert caught.value.exit_code is ExitCode.UNREACHABLE
 
 
-def test_a_refusal_later_on_ends_it(api: FakeApi) -> None:
+def test_a_rejected_reconnect_ends_the_stream(api: FakeApi) -> None:
     def gone(_: Asked) -> Any:
         return problem(404, "Not found")
 

@@ -1,4 +1,4 @@
-"""What people type first: other words for commands and options, and names with a mistake."""
+"""Aliases and suggestions for mistyped commands, options and names."""
 
 import json
 import os
@@ -27,7 +27,7 @@ Captured = pytest.CaptureFixture[str]
         (["executions", "tail", "--no-follow", "--job", "a"], "GET /executions"),
     ],
 )
-def test_commands_of_other_tools_are_taken(api: FakeApi, args: list[str], call: str) -> None:
+def test_commands_of_other_tools_are_accepted(api: FakeApi, args: list[str], call: str) -> None:
     api.on("GET", "/jobs", {"items": [], "next_cursor": None})
     api.on("GET", "/executions", {"items": [], "next_cursor": None})
     api.on("GET", "/jobs/a", a_job("a"))
@@ -53,7 +53,7 @@ def test_commands_of_other_tools_are_taken(api: FakeApi, args: list[str], call: 
         (["jobs", "create", "x", "--evry", "1m"], "--every"),
     ],
 )
-def test_what_is_called_otherwise_is_named(args: list[str], meant: str, capsys: Captured) -> None:
+def test_a_synonym_gets_a_suggestion(args: list[str], meant: str, capsys: Captured) -> None:
     assert run(args) == 2
     assert f"Did you mean {meant}?\n" in capsys.readouterr().err
 
@@ -83,7 +83,7 @@ def test_a_similar_job_is_offered(api: FakeApi, capsys: Captured) -> None:
     assert "Did you mean" not in capsys.readouterr().err
 
 
-def test_update_sends_only_what_was_said(api: FakeApi, capsys: Captured) -> None:
+def test_update_sends_only_the_given_options(api: FakeApi, capsys: Captured) -> None:
     api.on("PATCH", "/jobs/a", a_job("a"))
     assert api.tocsin("jobs", "update", "a", "--every", "30s") == 0
     assert capsys.readouterr().out.startswith("updated a  ")
@@ -135,7 +135,7 @@ def test_a_secret_in_use_names_the_option(api: FakeApi, capsys: Captured) -> Non
     assert capsys.readouterr().err == "Error: change them first, or delete it with --force\n"
 
 
-def test_a_reader_that_leaves_ends_a_command_well(api: FakeApi) -> None:
+def test_a_closed_output_pipe_does_not_fail_a_command(api: FakeApi) -> None:
     executions = {"items": [an_execution()] * 2_000, "next_cursor": None}
     api.on("GET", "/executions", executions)
     api.on("DELETE", "/jobs/a", Answer(None, 204))

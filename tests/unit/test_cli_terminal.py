@@ -1,4 +1,4 @@
-"""Text of others on a terminal: it is shown, and steers nothing."""
+"""Untrusted text cannot control the terminal."""
 
 import json
 
@@ -29,7 +29,7 @@ def hostile(api: FakeApi) -> FakeApi:
 
 
 @pytest.mark.parametrize("command", [["jobs", "show", "esc"], ["jobs", "list"]])
-def test_what_people_typed_steers_no_terminal(
+def test_user_text_cannot_control_the_terminal(
     hostile: FakeApi, capsys: pytest.CaptureFixture[str], command: list[str]
 ) -> None:
     assert hostile.tocsin(*command) == 0
@@ -37,7 +37,7 @@ def test_what_people_typed_steers_no_terminal(
     assert not set("\x1b\x07\x9b\u202e") & set(shown)
 
 
-def test_replacement_characters_stand_for_it(
+def test_control_characters_become_replacement_characters(
     hostile: FakeApi, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert hostile.tocsin("jobs", "show", "esc") == 0
@@ -45,7 +45,7 @@ def test_replacement_characters_stand_for_it(
 
 
 @pytest.mark.parametrize("command", [["jobs", "show", "esc"], ["jobs", "list"]])
-def test_json_escapes_it_and_says_the_same(
+def test_json_output_escapes_control_characters_without_loss(
     hostile: FakeApi, capsys: pytest.CaptureFixture[str], command: list[str]
 ) -> None:
     assert hostile.tocsin(*command, "--json") == 0
@@ -54,7 +54,9 @@ def test_json_escapes_it_and_says_the_same(
     assert json.loads(shown)["description"] == f"one{TITLE}{CLEAR_C1}{BACKWARDS}\ntwo\tend"
 
 
-def test_neither_does_an_error(api: FakeApi, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_error_message_cannot_control_the_terminal(
+    api: FakeApi, capsys: pytest.CaptureFixture[str]
+) -> None:
     api.on("GET", "/jobs/a", problem(404, "Not found", detail="there is no job '\x1b[2J'"))
     assert api.tocsin("jobs", "show", "a") != 0
     assert "there is no job '\ufffd[2J'" in capsys.readouterr().err

@@ -39,7 +39,7 @@ BERLIN = ZoneInfo("Europe/Berlin")
         (" 2026-12-24T18:00:00-05:00 ", "2026-12-24T23:00:00Z"),
     ],
 )
-def test_an_instant_is_read_as_people_write_it(text: str, instant: str) -> None:
+def test_common_ways_to_write_an_instant_are_parsed(text: str, instant: str) -> None:
     assert format_instant(parse_user_time(text, now=NOW, zone=BERLIN)) == instant
 
 
@@ -55,7 +55,7 @@ def test_an_instant_is_read_as_people_write_it(text: str, instant: str) -> None:
         ("", "is not an instant such as"),
     ],
 )
-def test_what_is_no_instant_is_refused_with_the_reason(text: str, reason: str) -> None:
+def test_an_invalid_instant_is_refused_with_the_reason(text: str, reason: str) -> None:
     with pytest.raises(ValueError, match=reason):
         parse_user_time(text, now=NOW, zone=BERLIN)
 
@@ -95,18 +95,18 @@ def test_a_duration_is_counted_back_where_the_past_is_asked_for() -> None:
         (400 * 86_400_000, "400d"),
     ],
 )
-def test_a_span_is_short(ms: int, text: str) -> None:
+def test_a_time_span_is_formatted_compactly(ms: int, text: str) -> None:
     assert format_time_span(ms) == text
 
 
-def test_distances() -> None:
+def test_relative_times_are_formatted_as_past_or_future() -> None:
     assert format_relative_time("2026-11-21T01:05:00Z", NOW) == "in 5m"
     assert format_relative_time("2026-11-21T00:55:00Z", NOW) == "5m ago"
     assert format_relative_time("2026-11-21T01:00:00.400Z", NOW) == "now"
     assert format_relative_time(None, NOW) == ""
 
 
-def test_an_instant_in_a_zone() -> None:
+def test_an_instant_is_formatted_in_its_time_zone() -> None:
     assert format_in_zone("2026-12-24T18:00:00Z", BERLIN) == "Thu 2026-12-24 19:00:00 CET"
     assert format_in_zone("2026-07-01T10:00:00.250Z", BERLIN) == "Wed 2026-07-01 12:00:00.250 CEST"
 
@@ -115,5 +115,5 @@ def test_an_instant_in_a_zone() -> None:
     ("ms", "text"),
     [(None, ""), (0.84, "0.8 ms"), (12.3, "12 ms"), (1_254.0, "1.25 s"), (200_000, "3m 20s")],
 )
-def test_measured_times(ms: float | None, text: str) -> None:
+def test_elapsed_time_is_formatted_with_its_unit(ms: float | None, text: str) -> None:
     assert format_elapsed(ms) == text

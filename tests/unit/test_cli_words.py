@@ -28,11 +28,11 @@ def headings_and_labels():
                 yield str(node.value)
 
 
-def test_headings_and_labels():
+def test_headings_and_labels_use_no_retired_word():
     texts = list(headings_and_labels())
     assert {"ATTEMPTS", "Next run"} <= set(texts)
     assert with_retired_words(texts) == []
 
 
-def test_states():
+def test_state_labels_use_no_retired_word():
     assert with_retired_words(format_state(state).plain for state in (*State, "held")) == []

@@ -1,4 +1,4 @@
-"""The news between nodes: bounded messages, the important first, and no echo."""
+"""Events between nodes: bounded messages, important ones first, and no echo."""
 
 import asyncio
 from collections.abc import Sequence
@@ -81,7 +81,7 @@ items = st.one_of(
 
 
 @given(told=st.lists(items, max_size=8))
-def test_round_trip(told: list[Item]) -> None:
+def test_items_survive_encoding_and_decoding(told: list[Item]) -> None:
     message = build_message(encode_message_prefix("me", 7), [encode_item(item) for item in told])
     back = decode_message(message)
     assert (back.sender, back.number, list(back.items)) == ("me", 7, told)
@@ -101,7 +101,7 @@ def test_the_time_to_connect_travels_in_an_item_that_older_nodes_skip(count: int
 
 
 @given(st.binary(max_size=200) | st.text(max_size=200).map(str.encode))
-def test_rubbish_is_refused_and_nothing_else(message: bytes) -> None:
+def test_a_malformed_message_raises_only_the_decoding_error(message: bytes) -> None:
     with pytest.raises(ValueError, match=r".*"):
         decode_message(message)
 
@@ -115,12 +115,12 @@ def test_items_of_another_shape_are_refused(news: str) -> None:
         decode_message(f'{{"from":"x","n":1,"news":[{news}]}}'.encode())
 
 
-def test_kinds_of_a_later_version_are_passed_over() -> None:
+def test_kinds_of_a_later_version_are_ignored() -> None:
     message = b'{"from":"x","n":1,"news":[["moon",1],["due",5]],"more":1}'
     assert list(decode_message(message).items) == [WorkDueItem(5)]
 
 
-def test_half_a_surrogate_and_a_long_error_can_be_told() -> None:
+def test_a_lone_surrogate_and_a_long_error_can_be_encoded() -> None:
     attempt = build.failed_attempt(error="\ud800" + "\0" * 10_000)
     encoded = encode_item(ExecutionItem(build.execution(JOB, attempts=(attempt,)), started=False))
     assert len(encoded) < MAX_MESSAGE
@@ -195,7 +195,7 @@ def ended(number: int = 0, **fields: Any) -> Execution:
 
 
 @in_virtual_time
-async def test_no_word_of_a_fire_where_nobody_reads() -> None:
+async def test_events_are_not_relayed_without_a_subscriber() -> None:
     side = Side()
     side.unwanted()
     side.bus.publish(CallsStarted(executions=(ended(),)))
@@ -205,7 +205,7 @@ async def test_no_word_of_a_fire_where_nobody_reads() -> None:
 
 
 @in_virtual_time
-async def test_all_is_told_while_somebody_reads_elsewhere() -> None:
+async def test_all_events_are_relayed_while_another_node_subscribes() -> None:
     reader, side = Side(), Side()
     side.unwanted()
     reader.relay.subscribe()
@@ -224,7 +224,7 @@ async def test_all_is_told_while_somebody_reads_elsewhere() -> None:
 
 
 @in_virtual_time
-async def test_a_node_that_stood_still_knows_that_it_was_not_told_of_all() -> None:
+async def test_a_stalled_node_reports_lost_events() -> None:
     reader = Side()
     reader.relay.subscribe()
     reader.told()
@@ -240,7 +240,7 @@ async def test_a_node_that_stood_still_knows_that_it_was_not_told_of_all() -> No
 
 
 @in_virtual_time
-async def test_important_news_goes_first_and_is_never_left_out() -> None:
+async def test_important_events_go_first_and_are_never_dropped() -> None:
     side = Side()
     side.bus.publish(ExecutionsChanged(executions=[ended(n) for n in range(MAX_WAITING + 50)]))
     others = ended(1, state=State.CANCELLED, owner="somebody")
@@ -258,7 +258,7 @@ async def test_important_news_goes_first_and_is_never_left_out() -> None:
 
 
 @in_virtual_time
-async def test_pending_executions_are_one_hint_at_the_earliest() -> None:
+async def test_pending_executions_become_one_hint_for_the_earliest_time() -> None:
     side = Side()
     side.unwanted()
     waiting = [
@@ -270,7 +270,7 @@ async def test_pending_executions_are_one_hint_at_the_earliest() -> None:
 
 
 @in_virtual_time
-async def test_what_is_given_back_is_a_hint() -> None:
+async def test_a_released_claim_becomes_a_hint() -> None:
     side = Side()
     side.unwanted()
     side.bus.publish(WorkDue(at=build.NOW + 5))
@@ -288,7 +288,7 @@ async def test_an_item_too_large_for_any_message_is_counted() -> None:
 
 
 @in_virtual_time
-async def test_from_bus_to_bus_without_an_echo() -> None:
+async def test_events_pass_between_buses_without_an_echo() -> None:
     paused = build.job("paused-one")
     here, there = Side(started=True), Side({paused.id: paused}, started=True)
     here.wire.other, there.wire.other = there.relay, here.relay
@@ -325,7 +325,7 @@ async def test_from_bus_to_bus_without_an_echo() -> None:
 
 
 @in_virtual_time
-async def test_a_job_is_read_again_until_the_change_is_there() -> None:
+async def test_a_job_is_read_again_until_the_change_is_visible() -> None:
     old = build.job("late")
     new = replace(old, version=old.version + 1)
     side = Side({old.id: old}, started=True)
@@ -382,7 +382,7 @@ async def test_a_transport_that_fails_loses_only_messages() -> None:
 
 
 @in_virtual_time
-async def test_an_end_waits_for_the_message_under_way() -> None:
+async def test_shutdown_waits_for_the_message_in_flight() -> None:
     side = Side(started=True)
     side.wire.is_open.clear()
     await side.relay.start()
@@ -401,7 +401,7 @@ async def test_an_end_waits_for_the_message_under_way() -> None:
 
 
 @in_virtual_time
-async def test_an_end_does_not_wait_for_a_transport_that_stands_still() -> None:
+async def test_shutdown_does_not_wait_for_a_stalled_transport() -> None:
     side = Side(started=True)
     side.wire.is_open.clear()
     await side.relay.start()
@@ -411,7 +411,7 @@ async def test_an_end_does_not_wait_for_a_transport_that_stands_still() -> None:
 
 
 @in_virtual_time
-async def test_where_nobody_reads_only_what_the_node_had_in_hands_is_taken() -> None:
+async def test_without_a_subscriber_a_node_receives_only_its_own_executions() -> None:
     side = Side()
     others, own = ended(0, owner="other"), ended(1, owner="me")
     message = build_message(
@@ -435,7 +435,7 @@ async def test_where_nobody_reads_only_what_the_node_had_in_hands_is_taken() -> 
 
 
 @in_virtual_time
-async def test_that_news_was_left_out_is_said_once_in_a_second() -> None:
+async def test_dropped_events_are_reported_once_a_second() -> None:
     side = Side()
     crowd = [ended(number) for number in range(MAX_WAITING + 10)]
     lost = []
@@ -448,7 +448,7 @@ async def test_that_news_was_left_out_is_said_once_in_a_second() -> None:
 
 
 @in_virtual_time
-async def test_the_rate_is_bounded() -> None:
+async def test_the_message_rate_is_bounded() -> None:
     side = Side(max_per_second=10)
     pauses = [side.relay._rate_limit_delay() for _ in range(4)]
     assert pauses == pytest.approx([0, 0.1, 0.2, 0.3])
@@ -458,7 +458,7 @@ async def test_the_rate_is_bounded() -> None:
 
 @pytest.mark.parametrize("alone", [False, True])
 @in_virtual_time
-async def test_what_is_due_is_told_only_where_others_claim(alone: bool) -> None:
+async def test_due_work_is_relayed_only_if_other_nodes_claim(alone: bool) -> None:
     side = Side(claims_alone=lambda: alone)
     side.bus.publish(WorkDue(at=5))
     assert (side.relay.next_message() is None) == alone

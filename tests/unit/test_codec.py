@@ -35,7 +35,7 @@ from tocsin.store.sql.rows import load_json
 
 @given(specs)
 @examples(200)
-def test_a_definition_survives_the_way_through_json(definition: JobSpec) -> None:
+def test_a_definition_survives_a_json_round_trip(definition: JobSpec) -> None:
     assert spec_from_json(orjson.loads(orjson.dumps(spec_to_json(definition)))) == definition
     assert spec_from_json(load_json(spec_text(definition))) == definition
 
@@ -66,7 +66,7 @@ def test_the_text_of_a_definition_begins_with_its_schedule(definition: JobSpec) 
 
 @given(st.lists(attempts, max_size=3))
 @examples(200)
-def test_attempts_survive_the_way_through_json(some: list[Attempt]) -> None:
+def test_attempts_survive_a_json_round_trip(some: list[Attempt]) -> None:
     assert attempts_from_json(orjson.loads(orjson.dumps(attempts_to_json(some)))) == tuple(some)
 
 
@@ -217,7 +217,7 @@ def test_an_attempt_has_the_shape_of_the_api() -> None:
     ]
 
 
-def test_only_a_call_through_a_proxy_tells_how_long_that_took() -> None:
+def test_only_a_proxied_call_records_a_proxy_time() -> None:
     timings = Timings(connect_ms=0.5, proxy_ms=7.25, total_ms=12.5)
     one = attempt(1, timings=timings)
     [told] = json.loads(orjson.dumps(attempts_to_json([one])))
@@ -226,7 +226,7 @@ def test_only_a_call_through_a_proxy_tells_how_long_that_took() -> None:
     assert read.timings == timings
 
 
-def test_only_a_redirected_call_tells_of_its_steps() -> None:
+def test_only_a_redirected_call_records_its_steps() -> None:
     steps = (
         RedirectStep(method="POST", url="https://a.example/hook", status=302),
         RedirectStep(method="GET", url="https://b.example/?…", status=None),

@@ -37,7 +37,7 @@ def test_every_setting_has_its_line(tool: ModuleType) -> None:
         assert line.count("|") == 4
 
 
-def test_a_document_that_is_out_of_date_is_noticed_and_mended(
+def test_a_document_that_is_out_of_date_is_detected_and_regenerated(
     tool: ModuleType,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,

@@ -1,4 +1,4 @@
-"""Counts of what ended, and how late the calls left."""
+"""Counts of ended executions and their start delays."""
 
 import json
 from typing import Any
@@ -38,12 +38,12 @@ def test_a_skipped_range_counts_each_of_its_fire_times() -> None:
 
 
 @pytest.mark.parametrize("state", [State.PENDING, State.CLAIMED])
-def test_what_has_not_ended_is_not_counted(state: State) -> None:
+def test_a_live_execution_is_not_counted(state: State) -> None:
     tally = count_outcomes([execution(job(), state=state, attempts=(failed_attempt(),))])
     assert tally == ExecutionCounters()
 
 
-def test_attempts_are_counted_all_and_lateness_by_the_first() -> None:
+def test_all_attempts_are_counted_but_only_the_first_for_lateness() -> None:
     one = ended(State.FAILED, attempts=(failed_attempt(1, started_at=NOW + 3), failed_attempt(2)))
     tally = count_outcomes([one])
     assert tally.attempts == 2
@@ -90,12 +90,12 @@ def test_merging_leaves_the_other_as_it_was() -> None:
     assert other == before
 
 
-def test_a_tally_survives_the_way_through_json() -> None:
+def test_a_tally_survives_a_json_round_trip() -> None:
     tally = count_outcomes([ended(State.SUCCEEDED, late=5), ended(State.FAILED, late=10**7)])
     assert ExecutionCounters.from_json(json.loads(json.dumps(tally.to_json()))) == tally
 
 
-def test_percentiles_of_nothing_do_not_exist() -> None:
+def test_an_empty_tally_has_no_percentiles() -> None:
     assert ExecutionCounters().percentile(0.5) is None
 
 
@@ -120,7 +120,7 @@ def test_the_last_bucket_is_given_by_its_lower_bound() -> None:
     assert count_outcomes([ended(State.SUCCEEDED, late=10**9)]).percentile(0.99) == 3_600_000
 
 
-def test_the_minute_of_an_instant() -> None:
+def test_an_instant_is_rounded_down_to_its_minute() -> None:
     assert floor_to_minute(NOW) == NOW
     assert floor_to_minute(NOW + 59_999) == NOW
     assert floor_to_minute(NOW + 60_000) == NOW + 60_000

@@ -52,7 +52,7 @@ def target(**fields: Any) -> HttpTarget:
     return HttpTarget(**{"url": "https://example.com/", **fields})
 
 
-def test_most_targets_have_nothing_to_hide() -> None:
+def test_most_targets_need_no_masking() -> None:
     assert Credentials.from_target(target(headers=(("X", "{{ attempt }}"),))) is None
     assert Credentials.from_target(target(signing="KEY")) is None
 
@@ -78,7 +78,7 @@ async def test_values_come_from_the_vault() -> None:
         resolve_secret_values(vault, "other", made.names)
 
 
-async def test_basic_and_bearer() -> None:
+async def test_basic_and_bearer_auth_set_the_authorization_header() -> None:
     values = {"secret.P": VALUE, "attempt": "2"}
     basic = Credentials.from_target(
         target(auth=BasicAuth(username="me", password="{{ secret.P }}"))
@@ -198,7 +198,7 @@ async def test_a_body_with_a_secret_is_not_taken_to_another_origin() -> None:
         assert other.seen == []
 
 
-async def test_within_an_origin_they_do() -> None:
+async def test_secrets_follow_a_redirect_within_their_origin() -> None:
     async with serving(holding(to("/there"), OK)) as server, calling() as client:
         sent = request(
             server.url(),
@@ -223,7 +223,7 @@ async def test_a_value_that_would_smuggle_a_header_is_refused_and_not_repeated(v
 # --- sealing
 
 
-def test_what_is_sealed_is_opened_under_its_name_only() -> None:
+def test_a_sealed_value_opens_only_under_its_own_name() -> None:
     cipher = Cipher([b"a" * 32])
     sealed = cipher.encrypt("text \u00e9", "name")
     assert cipher.decrypt(sealed, "name") == "text \u00e9"
@@ -246,7 +246,7 @@ def test_the_first_key_seals_and_every_key_opens() -> None:
     assert new.is_current(new.encrypt("text", "name"))
 
 
-def test_keys_are_read_as_people_write_them() -> None:
+def test_keys_are_parsed_in_their_common_notations() -> None:
     key = new_key()
     raw = base64.b64decode(key)
     assert parse_master_key(f" {key}\n") == parse_master_key(raw.hex()) == raw

@@ -14,7 +14,7 @@ from tocsin.node import databases
         ("postgres://h/d", "postgresql"),
     ],
 )
-def test_kinds(url: str, kind: str) -> None:
+def test_the_url_determines_the_database_kind(url: str, kind: str) -> None:
     assert databases.database_kind(url) == kind
 
 
@@ -28,7 +28,7 @@ def test_kinds(url: str, kind: str) -> None:
         "postgres:d?PASSWORD=hunter2",
     ],
 )
-def test_a_url_that_is_none_is_refused_without_its_password(url: str) -> None:
+def test_an_invalid_url_is_refused_without_its_password(url: str) -> None:
     with pytest.raises(InvalidInput) as refused:
         databases.database_kind(url)
     assert "hunter2" not in str(refused.value)
@@ -36,7 +36,7 @@ def test_a_url_that_is_none_is_refused_without_its_password(url: str) -> None:
 
 
 @pytest.mark.parametrize("url", ["", "sqlite://", "sqlite:///", "sqlite:///:memory:"])
-def test_what_would_keep_nothing_is_refused(url: str) -> None:
+def test_a_database_that_would_not_persist_is_rejected(url: str) -> None:
     with pytest.raises(InvalidInput, match="write sqlite:///FILE"):
         databases.database_kind(url)
 

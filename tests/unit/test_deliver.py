@@ -1,4 +1,4 @@
-"""Making the call of an execution: both ways, with a task and without, do the same."""
+"""The call of an execution is the same on the fast path and in a task."""
 
 import asyncio
 import base64
@@ -144,7 +144,9 @@ TARGETS: list[dict[str, Any]] = [
 @pytest.mark.parametrize("signed", [True, False])
 @pytest.mark.parametrize("fields", TARGETS)
 @on_both_loops
-async def test_both_ways_send_the_same_request(fields: dict[str, Any], signed: bool) -> None:
+async def test_fast_and_task_paths_send_the_same_request(
+    fields: dict[str, Any], signed: bool
+) -> None:
     async with delivering(signed=signed) as lab:
         claim = lab.claim(**fields)
         results = [
@@ -170,7 +172,7 @@ async def test_both_ways_send_the_same_request(fields: dict[str, Any], signed: b
 
 
 @on_both_loops
-async def test_both_ways_tell_all_of_an_attempt() -> None:
+async def test_fast_and_task_paths_record_the_whole_attempt() -> None:
     async with delivering() as lab:
         for way in (lab.long, lab.short):
             began = time.perf_counter()
@@ -192,7 +194,7 @@ async def test_both_ways_tell_all_of_an_attempt() -> None:
 
 
 @on_both_loops
-async def test_both_ways_judge_alike() -> None:
+async def test_fast_and_task_paths_reach_the_same_result() -> None:
     refusal = b"HTTP/1.1 503 Busy\r\nRetry-After: 7\r\nContent-Length: 2\r\n\r\nno"
     async with delivering([ANSWER, refusal, refusal, refusal]) as lab:
         for way in (lab.long, lab.short, lab.short):
@@ -203,7 +205,7 @@ async def test_both_ways_judge_alike() -> None:
 
 
 @on_both_loops
-async def test_what_takes_a_task_is_not_begun_without_one() -> None:
+async def test_a_call_that_needs_a_task_does_not_start_on_the_fast_path() -> None:
     async with delivering() as lab:
         for fields in (
             {"redirects": 1},
@@ -219,7 +221,7 @@ async def test_what_takes_a_task_is_not_begun_without_one() -> None:
 
 
 @on_both_loops
-async def test_the_password_of_a_call_is_sent_and_not_shown_either_way() -> None:
+async def test_the_password_of_a_call_is_sent_and_not_shown_on_either_path() -> None:
     echoed = base64.b64encode(b"ops:hunter22").decode()
     answer = f"HTTP/1.1 200 OK\r\nContent-Length: {len(echoed)}\r\n\r\n{echoed}".encode()
     async with delivering([ANSWER, answer, answer]) as lab:
@@ -245,7 +247,7 @@ async def test_the_history_shows_where_a_call_was_redirected_to_without_its_secr
 
 
 @on_both_loops
-async def test_neither_way_starts_without_the_lease() -> None:
+async def test_neither_path_starts_without_the_lease() -> None:
     async with delivering() as lab:
         lab.may_send = False
         with pytest.raises(NotStarted):
@@ -256,7 +258,7 @@ async def test_neither_way_starts_without_the_lease() -> None:
 
 
 @on_both_loops
-async def test_what_is_kept_of_targets_is_bounded_by_number_and_by_bytes(
+async def test_the_target_cache_is_bounded_by_number_and_by_bytes(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     async with delivering() as lab:
@@ -280,7 +282,7 @@ async def test_what_is_kept_of_targets_is_bounded_by_number_and_by_bytes(
 
 
 @on_both_loops
-async def test_a_target_that_is_called_once_is_not_kept() -> None:
+async def test_a_target_that_is_called_once_is_not_cached() -> None:
     async with delivering() as lab:
         lab.deliver._composer._compiled.clear()
         once = lab.claim()
@@ -290,7 +292,7 @@ async def test_a_target_that_is_called_once_is_not_kept() -> None:
 
 
 @on_both_loops
-async def test_a_changed_job_is_called_as_it_is_now() -> None:
+async def test_a_changed_job_is_called_with_its_current_definition() -> None:
     async with delivering() as lab:
         claim = lab.claim("/old")
         await lab.short(claim)
@@ -317,7 +319,7 @@ async def test_a_timestamp_is_at_most_three_seconds_old_and_never_ahead() -> Non
 
 
 @on_both_loops
-async def test_a_prepared_call_that_leaves_late_is_signed_anew() -> None:
+async def test_a_prepared_call_that_leaves_late_is_signed_again() -> None:
     async with delivering() as lab:
         claim = lab.claim()
         prepared = lab.deliver.prepare(claim, NOW)
@@ -330,7 +332,7 @@ async def test_a_prepared_call_that_leaves_late_is_signed_anew() -> None:
 
 
 @on_both_loops
-async def test_a_prepared_call_sends_and_hides_a_secret_as_it_is_now() -> None:
+async def test_a_prepared_call_sends_and_masks_the_current_secret() -> None:
     async with delivering() as lab:
         claim = lab.claim(auth=BearerAuth(token="{{ secret.KEY }}"))
         assert lab.deliver.prepare(claim, NOW) is None

@@ -1,4 +1,4 @@
-"""The files for running many nodes say only what the product, Kubernetes and Compose know.
+"""The deployment files are valid for Tocsin, Kubernetes and Compose.
 
 No image is built and no cluster is reached: schemas, names and figures are compared.
 """
@@ -209,21 +209,21 @@ def problems(expression: str, series: Series) -> list[str]:
         ("sum by (le) (rate(tocsin_lateness_seconds_bucket[1m]))", None),
     ],
 )
-def test_a_name_that_nobody_exposes_is_noticed(
+def test_an_unknown_metric_name_is_detected(
     series: Series, expression: str, problem: str | None
 ) -> None:
     assert problems(expression, series) == ([] if problem is None else [problem])
 
 
 @pytest.mark.parametrize(("place", "expression"), list(queries()))
-def test_the_dashboard_asks_for_what_is_exposed(
+def test_the_dashboard_queries_only_exposed_metrics(
     series: Series, place: str, expression: str
 ) -> None:
     assert problems(expression, series) == []
 
 
 @pytest.mark.parametrize("rule", rules(), ids=lambda rule: rule["alert"])
-def test_an_alert_asks_for_what_is_exposed_and_says_what_to_do(
+def test_an_alert_queries_exposed_metrics_and_gives_a_remedy(
     series: Series, rule: dict[str, Any]
 ) -> None:
     assert problems(rule["expr"], series) == []
@@ -246,12 +246,12 @@ def _labels_of(expression: str, series: Series) -> set[str]:
     return named if grouped is None else grouped
 
 
-def test_alerts_have_names_of_their_own() -> None:
+def test_alert_names_are_unique() -> None:
     names = [rule["alert"] for rule in rules()]
     assert sorted(set(names)) == sorted(names)
 
 
-def test_the_dashboard_shows_what_matters() -> None:
+def test_the_dashboard_shows_the_key_metrics() -> None:
     asked = {
         part.name
         for _, expression in queries()
@@ -261,7 +261,7 @@ def test_the_dashboard_shows_what_matters() -> None:
     assert asked >= EXPECTED
 
 
-def test_levels_that_every_node_reports_alike_are_not_summed() -> None:
+def test_gauges_that_every_node_reports_alike_are_not_summed() -> None:
     shared = (
         "tocsin_capacity_limit",
         "tocsin_capacity_used",
@@ -278,7 +278,7 @@ def test_levels_that_every_node_reports_alike_are_not_summed() -> None:
             assert expression.startswith("max"), place
 
 
-def test_legends_name_labels_that_are_there(series: Series) -> None:
+def test_legends_use_existing_labels(series: Series) -> None:
     for panel in panels():
         for target in panel["targets"]:
             expression = target["expr"].replace("$__rate_interval", "1m")
@@ -286,7 +286,7 @@ def test_legends_name_labels_that_are_there(series: Series) -> None:
             assert used <= _labels_of(expression, series), panel["title"]
 
 
-def test_the_dashboard_is_one_that_grafana_can_load() -> None:
+def test_the_dashboard_is_valid_for_grafana() -> None:
     loaded = dashboard()
     everything = loaded["panels"]
     assert loaded["uid"] == "tocsin"
@@ -336,14 +336,14 @@ def instruction(name: str) -> list[str]:
     return re.findall(rf"^{name} +(.*)$", dockerfile(), flags=re.MULTILINE)
 
 
-def test_the_image_stops_gracefully_and_runs_as_nobody() -> None:
+def test_the_image_stops_gracefully_and_runs_unprivileged() -> None:
     assert instruction("USER") == ["10001:10001"]
     assert instruction("STOPSIGNAL") == ["SIGTERM"]
     assert json.loads(instruction("ENTRYPOINT")[0]) == ["tocsin"]
     assert json.loads(instruction("CMD")[0]) == ["serve", "--host", "0.0.0.0"]
 
 
-def test_the_image_asks_itself_with_code_that_python_takes() -> None:
+def test_the_health_check_of_the_image_is_valid_python() -> None:
     [line] = instruction("HEALTHCHECK")
     command = json.loads(line[line.index("[") :])
     assert command[:2] == ["python", "-ISc"]
@@ -351,7 +351,7 @@ def test_the_image_asks_itself_with_code_that_python_takes() -> None:
     assert "GET /healthz HTTP/1.0\\r\\n\\r\\n" in command[2]
 
 
-def test_the_image_compiles_modules_that_there_are() -> None:
+def test_the_image_compiles_only_existing_modules() -> None:
     [imported] = [
         found[1]
         for line in instruction("RUN")
@@ -386,13 +386,13 @@ def stages() -> dict[str, str]:
     return {name or "": text for name, text in zip(parts[::2], parts[1::2], strict=True)}
 
 
-def test_a_change_of_the_python_code_does_not_build_the_pages_again() -> None:
+def test_a_change_of_the_python_code_does_not_rebuild_the_ui() -> None:
     stage = stages()["pages"]
     assert "python3 tools/ui.py build" in stage
     assert re.findall(r"^COPY (\S+)", stage, re.MULTILINE) == ["tools/ui.py", "ui"]
 
 
-def test_whatever_is_fetched_comes_from_the_index_and_authority_that_are_given() -> None:
+def test_downloads_use_the_given_index_and_certificate_authority() -> None:
     """And nothing of them, nor a password for them, is left in the image."""
     built = stages()
     assert list(built) == ["pages", "etcd", "build", ""]
@@ -422,7 +422,7 @@ def test_images_are_labelled_and_named_with_the_version_of_the_project() -> None
     assert image["newTag"] == project["version"]
 
 
-def test_no_compiler_is_needed() -> None:
+def test_the_image_needs_no_compiler() -> None:
     """``--only-binary :all:`` in the Dockerfile needs a wheel of each dependency."""
     [version] = re.findall(r"PYTHON_IMAGE=python:3\.(\d+)-slim-bookworm", dockerfile())
     packages = {
@@ -462,7 +462,7 @@ def compose(request: pytest.FixtureRequest) -> dict[str, Any]:
     return loaded
 
 
-def test_the_compose_file_is_one(compose: dict[str, Any]) -> None:
+def test_the_compose_file_matches_the_compose_schema(compose: dict[str, Any]) -> None:
     schema = json.loads(
         importlib.resources.files("check_jsonschema")
         .joinpath("builtin_schemas/vendor/compose-spec.json")
@@ -471,7 +471,7 @@ def test_the_compose_file_is_one(compose: dict[str, Any]) -> None:
     jsonschema_rs.validator_for(schema).validate(compose)
 
 
-def test_what_is_mounted_is_there(compose: dict[str, Any]) -> None:
+def test_mounted_files_exist(compose: dict[str, Any]) -> None:
     for name, service in compose["services"].items():
         for volume in service.get("volumes", []):
             source = volume.split(":")[0]
@@ -511,13 +511,13 @@ def test_no_password_is_in_the_compose_file() -> None:
     assert "/deploy/.env" in (ROOT / ".gitignore").read_text(encoding="utf-8").splitlines()
 
 
-def test_a_stopping_node_is_given_its_time(compose: dict[str, Any]) -> None:
+def test_a_stopping_node_is_given_its_shutdown_grace(compose: dict[str, Any]) -> None:
     for name in nodes():
         given = parse_duration(compose["services"][name]["stop_grace_period"])
         assert given > Settings.model_validate({}).shutdown_grace + API_GRACE_MS
 
 
-def test_all_nodes_are_asked_and_measured() -> None:
+def test_all_nodes_are_load_balanced_and_scraped() -> None:
     balancer = (DEPLOY / "haproxy/haproxy.cfg").read_text(encoding="utf-8")
     servers = re.findall(r"^ +server (\S+) (\S+)", balancer, flags=re.MULTILINE)
     assert servers == [(name, f"{name}:8080") for name in nodes()]
@@ -537,7 +537,7 @@ def test_unused_connections_are_closed_by_the_proxy_and_not_by_the_node() -> Non
     assert int(delay) * purges < KEEP_ALIVE
 
 
-def test_images_of_others_are_named_with_a_version(compose: dict[str, Any]) -> None:
+def test_third_party_images_have_pinned_versions(compose: dict[str, Any]) -> None:
     for name, service in compose["services"].items():
         if "build" not in service:
             assert re.search(r":v?\d", service["image"]), name
@@ -585,7 +585,7 @@ def manifests() -> list[Path]:
 @pytest.mark.parametrize(
     "path", [*manifests(), KUBERNETES / "secret.example.yaml"], ids=lambda path: path.name
 )
-def test_a_manifest_is_what_kubernetes_accepts(path: Path, version: str) -> None:
+def test_manifests_match_the_kubernetes_schema(path: Path, version: str) -> None:
     kubernetes_validate.validate(read(path), version, strict=True)
 
 
@@ -596,7 +596,7 @@ def test_a_manifest_with_a_mistake_is_refused() -> None:
         kubernetes_validate.validate(broken, "1.37", strict=True)
 
 
-def test_every_manifest_is_used_or_said_to_be_optional() -> None:
+def test_every_manifest_is_used_or_marked_optional() -> None:
     optional = {"kustomization.yaml", "secret.example.yaml", "servicemonitor.yaml"}
     present = {path.name for path in KUBERNETES.glob("*.yaml")}
     assert {path.name for path in manifests()} == present - optional
@@ -611,7 +611,7 @@ def containers() -> list[dict[str, Any]]:
     return [*pod()["spec"]["initContainers"], *pod()["spec"]["containers"]]
 
 
-def test_what_selects_the_pods_finds_them() -> None:
+def test_selectors_match_the_pods() -> None:
     labels = pod()["metadata"]["labels"]
     assert manifest("deployment")["spec"]["selector"]["matchLabels"] == labels
     assert manifest("service")["spec"]["selector"] == labels
@@ -658,7 +658,7 @@ def test_a_pod_is_given_the_time_to_stop() -> None:
     assert given > slept + grace + API_GRACE_MS
 
 
-def test_containers_may_do_nothing_but_run() -> None:
+def test_containers_have_no_privileges() -> None:
     security = pod()["spec"]["securityContext"]
     assert security["runAsNonRoot"] is True
     assert f"{security['runAsUser']}:{security['runAsGroup']}" == instruction("USER")[0]

@@ -63,7 +63,7 @@ def test_the_kubernetes_secret_makes_a_first_key(tmp_path: Path) -> None:
         ("secret_key", "openssl rand -base64 32"),
     ],
 )
-def test_what_the_examples_have_is_refused_with_what_makes_a_secret(
+def test_a_placeholder_secret_is_rejected_with_the_command_to_generate_one(
     field: str, made_by: str
 ) -> None:
     with pytest.raises(ValidationError, match=re.escape(made_by)):

@@ -38,7 +38,7 @@ def test_a_node_of_compose_lists_all_and_keeps_its_data(name: str) -> None:
     assert service["volumes"] == [f"{name}:/data", f"cluster-tls:{settings.cluster_tls}:ro"]
 
 
-def test_compose_makes_the_authority_once(tmp_path: Path) -> None:
+def test_compose_creates_the_certificate_authority_once(tmp_path: Path) -> None:
     made = set()
     for _ in range(2):
         path = {"PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin"}
@@ -47,7 +47,7 @@ def test_compose_makes_the_authority_once(tmp_path: Path) -> None:
     assert len(made) == 1
 
 
-def test_the_manifests_are_what_kubernetes_accepts() -> None:
+def test_manifests_match_the_kubernetes_schema() -> None:
     kustomization = read(FOLDER / "kustomization.yaml")
     assert kustomization["images"] == manifest("kustomization")["images"]
     _, *own = kustomization["resources"]

@@ -1,4 +1,4 @@
-"""Links between the pages of the manual lead somewhere."""
+"""Links between the pages of the manual have existing targets."""
 
 import re
 from pathlib import Path
@@ -24,7 +24,7 @@ def anchors(page: Path) -> set[str]:
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_links_lead_somewhere(page: Path) -> None:
+def test_every_link_has_an_existing_target(page: Path) -> None:
     broken = []
     for link in re.findall(r"\]\(([^)\s]+)\)", without_code(page)):
         path, _, anchor = link.partition("#")

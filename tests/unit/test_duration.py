@@ -50,7 +50,7 @@ from tocsin.domain.duration import (
         ("36525d", MAX_DURATION),
     ],
 )
-def test_reads_durations(value: str | float, duration: int) -> None:
+def test_valid_durations_are_parsed(value: str | float, duration: int) -> None:
     assert parse_duration(value) == duration
 
 
@@ -87,7 +87,7 @@ def test_reads_durations(value: str | float, duration: int) -> None:
         ("9" * 100, "too long"),
     ],
 )
-def test_refuses_what_is_not_a_duration_and_says_what_is(value: Any, reason: str) -> None:
+def test_an_invalid_duration_is_rejected_with_the_accepted_forms(value: Any, reason: str) -> None:
     with pytest.raises(ValueError, match=reason):
         parse_duration(value)
 
@@ -120,7 +120,7 @@ def test_a_lone_m_says_how_to_write_minutes_and_months(
         (90_061_001, "1d1h1m1s1ms"),
     ],
 )
-def test_writes_durations(duration: int, text: str) -> None:
+def test_durations_are_formatted_with_units(duration: int, text: str) -> None:
     assert format_duration(duration) == text
 
 
@@ -131,7 +131,7 @@ def test_a_negative_duration_is_not_written() -> None:
 
 @given(st.integers(0, MAX_DURATION))
 @examples(300)
-def test_what_is_written_is_read_back(duration: int) -> None:
+def test_a_formatted_duration_parses_to_the_same_value(duration: int) -> None:
     assert parse_duration(format_duration(duration)) == duration
 
 

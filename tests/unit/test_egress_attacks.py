@@ -146,7 +146,7 @@ async def test_of_several_addresses_only_the_allowed_are_tried() -> None:
     ],
 )
 @on_both_loops
-async def test_a_redirect_to_what_is_forbidden_is_blocked(location: str) -> None:
+async def test_a_redirect_to_a_forbidden_address_is_blocked(location: str) -> None:
     with victim() as (port, reached):
         async with serving(holding(to(location.format(port=port))), host="127.0.0.2") as server:
             async with calling(guard=EgressGuard(NEIGHBOUR)) as client:
@@ -164,7 +164,7 @@ async def test_a_redirect_to_another_scheme_is_not_followed(location: str) -> No
         failed(outcome, "redirect", written=True)
 
 
-async def test_a_rule_that_changed_holds_on_pooled_connections() -> None:
+async def test_a_changed_rule_applies_to_pooled_connections() -> None:
     class Changing:
         rules = NEIGHBOUR
 

@@ -40,7 +40,7 @@ PUBLIC = [
 
 
 @pytest.mark.parametrize("address", FORBIDDEN)
-def test_what_is_not_public_is_forbidden_with_its_reason(address: str) -> None:
+def test_a_non_public_address_is_forbidden_with_its_reason(address: str) -> None:
     why = EgressRules().why_forbidden("example.com", 443, address)
     assert why is not None
     assert "TOCSIN_EGRESS_ALLOW" in why
@@ -49,7 +49,7 @@ def test_what_is_not_public_is_forbidden_with_its_reason(address: str) -> None:
 
 @pytest.mark.parametrize("address", FORBIDDEN)
 @pytest.mark.parametrize("literal", [True, False])
-def test_the_reason_names_what_opens_this_place_and_no_other(address: str, literal: bool) -> None:
+def test_the_reason_suggests_a_rule_for_this_destination_only(address: str, literal: bool) -> None:
     host = address.partition("%")[0] if literal else "app.internal"
     why = EgressRules().why_forbidden(host, 3000, address) or ""
     named = re.search(r"--egress-allow (\S+),", why)
@@ -75,11 +75,11 @@ def test_an_app_on_localhost_is_allowed_as_its_url_names_it() -> None:
 
 
 @pytest.mark.parametrize("address", PUBLIC)
-def test_what_is_public_is_allowed(address: str) -> None:
+def test_a_public_address_is_allowed(address: str) -> None:
     assert EgressRules().why_forbidden("example.com", 443, address) is None
 
 
-def test_the_reason_names_the_rule_and_what_is_within() -> None:
+def test_the_reason_names_the_rule_and_the_embedded_address() -> None:
     def why(address: str) -> str:
         return why_not_public(parse_address(address)) or ""
 
@@ -120,7 +120,7 @@ def test_a_name_or_a_public_address_may_be_saved(host: str) -> None:
     assert EgressRules().why_host_forbidden(host, 80) is None
 
 
-def test_what_spells_an_address() -> None:
+def test_address_literals_are_distinguished_from_names() -> None:
     assert str(literal_address("0x7f.1")) == "127.0.0.1"
     assert str(literal_address("[::1]")) == "::1"
     assert str(literal_address("127.0.0.1..")) == "127.0.0.1"
@@ -138,7 +138,7 @@ def allowed(rules: EgressRules, host: str, port: int, address: str) -> bool:
     return rules.why_forbidden(host, port, address) is None
 
 
-def test_a_network_is_allowed_in_each_of_its_wrappings() -> None:
+def test_a_network_is_allowed_in_each_of_its_ipv6_embeddings() -> None:
     rules = EgressRules.parse(allow="10.0.0.0/8, ::1")
     for address in ("10.1.2.3", "::ffff:10.1.2.3", "64:ff9b::10.1.2.3", "::1"):
         assert allowed(rules, "any.example", 80, address)
@@ -163,7 +163,7 @@ def test_an_address_that_can_be_read_in_two_ways_has_to_be_allowed_in_both() -> 
         assert denied.why_forbidden("any.example", 80, "64:ff9b:1:c0a8:0:100:a9fe:1") is not None
 
 
-def test_one_port_of_an_address() -> None:
+def test_a_rule_with_a_port_allows_only_that_port() -> None:
     rules = EgressRules.parse(allow="127.0.0.1:8080,[::1]:8081,db.internal:5000")
     assert allowed(rules, "127.0.0.1", 8080, "127.0.0.1")
     assert not allowed(rules, "127.0.0.1", 8081, "127.0.0.1")
@@ -173,7 +173,7 @@ def test_one_port_of_an_address() -> None:
     assert not allowed(rules, "db.internal", 5001, "10.0.0.9")
 
 
-def test_a_name_allows_its_private_addresses_but_never_those_with_credentials_behind() -> None:
+def test_a_name_allows_its_private_addresses_but_never_metadata_services() -> None:
     rules = EgressRules.parse(allow="hooks.internal,*.corp.example")
     assert allowed(rules, "hooks.internal", 80, "10.0.0.1")
     assert allowed(rules, "hooks.internal.", 80, "127.0.0.1")
@@ -250,12 +250,12 @@ def test_rules_that_cannot_be_read_are_refused(given: dict[str, str], words: str
 @pytest.mark.parametrize(
     "host", ["127.0.0.1", "0x7f.1", "2130706433", "::1", "localhost", "a.localhost.", "127.1"]
 )
-def test_what_a_proxy_is_asked_for_is_looked_at_by_its_spelling(host: str) -> None:
+def test_a_proxied_host_is_checked_by_its_spelling(host: str) -> None:
     assert EgressRules().why_forbidden(host, 80, "") is not None
     assert EgressGuard(EgressRules()).check(host, 80, "") is not None
 
 
-def test_names_that_a_proxy_resolves_are_held_to_the_lists() -> None:
+def test_names_that_a_proxy_resolves_are_checked_against_the_lists() -> None:
     assert allowed(EgressRules(), "example.com", 443, "")
     assert allowed(EgressRules(), "8.8.8.8", 443, "")
     assert not allowed(EgressRules.parse(deny="*.bad.example"), "x.bad.example", 443, "")
@@ -271,7 +271,7 @@ def test_names_that_a_proxy_resolves_are_held_to_the_lists() -> None:
 # --- the guard
 
 
-def test_a_decision_is_made_once() -> None:
+def test_decisions_are_cached() -> None:
     guard = EgressGuard(EgressRules())
     first = guard.check("example.com", 80, "127.0.0.1")
     assert first is not None
@@ -288,5 +288,5 @@ def test_the_guard_does_not_grow_without_bounds(monkeypatch: pytest.MonkeyPatch)
     assert len(guard._cache) <= 10
 
 
-def test_what_is_no_address_is_forbidden() -> None:
+def test_an_invalid_address_is_forbidden() -> None:
     assert EgressGuard(EgressRules()).check("x", 80, "not-an-address") is not None

@@ -1,4 +1,4 @@
-"""The claims in a node's hands."""
+"""The buffer of claims that wait for their start."""
 
 from tests.support.build import NOW
 from tests.support.engine_lab import claim, ids, many, target_job
@@ -68,7 +68,7 @@ def test_the_instant_of_a_claim_that_was_given_up_passes_without_it() -> None:
     assert held.stage is ClaimStage.RECORDING
 
 
-def test_one_that_was_dropped_and_claimed_again_leaves_once() -> None:
+def test_an_execution_that_was_dropped_and_claimed_again_leaves_once() -> None:
     claims = ClaimBuffer(many_of_job=100)
     one = claim(JOB)
     claims.add(one)
@@ -99,7 +99,7 @@ def test_a_lane_is_crowded_from_its_share_on() -> None:
     assert claims.lanes_at_limit(5) == frozenset()
 
 
-def test_nothing_is_left_when_all_have_gone() -> None:
+def test_the_buffer_is_empty_after_all_claims_leave() -> None:
     claims = ClaimBuffer(many_of_job=100)
     for one in many(JOB, 10):
         claims.add(one)
@@ -109,7 +109,7 @@ def test_nothing_is_left_when_all_have_gone() -> None:
     assert not any(left)
 
 
-def test_a_flood_becomes_ready_by_and_by_and_lanes_take_turns() -> None:
+def test_a_flood_becomes_ready_gradually_and_lanes_take_turns() -> None:
     claims = ClaimBuffer(many_of_job=100)
     flood = many(JOB, READY_BATCH + 700)
     lone = claim(target_job("other", "http://two.example"))
@@ -127,7 +127,7 @@ def test_a_flood_becomes_ready_by_and_by_and_lanes_take_turns() -> None:
     assert sorted([*first, *rest, dropped]) == sorted(ids([*flood, lone]))
 
 
-def test_only_a_claim_that_waits_alone_for_its_instant_leaves_in_the_short_way() -> None:
+def test_only_a_single_due_claim_takes_the_fast_path() -> None:
     claims = ClaimBuffer(many_of_job=100)
     lone, dropped = claim(JOB, NOW), claim(JOB, NOW + 1)
     pair = [claim(job, NOW + 2) for job in (JOB, target_job("two", "http://two.example"))]

@@ -171,7 +171,7 @@ def test_after_a_lull_the_next_claim_begins_a_whole_horizon_ahead() -> None:
     play(story)
 
 
-def test_exact_ones_are_claimed_at_their_instant_only() -> None:
+def test_exact_fires_are_claimed_at_their_instant_only() -> None:
     async def story() -> None:
         bench = FireBench()
         await bench.join(*jobs_at(NOW + 300, 1, **SKIP))
@@ -195,7 +195,7 @@ def test_without_a_provable_lease_nothing_is_claimed() -> None:
     play(story)
 
 
-def test_claims_of_both_kinds_fit_into_the_room_together() -> None:
+def test_claims_of_both_kinds_share_the_capacity() -> None:
     async def story() -> None:
         bench = FireBench(max_held=20, max_in_flight=10, max_per_lane=10)
         await bench.join(*jobs_at(NOW + 500, 40), *jobs_at(NOW, 40, "http://two.example", **SKIP))
@@ -207,7 +207,7 @@ def test_claims_of_both_kinds_fit_into_the_room_together() -> None:
     play(story)
 
 
-def test_exact_ones_come_first_where_room_is_scarce() -> None:
+def test_exact_fires_come_first_when_capacity_is_low() -> None:
     async def story() -> None:
         bench = FireBench(max_held=3, max_in_flight=2, max_per_lane=2)
         ahead = jobs_at(NOW + 500, 10, "http://two.example")
@@ -218,7 +218,7 @@ def test_exact_ones_come_first_where_room_is_scarce() -> None:
     play(story)
 
 
-def test_with_no_room_at_all_the_store_is_not_asked() -> None:
+def test_without_capacity_the_store_is_not_queried() -> None:
     async def story() -> None:
         bench = FireBench(max_held=1, max_in_flight=1, max_per_lane=1)
         await bench.join(*jobs_at(NOW, 3))
@@ -316,7 +316,7 @@ def test_a_claim_ahead_is_small_while_others_are_expected_at_their_instant() -> 
     play(story)
 
 
-def test_a_burst_that_may_be_claimed_ahead_hurries_nobody() -> None:
+def test_a_burst_that_can_be_claimed_ahead_keeps_the_full_batch_size() -> None:
     async def story() -> None:
         bench = FireBench(max_held=20_000, max_in_flight=1_000, max_per_lane=1_000)
         await bench.join(*jobs_at(NOW + 1_900, 2 * BATCH), *jobs_at(NOW + 9_000, 1, **SKIP))
@@ -333,7 +333,7 @@ def test_a_burst_that_may_be_claimed_ahead_hurries_nobody() -> None:
     play(story)
 
 
-def test_an_idle_node_looks_once_per_poll_for_both_kinds() -> None:
+def test_an_idle_node_queries_once_per_poll_for_both_kinds() -> None:
     async def story() -> None:
         bench = FireBench(follows=True)
         await bench.join(*jobs_at(NOW + 60_000, 1), *jobs_at(NOW + 4_100, 1, **SKIP))
@@ -353,7 +353,7 @@ def test_an_idle_node_looks_once_per_poll_for_both_kinds() -> None:
     play(story)
 
 
-def test_what_was_heard_of_during_a_claim_for_both_kinds_is_not_slept_through() -> None:
+def test_a_wakeup_during_a_combined_claim_is_not_lost() -> None:
     """The loop was to look before that, and then is told to look later, by one who had not seen it.
 
     As where an exact one is to be tried again, of which the other loop hears nothing.
@@ -376,7 +376,7 @@ def test_what_was_heard_of_during_a_claim_for_both_kinds_is_not_slept_through() 
     play(story)
 
 
-def test_what_was_left_over_after_skips_is_looked_at_without_a_pause() -> None:
+def test_fires_left_after_skips_are_claimed_without_a_pause() -> None:
     async def story() -> None:
         bench = FireBench()
         await bench.join()
@@ -404,7 +404,7 @@ def test_what_was_left_over_after_skips_is_looked_at_without_a_pause() -> None:
     play(story)
 
 
-def test_claims_ahead_leave_room_for_what_comes_at_its_instant() -> None:
+def test_claims_ahead_leave_room_for_exact_fires() -> None:
     async def story() -> None:
         bench = FireBench(max_held=40, max_in_flight=32, max_per_lane=32)
         for origin in ("http://one.example", "http://two.example", "http://six.example"):
@@ -421,7 +421,7 @@ def test_claims_ahead_leave_room_for_what_comes_at_its_instant() -> None:
     play(story)
 
 
-def test_two_claims_at_once_do_not_take_the_same_room() -> None:
+def test_concurrent_claims_do_not_reserve_the_same_capacity() -> None:
     async def story() -> None:
         bench = FireBench(max_held=20)
         await bench.join(*jobs_at(NOW + 900, 30), *jobs_at(NOW, 30, "http://two.example", **SKIP))
@@ -440,7 +440,7 @@ def test_two_claims_at_once_do_not_take_the_same_room() -> None:
     play(story)
 
 
-def test_a_long_backlog_is_looked_through_without_a_pause() -> None:
+def test_a_long_backlog_is_processed_without_a_pause() -> None:
     async def story() -> None:
         bench = FireBench()
         tick = target_job("tick", schedule=every(1_000), misfire=Misfire(policy=MisfirePolicy.SKIP))
@@ -454,7 +454,7 @@ def test_a_long_backlog_is_looked_through_without_a_pause() -> None:
     play(story)
 
 
-def test_what_is_due_in_a_full_lane_does_not_make_it_look_again_at_once() -> None:
+def test_due_work_in_a_full_lane_causes_no_busy_polling() -> None:
     async def story() -> None:
         bench = FireBench(max_in_flight=10, max_per_lane=1)
         await bench.join(*jobs_at(NOW, 5, **SKIP))
@@ -467,7 +467,7 @@ def test_what_is_due_in_a_full_lane_does_not_make_it_look_again_at_once() -> Non
     play(story)
 
 
-def test_one_that_finds_no_slot_in_its_lane_is_given_back_at_once() -> None:
+def test_a_claim_without_a_slot_in_its_lane_is_released_at_once() -> None:
     async def story() -> None:
         bench = FireBench(max_in_flight=10, max_per_lane=1)
         await bench.join(*jobs_at(NOW, 2, **SKIP))
@@ -478,7 +478,7 @@ def test_one_that_finds_no_slot_in_its_lane_is_given_back_at_once() -> None:
     play(story)
 
 
-def test_what_is_replaced_is_aborted_before_its_successor_starts() -> None:
+def test_a_replaced_call_is_aborted_before_its_successor_starts() -> None:
     async def story() -> None:
         bench = FireBench()
         job = target_job("j", schedule=every(1_000), overlap=Overlap.REPLACE)
@@ -503,7 +503,7 @@ def test_what_is_replaced_is_aborted_before_its_successor_starts() -> None:
     play(story)
 
 
-def test_a_job_whose_last_fire_is_planned_is_told_to_be_completed() -> None:
+def test_a_job_whose_last_fire_is_planned_is_announced_as_completed() -> None:
     async def story() -> None:
         bench = FireBench()
         (skipped,) = jobs_at(NOW, 1, misfire=Misfire(policy=MisfirePolicy.SKIP, grace=0))
@@ -519,7 +519,7 @@ def test_a_job_whose_last_fire_is_planned_is_told_to_be_completed() -> None:
 # --- strays
 
 
-def test_a_claim_whose_answer_was_lost_is_adopted() -> None:
+def test_a_claim_whose_response_was_lost_is_adopted() -> None:
     async def story() -> None:
         bench = FireBench()
         await bench.join(*jobs_at(NOW, 2))
@@ -535,7 +535,7 @@ def test_a_claim_whose_answer_was_lost_is_adopted() -> None:
     play(story)
 
 
-def test_room_is_kept_for_a_claim_whose_answer_was_lost() -> None:
+def test_capacity_is_reserved_for_a_claim_whose_response_was_lost() -> None:
     async def story() -> None:
         bench = FireBench(max_held=4)
         await bench.join(*jobs_at(NOW, 4))
@@ -549,7 +549,7 @@ def test_room_is_kept_for_a_claim_whose_answer_was_lost() -> None:
     play(story)
 
 
-def test_what_a_claim_brings_while_the_owned_are_read_is_no_stray() -> None:
+def test_a_claim_in_progress_during_adoption_is_not_adopted_twice() -> None:
     """Not even where it is over before the claim's answer is here."""
 
     async def story() -> None:
@@ -583,7 +583,7 @@ def test_adopting_does_not_read_again_what_a_claim_has_completed() -> None:
     play(story)
 
 
-def test_what_ends_while_the_owned_are_read_is_not_adopted() -> None:
+def test_an_execution_that_ends_during_adoption_is_not_adopted() -> None:
     async def story() -> None:
         bench = FireBench()
         await bench.join(*jobs_at(NOW, 1))
@@ -605,7 +605,7 @@ def test_what_ends_while_the_owned_are_read_is_not_adopted() -> None:
     play(story)
 
 
-def test_adopting_follows_a_change_whose_news_was_lost() -> None:
+def test_adopting_follows_a_change_whose_event_was_lost() -> None:
     async def story() -> None:
         bench = FireBench()
         job = target_job("j", schedule=every(1_000))
@@ -645,7 +645,7 @@ def test_claims_that_come_after_the_lease_was_lost_are_not_held() -> None:
     play(story)
 
 
-def test_a_revoked_node_hears_of_it_by_its_claim() -> None:
+def test_a_claim_detects_that_the_node_was_revoked() -> None:
     async def story() -> None:
         bench = FireBench(follows=True)
         told: list[str] = []
@@ -663,7 +663,7 @@ def test_a_revoked_node_hears_of_it_by_its_claim() -> None:
 # --- the loop
 
 
-def test_it_polls_and_wakes_for_what_is_due_between_two_polls() -> None:
+def test_the_loop_wakes_for_work_due_between_two_polls() -> None:
     async def story() -> None:
         bench = FireBench(follows=True)
         await bench.join(*jobs_at(NOW + 777, 1, **SKIP))
@@ -678,7 +678,7 @@ def test_it_polls_and_wakes_for_what_is_due_between_two_polls() -> None:
 
 
 @pytest.mark.parametrize(("horizon", "poll"), [(1_000, 500), (0, 500)])
-def test_a_nudge_for_something_soon_makes_it_look_at_once(horizon: int, poll: int) -> None:
+def test_a_hint_of_imminent_work_causes_an_immediate_claim(horizon: int, poll: int) -> None:
     async def story() -> None:
         bench = FireBench(follows=True, horizon=horizon, poll=poll)
         await bench.join()
@@ -697,7 +697,7 @@ def test_a_nudge_for_something_soon_makes_it_look_at_once(horizon: int, poll: in
     play(story)
 
 
-def test_a_clock_that_is_set_back_does_not_put_it_to_sleep() -> None:
+def test_a_clock_that_is_set_back_does_not_stall_the_loop() -> None:
     async def story() -> None:
         bench = FireBench(follows=True)
         await bench.join()
@@ -731,7 +731,7 @@ def test_an_error_is_followed_by_adopting_and_does_not_end_the_loop() -> None:
     play(story)
 
 
-def test_stopping_lets_the_claim_under_way_come_in() -> None:
+def test_stopping_waits_for_the_claim_in_progress() -> None:
     async def story() -> None:
         bench = FireBench(follows=True)
         await bench.join(*jobs_at(NOW + 900, 1))
@@ -749,7 +749,7 @@ def test_stopping_lets_the_claim_under_way_come_in() -> None:
     play(story)
 
 
-def test_a_stray_is_looked_for_at_once() -> None:
+def test_a_stray_claim_starts_adoption_at_once() -> None:
     async def story() -> None:
         bench = FireBench(follows=True)
         await bench.join()

@@ -1,4 +1,4 @@
-"""The clock that goes by the store's time."""
+"""The clock that follows the store's time."""
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -49,7 +49,7 @@ delays = st.floats(0.0, 150.0)
     samples=st.lists(st.tuples(st.floats(0, 90_000), delays, delays), min_size=1, max_size=12),
     after=st.floats(0, 300_000),
 )
-def test_it_is_early_by_half_the_best_round_trip_at_most_and_not_at_all_where_that_is_short(
+def test_the_clock_error_is_bounded_by_half_the_best_round_trip(
     skew: Millis, rate: float, samples: list[tuple[float, float, float]], after: float
 ) -> None:
     """However unevenly the delays are divided, and whatever the wall clock says."""
@@ -90,7 +90,7 @@ def test_the_offset_is_what_must_be_added_to_the_wall_clock() -> None:
     assert ahead.shared.round_trip_ms == 0.0
 
 
-def test_before_the_first_sample_it_shows_the_wall_clock_and_is_not_ready() -> None:
+def test_before_the_first_sample_the_clock_shows_wall_time_and_is_not_ready() -> None:
     machine = Machine(skew=-5_000)
     assert machine.shared.now() == machine.local.now()
     assert not machine.shared.ready
@@ -98,7 +98,7 @@ def test_before_the_first_sample_it_shows_the_wall_clock_and_is_not_ready() -> N
     assert machine.shared.round_trip_ms is None
 
 
-def test_a_sample_counts_up_to_200_ms() -> None:
+def test_a_sample_counts_if_its_round_trip_is_within_200_ms() -> None:
     machine = Machine()
     machine.sample(100, 101)
     assert not machine.shared.ready
@@ -159,7 +159,7 @@ def test_a_slow_sample_that_proves_a_jump_ends_the_readiness_until_one_counts() 
     assert abs(machine.off) <= 1.6
 
 
-def test_it_stays_ready_for_ten_minutes_and_admits_a_growing_error() -> None:
+def test_the_clock_stays_ready_for_ten_minutes_with_a_growing_error() -> None:
     machine = Machine(rate=DRIFT)
     machine.sample(0.5, 0.5)
     machine.pass_by(1_000 * (SAMPLE_TTL - 1))

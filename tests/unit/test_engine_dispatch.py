@@ -64,7 +64,7 @@ def test_a_call_leaves_at_its_instant_and_not_before() -> None:
     play(story)
 
 
-def test_it_wakes_itself_for_the_earliest_instant() -> None:
+def test_the_dispatcher_wakes_for_the_earliest_instant() -> None:
     async def story() -> None:
         bench = Bench(follows=True)
         bench.begin()
@@ -81,7 +81,7 @@ def test_it_wakes_itself_for_the_earliest_instant() -> None:
     play(story)
 
 
-def test_a_wall_clock_that_was_set_back_delays_what_waits() -> None:
+def test_a_wall_clock_that_was_set_back_delays_waiting_claims() -> None:
     async def story() -> None:
         bench = Bench(follows=True)
         bench.begin()
@@ -143,7 +143,7 @@ def test_a_bug_in_making_the_call_ends_the_execution_and_frees_the_slot() -> Non
     play(story)
 
 
-def test_a_bug_in_judging_a_call_costs_no_slot(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_bug_in_evaluating_a_call_leaks_no_slot(monkeypatch: pytest.MonkeyPatch) -> None:
     def broken(*_: object, **__: object) -> None:
         raise ZeroDivisionError
 
@@ -166,7 +166,7 @@ def test_a_bug_in_judging_a_call_costs_no_slot(monkeypatch: pytest.MonkeyPatch) 
     play(story)
 
 
-def test_what_is_held_already_is_not_called_again() -> None:
+def test_a_duplicate_claim_is_not_called_again() -> None:
     async def story() -> None:
         bench = Bench()
         bench.begin()
@@ -204,7 +204,7 @@ def test_a_claim_that_comes_back_before_its_result_is_known_to_be_stored_is_a_st
 # --- the lease
 
 
-def test_without_a_lease_nothing_leaves_and_with_it_all_that_waited() -> None:
+def test_calls_wait_without_a_lease_and_start_when_it_returns() -> None:
     async def story() -> None:
         bench = Bench()
         one = claim(JOB)
@@ -238,7 +238,7 @@ def test_a_lease_that_ends_between_the_slot_and_the_call_stops_the_call() -> Non
     play(story)
 
 
-def test_a_call_that_may_not_be_sent_waits_for_the_next_proof_and_spins_on_nothing() -> None:
+def test_an_unsendable_call_waits_for_lease_renewal_without_spinning() -> None:
     async def story() -> None:
         bench = Bench(follows=True)
         bench.begin()
@@ -307,7 +307,7 @@ def test_slow_starts_come_in_smaller_batches_once_many_calls_run() -> None:
     play(story)
 
 
-def test_a_target_that_answers_at_once_gets_few_calls_at_a_time() -> None:
+def test_a_fast_target_gets_few_calls_at_a_time() -> None:
     """Each would open a connection that the next ones can do without."""
 
     async def story() -> None:
@@ -332,7 +332,7 @@ def test_a_target_that_answers_at_once_gets_few_calls_at_a_time() -> None:
     play(story)
 
 
-def test_a_target_that_takes_its_time_gets_as_many_calls_as_it_may_have() -> None:
+def test_a_slow_target_gets_calls_up_to_its_limit() -> None:
     async def story() -> None:
         bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
         bench.begin()
@@ -352,7 +352,7 @@ def test_a_target_that_takes_its_time_gets_as_many_calls_as_it_may_have() -> Non
     play(story)
 
 
-def test_what_must_go_at_its_instant_does_not_wait_for_calls_that_may_last() -> None:
+def test_exact_calls_do_not_wait_behind_potentially_slow_calls() -> None:
     async def story() -> None:
         bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
         bench.begin()
@@ -365,7 +365,7 @@ def test_what_must_go_at_its_instant_does_not_wait_for_calls_that_may_last() -> 
     play(story)
 
 
-def test_an_answer_that_has_come_while_the_loop_was_busy_is_read_before_its_call_lasts() -> None:
+def test_a_busy_event_loop_does_not_make_a_call_count_as_slow() -> None:
     async def story() -> None:
         bench = Bench(max_held=1_000, max_in_flight=1_000, max_per_lane=250, follows=True)
         bench.begin()
@@ -419,7 +419,7 @@ def test_a_due_call_starts_between_responses_that_keep_the_timer_waiting() -> No
     play(story)
 
 
-def test_a_call_that_connected_past_the_end_of_the_lease_waits_for_the_next_proof() -> None:
+def test_a_call_that_connected_past_the_end_of_the_lease_waits_for_the_next_renewal() -> None:
     async def story() -> None:
         bench = Bench(express=False)
         bench.begin()
@@ -467,7 +467,7 @@ def test_a_loop_that_starved_past_the_end_of_the_lease_starts_no_call() -> None:
     play(story)
 
 
-def test_a_clock_that_is_corrected_sets_the_timer_anew() -> None:
+def test_a_clock_that_is_corrected_sets_the_timer_again() -> None:
     async def story() -> None:
         bench = Bench(follows=True)
         bench.begin()
@@ -507,7 +507,7 @@ def test_abandoning_drops_everything_without_a_result() -> None:
     play(story)
 
 
-def test_abandoning_leaves_the_slot_of_a_call_that_was_stopped_before_it_began() -> None:
+def test_abandoning_frees_the_slot_of_a_call_that_was_stopped_before_it_began() -> None:
     async def story() -> None:
         bench = Bench()
         bench.begin()
@@ -526,7 +526,7 @@ def test_abandoning_leaves_the_slot_of_a_call_that_was_stopped_before_it_began()
 # --- changes from outside
 
 
-def test_a_new_definition_goes_out() -> None:
+def test_a_waiting_claim_uses_the_updated_definition() -> None:
     async def story() -> None:
         bench = Bench()
         bench.begin()
@@ -543,7 +543,7 @@ def test_a_new_definition_goes_out() -> None:
     play(story)
 
 
-def test_older_news_does_not_undo_newer() -> None:
+def test_an_older_job_event_does_not_undo_a_newer_one() -> None:
     async def story() -> None:
         bench = Bench()
         await bench.hold(claim(JOB))
@@ -567,7 +567,7 @@ def test_older_news_does_not_undo_newer() -> None:
     ],
 )
 @pytest.mark.parametrize("at", [ClaimStage.WAITING, ClaimStage.READY, ClaimStage.STARTING])
-def test_what_is_no_longer_called_for_ends_cancelled_wherever_it_waits(
+def test_an_obsolete_claim_is_cancelled_wherever_it_waits(
     change: dict[str, object], reason: Reason, at: ClaimStage
 ) -> None:
     async def story() -> None:
@@ -591,7 +591,7 @@ def test_what_is_no_longer_called_for_ends_cancelled_wherever_it_waits(
     play(story)
 
 
-def test_what_is_calling_is_left_alone_by_a_change() -> None:
+def test_a_job_change_leaves_running_calls_alone() -> None:
     async def story() -> None:
         bench = Bench()
         bench.begin()
@@ -605,7 +605,7 @@ def test_what_is_calling_is_left_alone_by_a_change() -> None:
     play(story)
 
 
-def test_retries_and_what_was_asked_for_by_hand_outlive_a_new_schedule() -> None:
+def test_retries_and_manual_runs_survive_a_schedule_change() -> None:
     async def story() -> None:
         bench = Bench()
         retry = claim(JOB, attempts=(failed_attempt(),))
@@ -630,7 +630,7 @@ def test_a_claim_of_a_paused_job_is_given_up_when_it_is_held() -> None:
 
 
 @pytest.mark.parametrize("at", [stage for stage in ClaimStage if stage is not ClaimStage.GONE])
-def test_what_was_ended_elsewhere_is_dropped_or_aborted(at: ClaimStage) -> None:
+def test_an_execution_ended_elsewhere_is_dropped_or_aborted(at: ClaimStage) -> None:
     async def story() -> None:
         bench = Bench(
             max_in_flight=1, max_per_lane=1, express=False if at is ClaimStage.STARTING else None
@@ -683,7 +683,7 @@ def test_a_check_aborts_the_call_it_looked_at_and_not_the_next_one_of_its_execut
     play(story)
 
 
-def test_calls_are_long_from_their_start_not_from_their_claim() -> None:
+def test_call_duration_counts_from_the_start_not_the_claim() -> None:
     async def story() -> None:
         bench = Bench()
         bench.begin()
@@ -700,7 +700,7 @@ def test_calls_are_long_from_their_start_not_from_their_claim() -> None:
 # --- claims on their way
 
 
-def test_news_that_overtakes_the_claims_is_applied_to_them() -> None:
+def test_an_event_that_overtakes_the_claims_is_applied_to_them() -> None:
     async def story() -> None:
         bench = Bench()
         bench.begin()
@@ -722,7 +722,7 @@ def test_news_that_overtakes_the_claims_is_applied_to_them() -> None:
     play(story)
 
 
-def test_reading_all_that_is_owned_finds_strays_and_what_is_not_owned_any_more() -> None:
+def test_reading_owned_claims_finds_stray_and_lost_ones() -> None:
     async def story() -> None:
         bench = Bench()
         kept, lost, changed = (claim(JOB, NOW + 60_000 * n) for n in (1, 2, 3))
@@ -752,7 +752,7 @@ def test_reading_all_that_is_owned_finds_strays_and_what_is_not_owned_any_more()
     play(story)
 
 
-def test_a_claim_that_found_no_slot_is_turned_away() -> None:
+def test_a_claim_that_found_no_slot_is_rejected() -> None:
     async def story() -> None:
         bench = Bench(max_in_flight=10, max_per_lane=1)
         bench.begin()
@@ -802,7 +802,7 @@ def test_one_lane_cannot_fill_the_memory() -> None:
 
 
 @pytest.mark.parametrize("by_room", [False, True])
-def test_room_is_told_of_when_there_is_some_of_the_kind_that_was_missing(by_room: bool) -> None:
+def test_free_capacity_is_signalled_only_for_the_kind_that_was_full(by_room: bool) -> None:
     async def story() -> None:
         bench = Bench(follows=True, max_in_flight=2, max_per_lane=1)
         bench.begin()
@@ -840,7 +840,7 @@ def test_room_is_told_of_when_there_is_some_of_the_kind_that_was_missing(by_room
     play(story)
 
 
-def test_looking_for_room_costs_nothing_while_there_is_none() -> None:
+def test_waiting_for_capacity_does_no_work_while_there_is_none() -> None:
     async def story() -> None:
         bench = Bench(follows=True, max_in_flight=1, max_per_lane=1)
         bench.begin()
@@ -864,7 +864,7 @@ def test_looking_for_room_costs_nothing_while_there_is_none() -> None:
 # --- the end
 
 
-def test_what_has_not_started_is_given_back_wherever_it_waits() -> None:
+def test_unstarted_claims_are_released_wherever_they_wait() -> None:
     async def story() -> None:
         bench = Bench(max_in_flight=2, max_per_lane=2, express=False)
         bench.begin()

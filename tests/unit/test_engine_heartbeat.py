@@ -101,7 +101,7 @@ def test_a_revoked_lease_is_reported_with_its_incarnation() -> None:
     play(story)
 
 
-def test_after_an_outage_that_its_lease_outlasts_a_node_gives_others_time_as_well() -> None:
+def test_a_lease_that_survives_an_outage_is_unstable_for_a_while() -> None:
     async def story() -> None:
         bench = Beating()
         await bench.beat()
@@ -154,7 +154,7 @@ def test_a_slow_renewal_does_not_revive_a_lease_that_was_lost_meanwhile() -> Non
     play(story)
 
 
-def test_what_waited_for_the_lease_goes_when_it_is_back() -> None:
+def test_waiting_calls_start_when_the_lease_returns() -> None:
     async def story() -> None:
         bench = Beating()
         await bench.beat()
@@ -188,7 +188,7 @@ def test_a_long_call_that_was_ended_elsewhere_is_aborted() -> None:
     play(story)
 
 
-def test_a_node_joins_only_where_it_knows_the_time_but_keeps_the_lease_that_it_has() -> None:
+def test_an_unsynced_clock_prevents_joining_but_not_renewal() -> None:
     async def story() -> None:
         bench = Beating()
         bench.clock.ready = False

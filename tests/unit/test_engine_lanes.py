@@ -105,7 +105,7 @@ def test_an_origin_does_not_wait_for_another_that_shares_its_lane_in_the_store()
     assert lanes.full_lanes() == {ONE.spec.lane}
 
 
-def test_a_full_lane_is_passed_over_until_one_of_its_calls_ends() -> None:
+def test_a_full_lane_is_skipped_until_one_of_its_calls_ends() -> None:
     lanes = LaneScheduler(max_in_flight=10, max_per_lane=2, max_per_job=100)
     held(lanes, ONE, 5)
     held(lanes, TWO, 1)
@@ -126,7 +126,7 @@ def test_no_more_than_max_in_flight_are_under_way() -> None:
     assert len(take(lanes)) == 1
 
 
-def test_what_waits_in_a_full_lane_takes_no_free_slot_from_the_others() -> None:
+def test_the_backlog_of_a_full_lane_takes_no_free_slot_from_the_others() -> None:
     lanes = LaneScheduler(max_in_flight=10, max_per_lane=2, max_per_job=100)
     held(lanes, ONE, 50)
     take(lanes)
@@ -159,7 +159,7 @@ def test_a_lane_may_have_a_longer_backlog_while_most_slots_are_free(max_in_fligh
     assert lanes.saturated_lanes() == {ONE.spec.lane}
 
 
-def test_one_that_is_taken_out_is_not_taken() -> None:
+def test_a_removed_claim_is_not_started() -> None:
     lanes = LaneScheduler(max_in_flight=10, max_per_lane=5, max_per_job=100)
     first, second = held(lanes, ONE, 2)
     lanes.remove(first)
@@ -168,7 +168,7 @@ def test_one_that_is_taken_out_is_not_taken() -> None:
     lanes.remove(BufferedClaim(claim(TWO)))
 
 
-def test_nothing_is_left_when_all_have_ended() -> None:
+def test_no_lane_state_remains_after_all_calls_end() -> None:
     lanes = LaneScheduler(max_in_flight=10, max_per_lane=1, max_per_job=100)
     gone = held(lanes, ONE, 3)
     for one in gone[1:]:
@@ -181,7 +181,7 @@ def test_nothing_is_left_when_all_have_ended() -> None:
 # --- few at a time to what answers at once
 
 
-def test_a_lane_has_its_eager_calls_and_one_more_for_each_that_lasts_up_to_its_limit() -> None:
+def test_a_lane_gets_its_eager_calls_plus_one_per_slow_call_up_to_its_limit() -> None:
     lanes = LaneScheduler(max_in_flight=100, max_per_lane=5, max_per_job=100, eager=2)
     held(lanes, ONE, 20)
     held(lanes, TWO, 1)
@@ -204,7 +204,7 @@ def test_a_lane_has_its_eager_calls_and_one_more_for_each_that_lasts_up_to_its_l
         assert lanes._calling[one] == 3
 
 
-def test_at_its_limit_a_lane_does_not_wait_for_calls_to_last() -> None:
+def test_at_its_limit_a_lane_does_not_wait_for_calls_to_become_slow() -> None:
     lanes = LaneScheduler(max_in_flight=100, max_per_lane=2, max_per_job=100, eager=8)
     held(lanes, ONE, 20)
     first = list(lanes.take_startable())
@@ -223,7 +223,7 @@ def test_a_lane_whose_ready_claims_are_gone_is_not_held_back() -> None:
     assert not lanes.is_throttled
 
 
-def test_claims_at_their_instant_go_beside_the_eager_ones_and_those_behind_them_do_not() -> None:
+def test_only_exact_claims_bypass_the_eager_limit() -> None:
     lanes = LaneScheduler(max_in_flight=100, max_per_lane=4, max_per_job=100, eager=1)
     held(lanes, ONE, 5)
     assert take(lanes) == ["one"]
@@ -238,7 +238,7 @@ def test_claims_at_their_instant_go_beside_the_eager_ones_and_those_behind_them_
 # --- each job its share
 
 
-def test_what_a_job_has_beyond_its_limit_waits_without_a_slot_and_without_its_lane() -> None:
+def test_claims_beyond_a_job_limit_wait_without_blocking_a_slot_or_lane() -> None:
     lanes = LaneScheduler(max_in_flight=20, max_per_lane=10, max_per_job=2)
     first, second, third, fourth = held(lanes, ONE, 4)
     (lone,) = held(lanes, SAME_HOST)
@@ -264,7 +264,7 @@ def test_a_slot_of_a_job_goes_to_the_claim_that_has_waited_longest() -> None:
         assert list(lanes.take_startable()) == [then]
 
 
-def test_those_that_were_set_aside_are_let_in_in_the_order_in_which_they_came() -> None:
+def test_claims_that_were_set_aside_are_admitted_in_order() -> None:
     lanes = LaneScheduler(max_in_flight=20, max_per_lane=10, max_per_job=2)
     first, second, third, fourth = held(lanes, ONE, 4)
     assert list(lanes.take_startable()) == [first, second]
@@ -286,7 +286,7 @@ def test_a_claim_that_was_set_aside_goes_back_into_its_own_lane() -> None:
     assert nothing_left(lanes)
 
 
-def test_the_slot_of_one_that_is_taken_out_goes_to_the_next_of_its_job() -> None:
+def test_removing_a_claim_passes_its_slot_to_the_next_of_its_job() -> None:
     lanes = LaneScheduler(max_in_flight=20, max_per_lane=10, max_per_job=1)
     first, second, third = held(lanes, ONE, 3)
     assert list(lanes.take_startable()) == [first]
@@ -298,7 +298,7 @@ def test_the_slot_of_one_that_is_taken_out_goes_to_the_next_of_its_job() -> None
 # --- claims that come at their instant
 
 
-def test_a_burst_that_was_claimed_ahead_leaves_slots_for_what_comes_at_its_instant() -> None:
+def test_a_burst_that_was_claimed_ahead_leaves_slots_for_exact_claims() -> None:
     lanes = LaneScheduler(max_in_flight=32, max_per_lane=32, max_per_job=100)
     held(lanes, ONE, 100)
     assert take(lanes) == ["one"] * 30
@@ -310,7 +310,7 @@ def test_a_burst_that_was_claimed_ahead_leaves_slots_for_what_comes_at_its_insta
     assert lanes.free_slots() == 0
 
 
-def test_what_comes_at_its_instant_goes_before_what_was_claimed_ahead() -> None:
+def test_exact_claims_start_before_those_claimed_ahead() -> None:
     lanes = LaneScheduler(max_in_flight=3, max_per_lane=3, max_per_job=100)
     held(lanes, ONE, 2)
     held(lanes, TWO, 2)
@@ -318,7 +318,7 @@ def test_what_comes_at_its_instant_goes_before_what_was_claimed_ahead() -> None:
     assert take(lanes) == ["exact-one", "exact-one", "two"]
 
 
-def test_a_lane_whose_claim_at_its_instant_is_gone_does_not_stand_before_those_of_others() -> None:
+def test_a_lane_loses_its_priority_when_its_exact_claim_is_removed() -> None:
     lanes = LaneScheduler(max_in_flight=32, max_per_lane=32, max_per_job=100)
     held(lanes, THREE, 30)
     assert len(take(lanes)) == 30
@@ -330,7 +330,7 @@ def test_a_lane_whose_claim_at_its_instant_is_gone_does_not_stand_before_those_o
     assert list(lanes.take_startable()) == [at_its_instant]
 
 
-def test_of_what_came_at_its_instant_that_is_turned_away_which_finds_no_slot() -> None:
+def test_exact_claims_without_a_slot_are_rejected() -> None:
     lanes = LaneScheduler(max_in_flight=32, max_per_lane=20, max_per_job=2)
     held(lanes, ONE, 19)
     assert len(take(lanes)) == 2
@@ -339,7 +339,7 @@ def test_of_what_came_at_its_instant_that_is_turned_away_which_finds_no_slot() -
     assert list(lanes.take_startable()) == came[:2]
 
 
-def test_what_waits_for_its_lane_keeps_back_nothing_of_its_job_in_another() -> None:
+def test_a_claim_waiting_in_one_lane_does_not_block_its_job_in_another() -> None:
     lanes = LaneScheduler(max_in_flight=3, max_per_lane=2, max_per_job=2)
     (one,) = held(lanes, ONE)
     held(lanes, MOVED)
@@ -369,7 +369,7 @@ def test_what_waits_for_its_lane_keeps_back_nothing_of_its_job_in_another() -> N
         st.tuples(st.sampled_from("+++++---xyttll"), st.integers(0, 2)), min_size=20, max_size=80
     ),
 )
-def test_limits_hold_and_no_slot_stays_free_while_somebody_may_have_it(
+def test_limits_hold_and_no_slot_stays_free_while_a_claim_can_use_it(
     max_in_flight: int,
     max_per_lane: int,
     max_per_job: int,
@@ -472,7 +472,7 @@ def nothing_left(lanes: LaneScheduler) -> bool:
     limits=st.tuples(st.integers(1, 17), st.integers(1, 4), st.integers(1, 2), st.integers(1, 3)),
     moves=st.lists(st.sampled_from([*ALL, None, None, None]), min_size=10, max_size=40),
 )
-def test_to_admit_a_claim_is_to_add_it_and_to_take(
+def test_admit_is_equivalent_to_add_and_take(
     limits: tuple[int, ...], moves: list[Job | None]
 ) -> None:
     names = ("max_in_flight", "max_per_lane", "max_per_job", "eager")

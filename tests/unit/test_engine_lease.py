@@ -10,13 +10,13 @@ def leased() -> tuple[Lease, ManualClock]:
     return Lease(clock=clock, ttl=5_000), clock
 
 
-def test_nothing_is_held_before_it_was_granted() -> None:
+def test_a_lease_is_not_held_before_it_was_granted() -> None:
     lease, _ = leased()
     assert not lease.held
     assert lease.incarnation == ""
 
 
-def test_it_counts_from_when_it_was_asked_for_not_from_the_answer() -> None:
+def test_a_lease_counts_from_the_request_not_the_response() -> None:
     lease, clock = leased()
     requested_at = clock.monotonic()
     clock.pass_by(4_000)
@@ -26,7 +26,7 @@ def test_it_counts_from_when_it_was_asked_for_not_from_the_answer() -> None:
     assert not lease.held
 
 
-def test_it_ends_a_tenth_of_its_length_early() -> None:
+def test_a_lease_ends_a_tenth_of_its_length_early() -> None:
     lease, clock = leased()
     lease.mark_acquired("a", clock.monotonic())
     clock.pass_by(4_499)
@@ -35,14 +35,14 @@ def test_it_ends_a_tenth_of_its_length_early() -> None:
     assert not lease.held
 
 
-def test_the_wall_clock_plays_no_part() -> None:
+def test_a_lease_ignores_the_wall_clock() -> None:
     lease, clock = leased()
     lease.mark_acquired("a", clock.monotonic())
     clock.wall += 3_600_000
     assert lease.held
 
 
-def test_a_renewal_extends_it_and_a_late_one_revives_it() -> None:
+def test_a_renewal_extends_a_lease_and_a_late_one_revives_it() -> None:
     lease, clock = leased()
     lease.mark_acquired("a", clock.monotonic())
     clock.pass_by(4_000)
@@ -55,7 +55,7 @@ def test_a_renewal_extends_it_and_a_late_one_revives_it() -> None:
     assert lease.held
 
 
-def test_it_is_settled_after_one_whole_lease_without_a_gap() -> None:
+def test_a_lease_is_stable_after_one_full_term_without_a_gap() -> None:
     lease, clock = leased()
     lease.mark_acquired("a", clock.monotonic())
     for _ in range(4):
@@ -66,7 +66,7 @@ def test_it_is_settled_after_one_whole_lease_without_a_gap() -> None:
     assert lease.is_stable
 
 
-def test_a_gap_unsettles_it() -> None:
+def test_a_gap_makes_a_lease_unstable() -> None:
     lease, clock = leased()
     lease.mark_acquired("a", clock.monotonic())
     clock.pass_by(4_000)
@@ -79,7 +79,7 @@ def test_a_gap_unsettles_it() -> None:
     assert not lease.is_stable
 
 
-def test_a_lost_one_is_gone_with_its_incarnation() -> None:
+def test_a_lost_lease_is_gone_with_its_incarnation() -> None:
     lease, clock = leased()
     lease.mark_acquired("a", clock.monotonic())
     clock.pass_by(4_000)

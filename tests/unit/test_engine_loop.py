@@ -60,7 +60,7 @@ def test_a_step_runs_again_and_again() -> None:
     assert times == [0, 1, 2, 3, 4, 5]
 
 
-def test_no_error_ends_the_loop_and_after_one_it_comes_back_sooner() -> None:
+def test_the_loop_survives_an_error_and_retries_sooner() -> None:
     times, _ = run_steps([StoreUnavailable("away"), ZeroDivisionError()])
     assert times[:3] == [0, pytest.approx(0.05), pytest.approx(0.15)]
     assert times[-1] > 5
@@ -71,7 +71,7 @@ def test_a_revoked_lease_is_reported_with_the_incarnation_that_lost_it() -> None
     assert revoked == ["inc-a"]
 
 
-def test_of_failures_in_a_row_the_first_and_the_recovery_are_logged() -> None:
+def test_only_the_first_of_consecutive_failures_and_the_recovery_are_logged() -> None:
     meter = Counting()
     troubles = LoopBackoff("fire", meter)
     with capture_logs() as logs:
@@ -85,7 +85,7 @@ def test_of_failures_in_a_row_the_first_and_the_recovery_are_logged() -> None:
     assert len(meter.failures) == 20
 
 
-def test_what_the_store_says_is_known_until_the_next_success() -> None:
+def test_the_last_store_error_is_kept_until_the_next_success() -> None:
     troubles = LoopBackoff("fire", NoMetrics())
     with capture_logs():
         assert not troubles.last_error

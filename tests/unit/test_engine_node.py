@@ -1,4 +1,4 @@
-"""One node as a whole: what its parts tell each other."""
+"""How the parts of one node's engine work together."""
 
 import asyncio
 from collections.abc import Iterator
@@ -56,7 +56,7 @@ class Whole:
         return self.engine.lease.incarnation
 
 
-def test_a_revoked_node_drops_everything_and_joins_anew() -> None:
+def test_a_revoked_node_drops_everything_and_joins_again() -> None:
     async def story() -> None:
         whole = Whole()
         first = await whole.join()
@@ -75,7 +75,7 @@ def test_a_revoked_node_drops_everything_and_joins_anew() -> None:
     play(story)
 
 
-def test_late_news_of_a_revocation_does_not_hit_the_next_incarnation() -> None:
+def test_a_late_revocation_does_not_affect_the_next_incarnation() -> None:
     """A claim of the old one comes back when the new one has begun."""
 
     async def story() -> None:
@@ -92,7 +92,7 @@ def test_late_news_of_a_revocation_does_not_hit_the_next_incarnation() -> None:
     play(story)
 
 
-def test_what_others_ended_is_dropped_whoever_they_are() -> None:
+def test_executions_ended_elsewhere_are_dropped() -> None:
     async def story() -> None:
         whole = Whole()
         one, two = many(target_job("j"), 2, NOW + 500)
@@ -106,7 +106,7 @@ def test_what_others_ended_is_dropped_whoever_they_are() -> None:
 
 
 @pytest.mark.parametrize("change", ["updated", "paused", "resumed", "deleted", "cancelled"])
-def test_changes_reach_what_is_held(change: str) -> None:
+def test_job_changes_reach_buffered_claims(change: str) -> None:
     async def story() -> None:
         whole = Whole()
         job = target_job("j")
@@ -118,7 +118,7 @@ def test_changes_reach_what_is_held(change: str) -> None:
     play(story)
 
 
-def test_that_the_last_fire_is_planned_changes_nothing_for_it() -> None:
+def test_completing_a_job_does_not_cancel_its_last_claim() -> None:
     async def story() -> None:
         whole = Whole()
         job = target_job("j")
@@ -144,7 +144,7 @@ def test_a_node_without_a_lease_says_that_it_does_not_fire() -> None:
     play(story)
 
 
-def test_a_node_tells_with_each_heartbeat_what_it_has_on_hand() -> None:
+def test_each_heartbeat_reports_the_load_of_the_node() -> None:
     async def story() -> None:
         whole = Whole()
         incarnation = await whole.join()
@@ -167,7 +167,7 @@ def test_a_node_tells_with_each_heartbeat_what_it_has_on_hand() -> None:
     play(story)
 
 
-def test_a_node_that_was_stopped_hears_nothing_any_more() -> None:
+def test_a_stopped_node_receives_no_events() -> None:
     async def story() -> None:
         whole = Whole()
         await whole.join()

@@ -1,4 +1,4 @@
-"""Whole engines in virtual time: what they ask while idle, and how soon they tell."""
+"""Whole engines in virtual time: idle polling, and how soon they alert."""
 
 import asyncio
 from collections import Counter
@@ -47,7 +47,7 @@ async def started(desk: AlertDesk) -> Engine:
     return engine
 
 
-def test_an_idle_node_looks_once_a_second_for_all_its_duties() -> None:
+def test_an_idle_node_polls_once_a_second_for_all_its_duties() -> None:
     asked: Counter[str] = Counter()
 
     async def count(method: str) -> None:
@@ -72,7 +72,7 @@ def test_an_idle_node_looks_once_a_second_for_all_its_duties() -> None:
 
 
 @pytest.mark.parametrize("trouble", ["none", "no hints", "no outlook", "a node dies"])
-def test_silence_is_told_within_two_seconds_of_its_grace(trouble: str) -> None:
+def test_a_silent_monitor_alerts_within_two_seconds_of_its_grace(trouble: str) -> None:
     async def refuse(method: str) -> None:
         if trouble == "no outlook" and method == "pending_work":
             raise StoreUnavailable("not now")
@@ -100,7 +100,7 @@ def test_silence_is_told_within_two_seconds_of_its_grace(trouble: str) -> None:
     play(story)
 
 
-def test_a_reported_failure_does_not_wait_for_the_next_look() -> None:
+def test_a_reported_failure_does_not_wait_for_the_next_poll() -> None:
     async def story() -> None:
         desk = await desk_on(InMemory())
         one = await desk.monitor("import")
@@ -118,7 +118,7 @@ def test_a_reported_failure_does_not_wait_for_the_next_look() -> None:
     play(story)
 
 
-def test_a_secret_from_another_node_is_known_after_the_next_look() -> None:
+def test_a_secret_from_another_node_is_known_after_the_next_poll() -> None:
     async def story() -> None:
         desk = await desk_on(InMemory())
         shared = {"store": desk.store, "cipher": Cipher([b"k" * 32]), "now": desk.clock.now}

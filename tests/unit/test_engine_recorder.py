@@ -122,7 +122,7 @@ def test_results_of_a_few_milliseconds_are_one_transaction() -> None:
     play(story)
 
 
-def test_a_lone_result_hardly_waits_and_those_of_a_steady_rate_wait_for_company() -> None:
+def test_a_lone_result_is_stored_promptly_and_a_steady_stream_is_batched() -> None:
     async def story() -> None:
         desk = Desk()
         loop = asyncio.get_running_loop()
@@ -151,7 +151,7 @@ def test_a_lone_result_hardly_waits_and_those_of_a_steady_rate_wait_for_company(
     [{"exact": True}, {"state": State.PENDING, "finished_at": None, "available_at": NOW}],
     ids=["overlap", "retry"],
 )
-def test_a_result_that_a_call_waits_for_ends_the_wait_for_company(fields: dict[str, Any]) -> None:
+def test_a_result_that_a_call_waits_for_ends_the_batching_delay(fields: dict[str, Any]) -> None:
     async def story() -> None:
         desk = Desk()
         first, *others = await desk.claims(30)
@@ -179,7 +179,7 @@ def test_a_batch_is_bounded() -> None:
     play(story)
 
 
-def test_a_batch_is_small_while_somebody_waits_to_write() -> None:
+def test_a_batch_is_small_while_another_writer_waits() -> None:
     async def story() -> None:
         desk = Desk()
         for one in await desk.claims(SMALL_BATCH + 5):
@@ -211,7 +211,7 @@ def test_results_that_the_next_fire_may_wait_for_go_before_the_others() -> None:
     play(story)
 
 
-def test_what_may_not_have_been_stored_is_stored_again_before_anything_newer() -> None:
+def test_an_unconfirmed_batch_is_retried_before_newer_results() -> None:
     async def story() -> None:
         desk = Desk()
         first, second = await desk.claims(2)
@@ -230,7 +230,7 @@ def test_what_may_not_have_been_stored_is_stored_again_before_anything_newer() -
     play(story)
 
 
-def test_errors_are_waited_out() -> None:
+def test_recording_is_retried_after_store_errors() -> None:
     async def story() -> None:
         desk = Desk()
         (one,) = await desk.claims(1)
@@ -271,7 +271,7 @@ def test_a_result_that_fails_its_transaction_holds_back_no_other(failing: Sequen
     play(story)
 
 
-def test_a_revoked_node_hears_of_it_by_its_results() -> None:
+def test_recording_detects_that_the_node_was_revoked() -> None:
     async def story() -> None:
         desk = Desk()
         (one,) = await desk.claims(1)
@@ -306,7 +306,7 @@ def test_results_of_the_incarnation_before_are_not_mixed_up_with_new_ones() -> N
     play(story)
 
 
-def test_what_is_not_its_own_any_more_is_forgotten() -> None:
+def test_the_result_of_an_execution_no_longer_owned_is_dropped() -> None:
     async def story() -> None:
         desk = Desk()
         (one,) = await desk.claims(1)
@@ -338,7 +338,7 @@ def test_a_result_that_the_store_cannot_take_is_stored_without_its_details() -> 
     play(story)
 
 
-def test_one_that_it_cannot_take_at_all_is_never_forgotten_so_that_it_is_not_called_again() -> None:
+def test_an_unstorable_result_stays_held_so_that_the_call_is_not_repeated() -> None:
     async def story() -> None:
         desk = Desk()
         (one,) = await desk.claims(1)

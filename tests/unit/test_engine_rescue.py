@@ -1,4 +1,4 @@
-"""Taking over from the dead."""
+"""Rescuing the executions of dead nodes."""
 
 import pytest
 from tests.support.build import NO_LIMITS, NOW, claim_request, new_job, node
@@ -62,7 +62,7 @@ class Ward:
         return await self.rescue.step(self.clock.now())
 
 
-def test_the_dead_are_revoked_and_their_executions_tried_again() -> None:
+def test_dead_nodes_are_revoked_and_their_executions_tried_again() -> None:
     async def story() -> None:
         ward = Ward()
         await ward.dead()
@@ -92,7 +92,7 @@ def test_a_node_that_has_just_come_back_itself_revokes_nobody() -> None:
     play(story)
 
 
-def test_what_a_revoked_node_left_is_rescued_by_any_node_at_once() -> None:
+def test_claims_of_a_revoked_node_are_rescued_by_any_node_at_once() -> None:
     async def story() -> None:
         ward = Ward()
         await ward.dead()
@@ -119,7 +119,7 @@ def test_a_lost_attempt_names_a_node_that_another_node_revoked(uptime: int) -> N
     play(story)
 
 
-def test_a_rescuer_that_stood_still_takes_nothing_that_may_have_left_for_not_begun() -> None:
+def test_a_stalled_rescuer_counts_a_possibly_started_call_as_lost() -> None:
     async def story() -> None:
         ward = Ward()
         await ward.dead()
@@ -133,7 +133,7 @@ def test_a_rescuer_that_stood_still_takes_nothing_that_may_have_left_for_not_beg
     play(story)
 
 
-def test_without_a_lease_it_keeps_its_hands_off() -> None:
+def test_a_node_without_a_lease_rescues_nothing() -> None:
     async def story() -> None:
         ward = Ward()
         await ward.dead()
@@ -145,7 +145,7 @@ def test_without_a_lease_it_keeps_its_hands_off() -> None:
     play(story)
 
 
-def test_many_are_rescued_in_batches() -> None:
+def test_executions_are_rescued_in_batches() -> None:
     async def story() -> None:
         ward = Ward()
         await ward.dead(rescue_module.BATCH + 200)
@@ -156,7 +156,7 @@ def test_many_are_rescued_in_batches() -> None:
     play(story)
 
 
-def test_a_node_that_does_not_know_the_time_keeps_its_hands_off() -> None:
+def test_a_node_with_an_unsynced_clock_rescues_nothing() -> None:
     async def story() -> None:
         ward = Ward()
         await ward.dead()
@@ -168,7 +168,7 @@ def test_a_node_that_does_not_know_the_time_keeps_its_hands_off() -> None:
     play(story)
 
 
-def test_it_looks_again_when_the_next_lease_ends() -> None:
+def test_rescue_runs_again_when_the_next_lease_ends() -> None:
     async def story() -> None:
         ward = Ward()
         await ward.alive(1)

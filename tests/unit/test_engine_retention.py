@@ -1,4 +1,4 @@
-"""Forgetting old history."""
+"""Deleting old history."""
 
 import asyncio
 from itertools import count
@@ -35,7 +35,7 @@ class Full(InMemory):
         return deleted
 
 
-def test_old_history_goes_in_small_batches_with_pauses_in_between() -> None:
+def test_old_history_is_deleted_in_small_batches_with_pauses_in_between() -> None:
     async def story() -> None:
         store = Full(2 * BATCH + 10)
         began = asyncio.get_running_loop().time()
@@ -117,7 +117,7 @@ def test_batches_are_small_again_after_a_failure() -> None:
     play(story)
 
 
-def test_nothing_old_costs_one_look() -> None:
+def test_without_old_history_retention_makes_one_query() -> None:
     async def story() -> None:
         store = Full(0)
         assert await ExecutionRetention(store=store, keep=DAY, trusts=always).step(NOW) == 0
@@ -126,7 +126,7 @@ def test_nothing_old_costs_one_look() -> None:
     play(story)
 
 
-def test_old_entries_of_the_audit_log_go_by_whole_days_and_that_is_told() -> None:
+def test_old_audit_entries_are_deleted_by_whole_days_and_the_deletion_is_recorded() -> None:
     async def story() -> None:
         store = InMemory()
         today = NOW // DAY * DAY

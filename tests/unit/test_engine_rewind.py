@@ -1,4 +1,4 @@
-"""A clock that is set back: noticed, told, and taken back by one node."""
+"""A clock that is set back is detected and reported, and one node rewinds the timers."""
 
 import asyncio
 from collections.abc import Iterator
@@ -76,7 +76,7 @@ class One:
         return await self.rewind.step(self.clock.now())
 
 
-def test_a_clock_that_goes_on_costs_a_write_now_and_then() -> None:
+def test_a_steady_clock_causes_only_occasional_writes() -> None:
     async def story() -> None:
         asked: list[str] = []
 
@@ -98,7 +98,7 @@ def test_a_clock_that_goes_on_costs_a_write_now_and_then() -> None:
 
 
 @pytest.mark.parametrize("ahead", [10 * MINUTE, 2 * HOUR, 3_653 * DAY])
-def test_a_clock_that_was_ahead_is_told_once_and_timers_go_back(ahead: Millis) -> None:
+def test_a_clock_that_was_ahead_is_reported_once_and_timers_go_back(ahead: Millis) -> None:
     async def story() -> None:
         one = One(InMemory())
         await one.join()
@@ -124,7 +124,7 @@ def test_a_clock_that_was_ahead_is_told_once_and_timers_go_back(ahead: Millis) -
     play(story)
 
 
-def test_a_claim_between_two_steps_says_how_far_the_clock_was() -> None:
+def test_a_claim_between_steps_reveals_that_the_clock_was_set_back() -> None:
     async def story() -> None:
         one = One(InMemory())
         await one.join()
@@ -137,7 +137,7 @@ def test_a_claim_between_two_steps_says_how_far_the_clock_was() -> None:
     play(story)
 
 
-def test_a_correction_of_less_than_a_second_is_none() -> None:
+def test_a_correction_of_less_than_a_second_is_ignored() -> None:
     async def story() -> None:
         one = One(InMemory())
         await one.join()
@@ -174,7 +174,7 @@ def test_a_node_that_starts_later_finds_that_the_time_went_back() -> None:
     play(story)
 
 
-def test_one_node_at_a_time_takes_back() -> None:
+def test_only_one_node_rewinds_at_a_time() -> None:
     async def story() -> None:
         store = InMemory()
         one, other = One(store), One(store, "inc-b")
@@ -217,7 +217,7 @@ def test_nothing_is_deleted_as_old_by_a_clock_that_has_jumped_ahead_by_days() ->
     play(story)
 
 
-def test_what_waits_too_long_is_given_back_though_the_store_fails_once() -> None:
+def test_claims_too_far_ahead_are_released_despite_a_store_failure() -> None:
     async def story() -> None:
         asked: list[str] = []
 
@@ -248,7 +248,7 @@ def test_what_waits_too_long_is_given_back_though_the_store_fails_once() -> None
     play(story)
 
 
-def test_nobody_adopts_what_is_on_its_way_back() -> None:
+def test_claims_being_released_are_not_adopted() -> None:
     async def story() -> None:
         answer = asyncio.Event()
 

@@ -22,7 +22,7 @@ async def hold_a_claim():
     return bench, waiting, read
 
 
-def test_other_jobs_use_the_slot_meanwhile():
+def test_other_jobs_use_the_slot_while_a_claim_waits_for_its_secret():
     async def story():
         bench, waiting, read = await hold_a_claim()
         await bench.hold(other := claim(target_job("other")))

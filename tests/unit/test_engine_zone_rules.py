@@ -116,7 +116,7 @@ def test_each_of_several_times_of_the_day_is_fired_once() -> None:
     play(story)
 
 
-def test_what_goes_with_the_clock_goes_on_and_other_jobs_stay() -> None:
+def test_new_zone_rules_move_only_timers_with_an_affected_local_time() -> None:
     async def story() -> None:
         store = InMemory()
         jobs = [
@@ -137,7 +137,7 @@ def test_what_goes_with_the_clock_goes_on_and_other_jobs_stay() -> None:
     play(story)
 
 
-def test_a_node_with_older_rules_goes_by_the_newer_ones_and_plans_nothing_back() -> None:
+def test_a_node_with_older_rules_adopts_the_newer_ones() -> None:
     async def story() -> None:
         store = InMemory()
         daily = casablanca("0 9 * * *")
@@ -154,7 +154,7 @@ def test_a_node_with_older_rules_goes_by_the_newer_ones_and_plans_nothing_back()
     play(story)
 
 
-def test_what_a_late_node_planned_by_old_rules_is_planned_anew_once_all_know_them() -> None:
+def test_timers_planned_by_old_rules_are_replanned_once_all_nodes_have_the_new() -> None:
     async def story() -> None:
         store = InMemory()
         now = at("07:00:00")

@@ -71,7 +71,7 @@ def test_execution_ids_of_many_jobs_at_one_instant_differ() -> None:
     assert len({execution_id(f"job-{n}", NOW) for n in range(50_000)}) == 50_000
 
 
-def test_a_lost_attempt_says_what_is_known() -> None:
+def test_a_lost_attempt_records_the_known_details() -> None:
     before = execution(job(), state=State.CLAIMED, attempts=(failed_attempt(1),), due=NOW)
     lost = lost_attempt(before, node="node-b", now=NOW + 70)
     assert (lost.number, lost.started_at, lost.duration_ms) == (2, NOW, 70.0)
@@ -105,7 +105,7 @@ F = ErrorKind.TIMEOUT
         ([F, F, None], 3, 0),
     ],
 )
-def test_how_many_attempts_count_and_how_many_were_lost_in_a_row(
+def test_counted_attempts_and_consecutive_losses_are_derived_from_the_attempts(
     kinds: list[ErrorKind | None], counted: int, in_a_row: int
 ) -> None:
     attempts = tuple(attempt(n, error_kind=kind) for n, kind in enumerate(kinds, 1))

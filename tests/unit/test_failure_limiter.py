@@ -1,4 +1,4 @@
-"""Slowing down who guesses keys."""
+"""Throttling clients that guess keys."""
 
 from tests.api.access import Watch
 
@@ -10,7 +10,7 @@ from tocsin.api.auth.failure_limiter import (
 )
 
 
-async def test_some_failures_are_free_then_one_at_a_time() -> None:
+async def test_failures_are_throttled_after_an_initial_allowance() -> None:
     watch = Watch()
     guesses = AuthFailureLimiter(monotonic=watch)
     tries = 0
@@ -25,7 +25,7 @@ async def test_some_failures_are_free_then_one_at_a_time() -> None:
         assert await guesses.retry_after("a") == REFILL_INTERVAL
 
 
-async def test_an_hour_of_guessing_is_600_keys_and_a_pause_forgives() -> None:
+async def test_guessing_is_limited_to_600_keys_an_hour_and_a_pause_resets_it() -> None:
     watch = Watch()
     guesses = AuthFailureLimiter(monotonic=watch)
     tries = 0
@@ -43,7 +43,7 @@ async def test_an_hour_of_guessing_is_600_keys_and_a_pause_forgives() -> None:
     assert await guesses.retry_after("a") > 0
 
 
-async def test_addresses_are_counted_apart_and_networks_of_ipv6_as_one() -> None:
+async def test_addresses_are_counted_separately_and_ipv6_by_network() -> None:
     guesses = AuthFailureLimiter(monotonic=Watch())
     for number in range(FREE_FAILURES):
         await guesses.record_failure(f"2001:db8::{number:x}")

@@ -22,7 +22,7 @@ while True:
 
 
 @pytest.mark.parametrize("command", ["serve", "migrate"])
-def test_sigterm_ends_it_while_it_is_loaded(command: str, tmp_path: Path) -> None:
+def test_sigterm_ends_the_process_during_startup(command: str, tmp_path: Path) -> None:
     (tmp_path / "typer.py").write_text(LIBRARY)
     with subprocess.Popen(
         [*AS_FIRST, *tocsin_command(), command],

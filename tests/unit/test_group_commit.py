@@ -50,7 +50,7 @@ async def begun(commit: GroupCommit, *sets: JobBatch) -> list["asyncio.Task[obje
     return tasks
 
 
-async def test_who_comes_during_a_commit_shares_the_next() -> None:
+async def test_callers_that_arrive_during_a_commit_share_the_next() -> None:
     store = Gate()
     commit = make_job_writer(store, NO_LIMITS)
     tasks = await begun(commit, one("a"))
@@ -62,7 +62,7 @@ async def test_who_comes_during_a_commit_shares_the_next() -> None:
     assert store.groups == [1, 3]
 
 
-async def test_nobody_is_answered_before_the_commit() -> None:
+async def test_no_caller_returns_before_the_commit() -> None:
     store = Gate()
     tasks = await begun(make_job_writer(store, NO_LIMITS), one("a"), one("b"))
     await store.arrived.wait()
@@ -71,7 +71,7 @@ async def test_nobody_is_answered_before_the_commit() -> None:
     assert await settled(*tasks) == [None, None]
 
 
-async def test_what_is_wrong_with_one_is_not_told_to_the_others() -> None:
+async def test_the_error_of_one_caller_does_not_reach_the_others() -> None:
     store = Gate()
     store.open_.set()
     tasks = await begun(make_job_writer(store, NO_LIMITS), one("a"), one("a"), one("b"))
@@ -91,7 +91,7 @@ async def test_a_store_that_fails_fails_all_of_a_group_and_no_later_one() -> Non
     assert await settled(*await begun(commit, one("a"))) == [None]
 
 
-async def test_a_caller_that_leaves_takes_nothing_from_the_others() -> None:
+async def test_a_cancelled_caller_does_not_affect_the_others() -> None:
     store = Gate()
     commit = make_job_writer(store, NO_LIMITS)
     first, second = await begun(commit, one("a"), one("b"))
@@ -122,7 +122,7 @@ async def test_a_group_is_bounded() -> None:
 
 
 @pytest.mark.parametrize("size", [MAX_JOBS_PER_COMMIT, MAX_JOBS_PER_COMMIT + 1])
-async def test_a_caller_that_brings_more_goes_alone(size: int) -> None:
+async def test_an_oversized_request_is_committed_alone(size: int) -> None:
     store = Gate()
     store.open_.set()
     big = JobBatch(jobs=[new_job(job(f"big-{n}", id=job().id)) for n in range(size)])

@@ -55,7 +55,9 @@ def without(value: Any, *dropped: str) -> Any:
     "file",
     ["deployment", "service", "serviceaccount", "poddisruptionbudget", "networkpolicy"],
 )
-def test_the_chart_makes_what_the_manifests_have(least: dict[str, Any], file: str) -> None:
+def test_the_chart_renders_the_same_resources_as_the_manifests(
+    least: dict[str, Any], file: str
+) -> None:
     manifest = yaml.safe_load((KUBERNETES / f"{file}.yaml").read_text(encoding="utf-8"))
     made = without(
         least[manifest["kind"]],
@@ -74,7 +76,7 @@ def test_the_settings_are_those_of_the_manifests(least: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize("kubernetes", ["1.30", "1.37"])
-def test_kubernetes_accepts_all_that_can_be_set(
+def test_the_chart_is_valid_with_every_value_set(
     everything: dict[str, Any], kubernetes: str
 ) -> None:
     assert set(everything) == {
@@ -87,7 +89,7 @@ def test_kubernetes_accepts_all_that_can_be_set(
             kubernetes_validate.validate(document, kubernetes, strict=True)
 
 
-def test_what_belongs_together_finds_each_other(everything: dict[str, Any]) -> None:
+def test_references_between_resources_match(everything: dict[str, Any]) -> None:
     pod = everything["Deployment"]["spec"]["template"]
     labels = pod["metadata"]["labels"]
     assert labels["app.kubernetes.io/instance"] == "jobs"
@@ -219,7 +221,7 @@ def test_a_pod_is_given_more_time_than_its_calls() -> None:
         ({"networkPolicy": {"enabled": False}}, "false"),
     ],
 )
-def test_figures_are_public_only_where_the_network_policy_guards_them(
+def test_metrics_are_public_only_where_the_network_policy_guards_them(
     opened: Values, public: str
 ) -> None:
     data = render(LEAST | opened)["ConfigMap"]["data"]
@@ -271,7 +273,7 @@ def test_values_that_cannot_work_are_refused_by_name(values: Values, said: str) 
     assert said in ended.stderr
 
 
-def test_the_command_of_the_manual_installs_it() -> None:
+def test_the_command_of_the_manual_installs_the_chart() -> None:
     manual = (ROOT / "docs/operations/helm.md").read_text(encoding="utf-8")
     [command] = re.findall(r"^helm install (.*?)^```", manual, re.MULTILINE | re.DOTALL)
     arguments = shlex.split(command.replace("\\\n", " "))

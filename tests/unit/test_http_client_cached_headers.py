@@ -1,4 +1,4 @@
-"""A header section that was seen before is told of as the parser would tell of it."""
+"""Cached response headers give the same result as the parser."""
 
 from itertools import product
 from typing import NamedTuple
@@ -95,7 +95,7 @@ def seen(
         for to_head, max_body, excerpt in product((False, True), (4, 50_000), (0, 3, 4_096))
     ],
 )
-def test_it_is_the_same_with_and_without_what_is_known(how: dict[str, int]) -> None:
+def test_parsing_gives_the_same_result_with_and_without_the_cache(how: dict[str, int]) -> None:
     known = HeaderCache()
     at_ease = {"to_head": False, "max_body": 50_000, "excerpt": 4_096}
     for answer in ANSWERS.values():
@@ -114,7 +114,7 @@ def test_it_is_the_same_with_and_without_what_is_known(how: dict[str, int]) -> N
                 break
 
 
-def test_what_is_kept_has_a_bound() -> None:
+def test_the_header_cache_is_bounded() -> None:
     known = HeaderCache()
     reader = ResponseReader(known)
     for number in range(MAX_CACHED_SECTIONS + 3):

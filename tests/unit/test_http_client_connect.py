@@ -28,7 +28,7 @@ from tocsin.delivery.http import NotSent, SystemResolver
 
 
 @on_both_loops
-async def test_a_name_that_does_not_exist() -> None:
+async def test_an_unknown_host_is_a_dns_error() -> None:
     def unknown(host: str) -> Sequence[str]:
         raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
 
@@ -49,7 +49,7 @@ async def test_a_name_that_does_not_exist() -> None:
     ],
 )
 @on_both_loops
-async def test_a_name_that_cannot_be_resolved(error: Exception, words: str) -> None:
+async def test_a_resolver_failure_is_a_dns_error(error: Exception, words: str) -> None:
     def broken(host: str) -> Sequence[str]:
         raise error
 
@@ -58,7 +58,7 @@ async def test_a_name_that_cannot_be_resolved(error: Exception, words: str) -> N
 
 
 @on_both_loops
-async def test_what_must_not_be_sent_any_more_once_the_connection_is_there() -> None:
+async def test_a_request_withdrawn_while_connecting_is_not_sent() -> None:
     async with serving() as server, calling() as client:
         with pytest.raises(NotSent):
             await client.call(request(server.url(), may_send=lambda: False))
@@ -70,13 +70,13 @@ async def test_what_must_not_be_sent_any_more_once_the_connection_is_there() -> 
 
 
 @on_both_loops
-async def test_a_name_without_addresses() -> None:
+async def test_a_name_without_addresses_is_a_dns_error() -> None:
     async with calling(resolver=Fixed()) as client:
         failed(await client.call(request("http://a.test/")), "dns", "a.test", written=False)
 
 
 @on_both_loops
-async def test_the_systems_own_lookup() -> None:
+async def test_the_system_resolver_resolves_localhost_and_rejects_an_invalid_name() -> None:
     async with serving() as server, calling() as client:
         outcome = answered(await client.call(request(f"http://localhost:{server.port}/")))
         assert outcome.timings.dns_ms is not None
@@ -86,7 +86,7 @@ async def test_the_systems_own_lookup() -> None:
 
 
 @on_both_loops
-async def test_lookups_of_one_name_share_a_question_and_its_answer() -> None:
+async def test_concurrent_lookups_of_one_name_share_a_query() -> None:
     release = threading.Event()
     asked = []
 
@@ -112,7 +112,7 @@ async def test_lookups_of_one_name_share_a_question_and_its_answer() -> None:
 
 
 @on_both_loops
-async def test_answers_are_forgotten_and_failures_never_kept() -> None:
+async def test_cached_addresses_expire_and_failures_are_not_cached() -> None:
     answers: list[Sequence[str]] = [["127.0.0.1"], ["127.0.0.2"]]
     resolver = SystemResolver(ttl=0.0, lookup=lambda host: answers.pop(0))
     assert await resolver.resolve("a.test") == ["127.0.0.1"]
@@ -124,7 +124,7 @@ async def test_answers_are_forgotten_and_failures_never_kept() -> None:
 
 
 @on_both_loops
-async def test_closing_the_resolver_ends_its_questions() -> None:
+async def test_closing_the_resolver_cancels_its_lookups() -> None:
     release = threading.Event()
 
     def slow(host: str) -> Sequence[str]:
@@ -141,7 +141,7 @@ async def test_closing_the_resolver_ends_its_questions() -> None:
 
 
 @on_both_loops
-async def test_nothing_listens() -> None:
+async def test_a_closed_port_is_a_connection_error() -> None:
     async with calling(resolver=Fixed("127.0.0.1")) as client:
         outcome = await client.call(request(f"http://127.0.0.1:{REFUSED}/"))
         failed(outcome, "connection", f"127.0.0.1:{REFUSED}", "connection refused", written=False)
@@ -168,7 +168,7 @@ async def test_the_addresses_are_tried_in_order() -> None:
 
 @pytest.mark.needs("linux")
 @on_both_loops
-async def test_an_address_that_does_not_answer_is_overtaken_by_the_next() -> None:
+async def test_an_address_that_does_not_respond_is_overtaken_by_the_next() -> None:
     with full() as port:
         async with (
             serving(host="127.0.0.2", port=port) as server,
@@ -198,7 +198,7 @@ async def test_a_connect_that_hangs_times_out() -> None:
 
 
 @on_both_loops
-async def test_a_name_server_that_never_answers() -> None:
+async def test_a_silent_name_server_times_out() -> None:
     class Never:
         async def resolve(self, host: str) -> Sequence[str]:
             await asyncio.Event().wait()
@@ -236,7 +236,7 @@ async def test_the_deadline_names_the_phase(answer: bytes, words: str, status: i
 
 
 @on_both_loops
-async def test_a_peer_that_does_not_take_the_request() -> None:
+async def test_a_peer_that_does_not_read_the_request_times_out() -> None:
     ended = asyncio.Event()
 
     async def deaf(peer: Peer) -> None:
@@ -255,7 +255,7 @@ async def test_a_peer_that_does_not_take_the_request() -> None:
 
 
 @on_both_loops
-async def test_a_peer_that_speaks_first_does_not_speak_http() -> None:
+async def test_a_peer_that_sends_first_is_a_protocol_error() -> None:
     async def banner(peer: Peer) -> None:
         peer.send(b"220 mail.example ESMTP\r\n")
         await peer.gone()
@@ -315,7 +315,7 @@ async def test_a_blocked_address_is_not_tried_when_the_allowed_one_refuses() -> 
 
 
 @on_both_loops
-async def test_a_name_that_changes_its_address_between_check_and_connect() -> None:
+async def test_dns_rebinding_cannot_change_the_checked_address() -> None:
     """The guard saw 127.0.0.1; what the name says afterwards does not matter."""
 
     class Rebinding(Fixed):
@@ -345,7 +345,7 @@ async def test_the_guard_is_asked_on_each_redirect() -> None:
 
 
 @on_both_loops
-async def test_a_new_rule_holds_for_connections_that_are_open() -> None:
+async def test_a_new_rule_applies_to_connections_that_are_open() -> None:
     rules = Rules()
     async with serving() as server, calling(guard=rules) as client:
         answered(await client.call(request(server.url())))
@@ -357,7 +357,7 @@ async def test_a_new_rule_holds_for_connections_that_are_open() -> None:
 
 
 @on_both_loops
-async def test_a_guard_that_breaks_costs_no_place() -> None:
+async def test_a_guard_exception_leaks_no_pool_slot() -> None:
     class Broken(Rules):
         def check(self, host: str, port: int, address: str) -> str | None:
             if self.blocked:
@@ -375,7 +375,7 @@ async def test_a_guard_that_breaks_costs_no_place() -> None:
 
 
 @on_both_loops
-async def test_cancelling_in_the_connect() -> None:
+async def test_a_call_can_be_cancelled_while_it_connects() -> None:
     with full() as port:
         async with calling(resolver=Fixed("127.0.0.1", "127.0.0.9", "127.0.0.1")) as client:
             for host in ("127.0.0.1", "a.test"):
@@ -387,7 +387,7 @@ async def test_cancelling_in_the_connect() -> None:
 
 
 @on_both_loops
-async def test_a_failed_connect_gives_its_place_back() -> None:
+async def test_a_failed_connect_frees_its_pool_slot() -> None:
     async with calling(max_connections_per_origin=1) as client:
         outcomes = await asyncio.gather(
             *(client.call(request(f"http://127.0.0.1:{REFUSED}/")) for _ in range(5))
@@ -396,7 +396,7 @@ async def test_a_failed_connect_gives_its_place_back() -> None:
 
 
 @on_both_loops
-async def test_a_call_without_time_left() -> None:
+async def test_a_call_without_time_left_times_out_unsent() -> None:
     async with serving(polite) as server, calling() as client:
         outcome = await client.call(request(server.url(), timeout=0.0))
         assert outcome.error_kind == "timeout"

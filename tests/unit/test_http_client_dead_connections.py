@@ -1,4 +1,4 @@
-"""What becomes of a connection on which nothing passes, or that ends without a word."""
+"""Connections that stay silent or close without notice."""
 
 import asyncio
 from pathlib import Path
@@ -35,7 +35,7 @@ GATEWAYS_FORGET_AFTER = 120
 )
 @pytest.mark.parametrize("goodbye", [True, False])
 @on_both_loops
-async def test_an_answer_without_a_length_is_whole_where_tls_was_ended(
+async def test_a_response_without_a_length_is_complete_only_after_tls_shutdown(
     answer: bytes, whole: bool, goodbye: bool
 ) -> None:
     with Leaving(tls=certified("127.0.0.1")) as server:
@@ -66,7 +66,7 @@ async def seconds_until_probed(near: int, far: int) -> float | None:
 @pytest.mark.needs("linux")
 @pytest.mark.parametrize("proxied", [False, True])
 @on_both_loops
-async def test_a_connection_is_kept_alive_while_an_answer_is_long_in_coming(proxied: bool) -> None:
+async def test_a_connection_is_kept_alive_during_a_slow_response(proxied: bool) -> None:
     ends: list[tuple[int, int]] = []
     found: list[float | None] = []
 

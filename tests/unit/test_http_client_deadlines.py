@@ -14,7 +14,7 @@ class Call:
         self.expired = True
 
 
-def test_calls_that_are_answered_leave_no_timers_and_one_that_hangs_expires() -> None:
+def test_completed_calls_leave_no_timers_and_one_that_hangs_expires() -> None:
     async def main() -> list[int]:
         deadlines, calls = DeadlineTimers(), [Call() for _ in range(200)]
         for number, call in enumerate(calls):

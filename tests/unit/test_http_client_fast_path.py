@@ -77,7 +77,7 @@ async def warm(client: HttpClient, server: HostileServer) -> None:
 
 
 @on_both_loops
-async def test_a_call_over_an_idle_connection() -> None:
+async def test_a_call_reuses_an_idle_connection() -> None:
     async with serving() as server, calling() as client:
         assert Started(client, server.url()).call is None
         await warm(client, server)
@@ -93,7 +93,7 @@ async def test_a_call_over_an_idle_connection() -> None:
 
 
 @on_both_loops
-async def test_it_is_the_only_one_on_its_connection() -> None:
+async def test_a_call_has_exclusive_use_of_its_connection() -> None:
     async with serving() as server, calling() as client:
         await warm(client, server)
         first = Started(client, server.url())
@@ -117,7 +117,7 @@ async def test_it_is_the_only_one_on_its_connection() -> None:
     ],
 )
 @on_both_loops
-async def test_an_answer_that_is_none(
+async def test_an_invalid_response_fails_the_call(
     answer: bytes, kind: str, words: str, status: int | None
 ) -> None:
     async with serving(answering(OK, answer)) as server, calling() as client:
@@ -137,7 +137,7 @@ async def test_an_answer_that_is_none(
     ],
 )
 @on_both_loops
-async def test_the_deadline(answer: bytes, words: str) -> None:
+async def test_a_call_times_out_at_its_deadline(answer: bytes, words: str) -> None:
     async with serving(holding(OK, answer)) as server, calling() as client:
         await warm(client, server)
 
@@ -151,7 +151,7 @@ async def test_the_deadline(answer: bytes, words: str) -> None:
 
 @pytest.mark.parametrize("tls", [False, True])
 @on_both_loops
-async def test_one_that_a_stale_connection_did_not_take_is_sent_once_more(tls: bool) -> None:
+async def test_a_request_is_resent_after_a_stale_connection(tls: bool) -> None:
     with Leaving(tls=certified("127.0.0.1") if tls else None) as server:
         async with calling() as client:
             serving_one = asyncio.create_task(server.serve([OK]))
@@ -166,7 +166,7 @@ async def test_one_that_a_stale_connection_did_not_take_is_sent_once_more(tls: b
 
 
 @on_both_loops
-async def test_what_may_not_be_sent_any_more_is_not_sent_once_more() -> None:
+async def test_a_withdrawn_request_is_not_resent() -> None:
     with Leaving() as server:
         async with calling() as client:
             serving_one = asyncio.create_task(server.serve([OK]))
@@ -181,7 +181,7 @@ async def test_what_may_not_be_sent_any_more_is_not_sent_once_more() -> None:
 
 
 @on_both_loops
-async def test_sending_it_once_more_may_fail_too() -> None:
+async def test_a_failed_resend_is_a_connection_error() -> None:
     with Leaving() as server:
         async with calling() as client:
             serving_one = asyncio.create_task(server.serve([OK]))
@@ -199,7 +199,7 @@ async def test_sending_it_once_more_may_fail_too() -> None:
 
 @pytest.mark.parametrize("death", [dying, dying_by_reset])
 @on_both_loops
-async def test_one_that_the_peer_may_have_processed_is_not_sent_again(death: Script) -> None:
+async def test_a_request_that_the_peer_may_have_processed_is_not_sent_again(death: Script) -> None:
     async with serving(death, polite) as server, calling() as client:
         await warm(client, server)
         outcome = await Started(client, server.url()).outcome()
@@ -208,7 +208,7 @@ async def test_one_that_the_peer_may_have_processed_is_not_sent_again(death: Scr
 
 
 @on_both_loops
-async def test_what_may_not_be_called_or_sent_leaves_the_connection_idle() -> None:
+async def test_a_blocked_or_withdrawn_call_leaves_the_connection_idle() -> None:
     rules = Rules()
     async with serving() as server, calling(guard=rules) as client:
         await warm(client, server)
@@ -222,7 +222,7 @@ async def test_what_may_not_be_called_or_sent_leaves_the_connection_idle() -> No
 
 
 @on_both_loops
-async def test_aborting_closes_the_connection_and_tells_nobody() -> None:
+async def test_aborting_closes_the_connection_without_a_callback() -> None:
     reached = asyncio.Event()
 
     async def silent(peer: Peer) -> None:
@@ -245,7 +245,7 @@ async def test_aborting_closes_the_connection_and_tells_nobody() -> None:
 
 
 @on_both_loops
-async def test_a_bug_in_taking_the_end_harms_no_connection() -> None:
+async def test_an_exception_in_the_callback_leaves_the_connection_usable() -> None:
     async with serving() as server, calling(max_connections_per_origin=1) as client:
         await warm(client, server)
         heard: list[HttpOutcome] = []
@@ -271,7 +271,9 @@ async def test_a_bug_in_taking_the_end_harms_no_connection() -> None:
 
 
 @on_both_loops
-async def test_a_bug_in_telling_of_an_answer_ends_the_call(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_exception_while_building_the_outcome_fails_the_call(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     def broken(*_: object, **__: object) -> str:
         raise ZeroDivisionError
 
@@ -286,7 +288,7 @@ async def test_a_bug_in_telling_of_an_answer_ends_the_call(monkeypatch: pytest.M
 
 
 @on_both_loops
-async def test_a_bug_in_telling_of_the_second_answer_ends_the_call(
+async def test_an_exception_while_building_the_outcome_of_a_resend_fails_the_call(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def broken(*_: object, **__: object) -> str:
@@ -307,7 +309,9 @@ async def test_a_bug_in_telling_of_the_second_answer_ends_the_call(
 
 
 @on_both_loops
-async def test_a_bug_in_writing_the_request_costs_no_place(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_bug_in_writing_the_request_leaks_no_pool_slot(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     def broken(*_: object, **__: object) -> None:
         raise ZeroDivisionError
 
@@ -323,7 +327,7 @@ async def test_a_bug_in_writing_the_request_costs_no_place(monkeypatch: pytest.M
 
 
 @on_both_loops
-async def test_closing_the_client_ends_it_as_cancelled() -> None:
+async def test_closing_the_client_ends_the_call_as_cancelled() -> None:
     async with serving(holding(OK)) as server, calling() as client:
         await warm(client, server)
         started = Started(client, server.url())
@@ -333,7 +337,7 @@ async def test_closing_the_client_ends_it_as_cancelled() -> None:
 
 
 @on_both_loops
-async def test_it_goes_through_a_tunnel_that_is_open() -> None:
+async def test_a_call_reuses_an_open_tunnel() -> None:
     proxy = ConnectProxy()
     async with (
         serving(tls=certified("127.0.0.1")) as target,

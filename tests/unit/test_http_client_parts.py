@@ -1,4 +1,4 @@
-"""The pure parts: URLs, request heads, excerpts, the reader of answers."""
+"""The pure parts: URLs, request heads, excerpts and the response parser."""
 
 from itertools import pairwise
 from time import perf_counter
@@ -125,7 +125,7 @@ def test_a_head_without_headers_or_body_ends_once() -> None:
     assert b"Connection: close\r\n" in head("GET", length=0, last=True)
 
 
-def test_some_of_its_own_headers_can_be_replaced() -> None:
+def test_some_default_headers_can_be_replaced() -> None:
     lines = head(headers=[("host", "other"), ("USER-AGENT", "me"), ("Accept", "x/y")]).split(
         b"\r\n"
     )
@@ -282,7 +282,7 @@ def reading(*, to_head: bool = False, max_body: int = 100, excerpt: int = 4) -> 
     ],
 )
 @pytest.mark.parametrize("step", [1, 7, 10_000])
-def test_an_answer_reads_the_same_however_it_is_cut(
+def test_a_response_parses_the_same_however_it_is_split(
     answer: bytes, status: int, body: bytes, size: int, keep_alive: bool, step: int
 ) -> None:
     reader = reading()
@@ -327,7 +327,7 @@ def test_an_answer_reads_the_same_however_it_is_cut(
         ),
     ],
 )
-def test_what_is_not_an_answer_is_refused(answer: bytes, words: str) -> None:
+def test_an_invalid_response_is_rejected(answer: bytes, words: str) -> None:
     with pytest.raises(CallFailed, match=words) as broken:
         reading().feed(answer)
     assert broken.value.kind == "protocol"
@@ -358,7 +358,7 @@ def test_an_endless_trailer_is_refused() -> None:
         (HEAD + b"\r\n", True),
     ],
 )
-def test_bytes_after_the_answer_spoil_the_connection_but_not_the_answer(
+def test_bytes_after_the_response_spoil_the_connection_but_not_the_response(
     answer: bytes, to_head: bool, surplus: bytes
 ) -> None:
     reader = reading(to_head=to_head)
@@ -368,7 +368,7 @@ def test_bytes_after_the_answer_spoil_the_connection_but_not_the_answer(
     assert reader.surplus or not reader.keep_alive
 
 
-def test_one_reader_reads_one_answer_after_the_other() -> None:
+def test_one_reader_parses_consecutive_responses() -> None:
     reader = ResponseReader()
     for to_head in (False, True, False, True):
         reader.begin(to_head=to_head, max_body=10, excerpt=10)
@@ -378,7 +378,7 @@ def test_one_reader_reads_one_answer_after_the_other() -> None:
         assert reader.keep_alive
 
 
-def test_an_answer_that_begins_like_an_earlier_one_is_read_the_same() -> None:
+def test_a_response_that_begins_like_an_earlier_one_is_read_the_same() -> None:
     known = HeaderCache()
     answer = HEAD + b"Content-Type: text/plain\r\nContent-Length: 6\r\n\r\n"
     for body in (b"abcdef", b"ghijkl", b"mnopqr"):
@@ -394,7 +394,7 @@ def test_an_answer_that_begins_like_an_earlier_one_is_read_the_same() -> None:
         assert len(known) == 1
 
 
-def test_one_reader_reads_known_answers_and_others_in_turn() -> None:
+def test_one_reader_alternates_between_cached_and_new_responses() -> None:
     reader = ResponseReader(HeaderCache())
     plain = HEAD + b"Content-Length: 2\r\n\r\n"
     chunked = HEAD + b"Transfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n"
@@ -416,7 +416,7 @@ def test_one_reader_reads_known_answers_and_others_in_turn() -> None:
         assert not reader.surplus
 
 
-def test_a_known_answer_is_not_whole_before_its_empty_line() -> None:
+def test_a_cached_response_is_incomplete_before_its_empty_line() -> None:
     known = HeaderCache()
     for answer in (HEAD + b"Content-Length: 0\r\n\r\n", b"HTTP/1.1 204 No Content\r\n\r\n"):
         assert ResponseReader(known).feed(answer)
@@ -427,7 +427,7 @@ def test_a_known_answer_is_not_whole_before_its_empty_line() -> None:
     assert len(known) == 2
 
 
-def test_an_answer_to_head_is_not_taken_for_one_with_a_body() -> None:
+def test_a_response_to_head_is_not_taken_for_one_with_a_body() -> None:
     reader = ResponseReader(HeaderCache())
     for to_head in (False, True, False, True):
         reader.begin(to_head=to_head, max_body=10, excerpt=10)
@@ -435,7 +435,7 @@ def test_an_answer_to_head_is_not_taken_for_one_with_a_body() -> None:
         assert (reader.size, reader.surplus) == (0 if to_head else 4, False)
 
 
-def test_only_so_many_answers_are_remembered() -> None:
+def test_the_response_cache_is_bounded() -> None:
     known = HeaderCache()
     reader = ResponseReader(known)
     for number in range(MAX_CACHED_SECTIONS + 1):
@@ -478,7 +478,7 @@ def test_a_body_far_over_the_bound_ends_with_its_connection() -> None:
         (b"", False),
     ],
 )
-def test_the_peers_end_completes_only_an_answer_without_a_length(
+def test_end_of_stream_completes_only_a_response_without_a_length(
     answer: bytes, whole: bool
 ) -> None:
     reader = reading()
@@ -563,7 +563,9 @@ def step(method: str = "POST", url: str = "http://a.example/x/y") -> RequestHop:
         (308, "PATCH", "PATCH", b"body"),
     ],
 )
-def test_method_and_body_after_a_redirect(status: int, method: str, then: str, body: bytes) -> None:
+def test_the_redirect_status_decides_the_method_and_body(
+    status: int, method: str, then: str, body: bytes
+) -> None:
     after = build_redirect_request(step(method), status, "/z")
     assert (after.method, after.body, after.url.target) == (then, body, "/z")
     names = [name for name, _ in after.headers]
@@ -584,7 +586,7 @@ def test_method_and_body_after_a_redirect(status: int, method: str, then: str, b
         ("/ü", "http://a.example:80", "/%C3%BC"),
     ],
 )
-def test_where_a_redirect_leads_and_what_goes_with_it(
+def test_a_redirect_resolves_its_location_and_filters_its_headers(
     location: str, origin: str, target: str
 ) -> None:
     after = build_redirect_request(step(), 307, location)
@@ -601,7 +603,7 @@ def test_where_a_redirect_leads_and_what_goes_with_it(
     [None, "", "ftp://a.example/", "javascript:alert(1)", "http://u:p@b.example/", "http://[::1/",
      "http://a b/", "http://b.example:99999/", "/a\x00b"],
 )  # fmt: skip
-def test_a_redirect_to_nowhere_is_refused(location: str | None) -> None:
+def test_a_redirect_with_an_invalid_location_is_refused(location: str | None) -> None:
     with pytest.raises(CallFailed) as refused:
         build_redirect_request(step(), 302, location)
     assert refused.value.kind == "redirect"
@@ -613,7 +615,7 @@ def test_a_redirect_never_leaves_tls() -> None:
         build_redirect_request(step(url="https://a.example/"), 302, "http://a.example/")
 
 
-def test_an_outcome_tells_each_phase_in_milliseconds_to_the_microsecond() -> None:
+def test_an_outcome_reports_each_phase_in_milliseconds_to_the_microsecond() -> None:
     trace = CallTrace()
     opening = trace.opening = ConnectTimings()
     opening.dns, opening.connect, opening.proxy, opening.tls = 0.0011111, 0.0022226, 0.003, 0.0
@@ -632,7 +634,7 @@ def test_an_outcome_tells_each_phase_in_milliseconds_to_the_microsecond() -> Non
     assert (outcome.error_kind, outcome.error, outcome.request_written) == (None, None, True)
 
 
-def test_an_outcome_without_an_answer_tells_why() -> None:
+def test_an_outcome_without_a_response_has_the_reason() -> None:
     outcome = build_outcome(CallTrace(), "dns", "no such name")
     assert (outcome.status, outcome.excerpt, outcome.truncated) == (None, "", False)
     assert (outcome.error_kind, outcome.error) == ("dns", "no such name")

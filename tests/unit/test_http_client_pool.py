@@ -32,7 +32,7 @@ async def gate(peer: Peer, opened: asyncio.Event) -> None:
 
 
 @on_both_loops
-async def test_calls_at_once_use_a_connection_each_and_the_last_used_first() -> None:
+async def test_concurrent_calls_get_a_connection_each_most_recently_used_first() -> None:
     opened = asyncio.Event()
     async with serving(lambda peer: gate(peer, opened)) as server, calling() as client:
         calls = [asyncio.create_task(client.call(request(server.url()))) for _ in range(5)]
@@ -70,7 +70,7 @@ async def test_above_the_limit_calls_wait_for_a_connection_in_order() -> None:
 
 
 @on_both_loops
-async def test_a_request_is_written_only_when_the_answer_before_it_is_whole() -> None:
+async def test_a_request_is_written_only_when_the_response_before_it_is_whole() -> None:
     """No pipelining: neither behind an answer under way nor behind one that has begun."""
     early = []
 
@@ -93,7 +93,7 @@ async def test_a_request_is_written_only_when_the_answer_before_it_is_whole() ->
 
 
 @on_both_loops
-async def test_a_place_is_passed_on_when_its_connection_dies() -> None:
+async def test_a_pool_slot_is_passed_on_when_its_connection_dies() -> None:
     async with (
         serving(answering(OK)) as server,  # closes after each answer
         calling(max_connections_per_origin=1) as client,
@@ -106,7 +106,7 @@ async def test_a_place_is_passed_on_when_its_connection_dies() -> None:
 
 
 @on_both_loops
-async def test_giving_up_the_wait_for_a_place_loses_none() -> None:
+async def test_cancelling_the_wait_for_a_pool_slot_leaks_none() -> None:
     opened = asyncio.Event()
     async with (
         serving(lambda peer: gate(peer, opened)) as server,
@@ -131,7 +131,7 @@ async def test_giving_up_the_wait_for_a_place_loses_none() -> None:
 
 
 @on_both_loops
-async def test_cancelling_in_the_moment_of_being_served_loses_no_place() -> None:
+async def test_cancelling_as_a_pool_slot_is_granted_leaks_none() -> None:
     async with serving() as server, calling(max_connections_per_origin=1) as client:
         for delay in range(30):
             first = asyncio.create_task(client.call(request(server.url())))
@@ -145,7 +145,7 @@ async def test_cancelling_in_the_moment_of_being_served_loses_no_place() -> None
 
 
 @on_both_loops
-async def test_an_idle_connection_is_closed_after_its_time() -> None:
+async def test_an_idle_connection_is_closed_after_its_timeout() -> None:
     async with serving() as server, calling(idle_timeout=5) as client:
         with manual_clock(pool) as clock:
             answered(await client.call(request(server.url())))
@@ -184,7 +184,7 @@ async def test_connections_of_the_same_age_are_not_retired_together() -> None:
 
 
 @on_both_loops
-async def test_the_longest_idle_gives_way_above_the_limit_of_idle_ones() -> None:
+async def test_the_longest_idle_connection_is_closed_above_the_idle_limit() -> None:
     async with (
         serving() as one,
         serving() as two,
@@ -210,7 +210,7 @@ async def test_an_idle_connection_gives_way_to_a_new_one_if_files_are_few() -> N
 
 
 @on_both_loops
-async def test_no_idle_connections_at_all() -> None:
+async def test_max_idle_zero_keeps_no_connections() -> None:
     async with serving() as server, calling(max_idle=0) as client:
         answered(await client.call(request(server.url())))
         answered(await client.call(request(server.url())))
@@ -294,7 +294,7 @@ async def test_a_request_that_the_peer_may_have_processed_is_not_sent_again(
 
 
 @on_both_loops
-async def test_nor_is_one_of_which_a_part_arrived() -> None:
+async def test_a_partly_received_request_is_not_resent() -> None:
     async def partial(peer: Peer) -> None:
         await peer.request()
         peer.send(OK)
@@ -324,7 +324,7 @@ async def test_a_stale_connection_is_replaced_only_once() -> None:
 
 
 @on_both_loops
-async def test_a_connection_that_dies_in_the_answer_is_not_replaced() -> None:
+async def test_a_connection_that_dies_in_the_response_is_not_replaced() -> None:
     async with serving(answering(OK, b"HTTP/1.1 20"), polite) as server, calling() as client:
         answered(await client.call(request(server.url())))
         failed(await client.call(request(server.url())), "connection", written=True)

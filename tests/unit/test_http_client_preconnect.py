@@ -240,7 +240,7 @@ async def test_a_failure_is_left_for_the_call_to_report() -> None:
 
 
 @on_both_loops
-async def test_a_host_that_hangs_holds_back_neither_others_nor_the_shutdown() -> None:
+async def test_a_host_that_hangs_delays_neither_others_nor_the_shutdown() -> None:
     with socket.create_server(("127.0.0.1", 0)) as deaf:
         async with serving(tls=tls()) as server, calling(connect_timeout=HOUR) as client:
             hanging = demands(f"https://127.0.0.1:{deaf.getsockname()[1]}", 30)
@@ -369,7 +369,7 @@ async def test_a_server_gets_no_connection_ahead_while_it_refuses_keep_alive(fre
 
 
 @on_both_loops
-async def test_a_close_that_the_call_asked_for_says_nothing_about_the_server() -> None:
+async def test_a_close_that_the_call_asked_for_is_not_taken_for_refused_keep_alive() -> None:
     closing = answering(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
     async with serving(closing, tls=tls()) as server, calling() as client:
         answered(await client.call(request(server.url(), fresh_connection=True)))

@@ -1,4 +1,4 @@
-"""Calls through a proxy, an honest one and others."""
+"""Calls through working and faulty proxies."""
 
 import asyncio
 import base64
@@ -149,7 +149,7 @@ async def test_every_2xx_opens_a_tunnel(opened: bytes) -> None:
 
 
 @on_both_loops
-async def test_an_ipv6_target_and_a_proxy_behind_a_name_with_several_addresses() -> None:
+async def test_a_proxy_with_several_addresses_reaches_an_ipv6_target() -> None:
     proxy = ConnectProxy()
     async with serving(host="::1") as target, serving(proxy) as server:
         rules = ProxyRules.parse(f"http://proxy.example:{server.port}", "")
@@ -163,7 +163,7 @@ async def test_an_ipv6_target_and_a_proxy_behind_a_name_with_several_addresses()
 
 @pytest.mark.needs("linux")
 @on_both_loops
-async def test_what_is_excepted_is_called_directly() -> None:
+async def test_an_excluded_host_is_called_directly() -> None:
     proxy = ConnectProxy()
     async with (
         serving() as direct,
@@ -183,7 +183,7 @@ async def test_what_is_excepted_is_called_directly() -> None:
 
 @pytest.mark.needs("linux")
 @on_both_loops
-async def test_each_step_of_a_redirect_takes_its_own_way() -> None:
+async def test_the_proxy_is_chosen_for_each_redirect_hop() -> None:
     proxy = ConnectProxy()
     async with serving() as direct:
         moved = f"HTTP/1.1 307 Go\r\nLocation: {direct.url('/x')}\r\nContent-Length: 0\r\n\r\n"
@@ -205,7 +205,9 @@ async def test_each_step_of_a_redirect_takes_its_own_way() -> None:
     ],
 )
 @on_both_loops
-async def test_a_proxy_that_wants_credentials(login: str, words: Sequence[str]) -> None:
+async def test_proxy_authentication_failure_is_a_connection_error(
+    login: str, words: Sequence[str]
+) -> None:
     proxy = ConnectProxy(credentials=BASIC)
     async with (
         serving() as target,
@@ -272,7 +274,7 @@ def saying(answer: bytes) -> Script:
     ],
 )
 @on_both_loops
-async def test_a_proxy_that_says_anything_but_yes(answer: bytes, kind: str, words: str) -> None:
+async def test_a_refused_tunnel_fails_the_call(answer: bytes, kind: str, words: str) -> None:
     outcome = await call_through(saying(answer))
     failed(outcome, kind, "cannot connect through the proxy 127.0.0.1:", words, written=False)
     assert "hook.example:80" in str(outcome.error)
@@ -291,7 +293,9 @@ async def test_a_proxy_that_says_anything_but_yes(answer: bytes, kind: str, word
     ],
 )
 @on_both_loops
-async def test_a_proxy_that_hangs_up(sent: bytes, reset: bool, words: str) -> None:
+async def test_a_proxy_that_hangs_up_is_a_connection_error(
+    sent: bytes, reset: bool, words: str
+) -> None:
     async def script(peer: Peer) -> None:
         await peer.head()
         if sent:
@@ -303,7 +307,7 @@ async def test_a_proxy_that_hangs_up(sent: bytes, reset: bool, words: str) -> No
 
 
 @on_both_loops
-async def test_a_proxy_that_speaks_or_closes_before_it_is_asked() -> None:
+async def test_a_proxy_that_speaks_or_closes_before_it_is_asked_fails_the_call() -> None:
     async def banner(peer: Peer) -> None:
         peer.send(b"220 mail.example ESMTP\r\n")
         await peer.gone()
@@ -320,7 +324,7 @@ async def test_a_proxy_that_speaks_or_closes_before_it_is_asked() -> None:
 
 @pytest.mark.needs("linux")
 @on_both_loops
-async def test_a_proxy_that_is_not_there() -> None:
+async def test_a_closed_proxy_port_is_a_connection_error() -> None:
     for host, words in (
         ("127.0.0.1", f"the proxy 127.0.0.1:{REFUSED}: connection refused"),
         ("proxy.example", "(127.0.0.9)"),
@@ -332,7 +336,7 @@ async def test_a_proxy_that_is_not_there() -> None:
 
 
 @on_both_loops
-async def test_a_proxy_whose_name_does_not_exist() -> None:
+async def test_a_proxy_whose_name_does_not_exist_is_a_dns_error() -> None:
     def unknown(host: str) -> Sequence[str]:
         raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
 
@@ -353,7 +357,7 @@ async def dripping(peer: Peer) -> None:
 
 @pytest.mark.parametrize("script", [holding(), dripping, saying(b"HTTP/1.1 100 Continue\r\n\r\n")])
 @on_both_loops
-async def test_a_proxy_that_takes_its_time(script: Script) -> None:
+async def test_a_slow_proxy_times_out(script: Script) -> None:
     async with serving(script) as server:
         waiting = f"waiting for the proxy 127.0.0.1:{server.port} to connect to hook.example:443"
 
@@ -377,7 +381,7 @@ async def test_a_proxy_that_takes_its_time(script: Script) -> None:
 
 
 @on_both_loops
-async def test_a_proxy_that_cannot_be_connected_to() -> None:
+async def test_a_hanging_connect_to_the_proxy_times_out() -> None:
     with full() as port:
         rules = ProxyRules.parse(f"http://127.0.0.1:{port}", "")
         async with calling(proxies=rules) as client:
@@ -387,7 +391,7 @@ async def test_a_proxy_that_cannot_be_connected_to() -> None:
 
 
 @on_both_loops
-async def test_an_endless_answer_to_connect() -> None:
+async def test_an_endless_connect_response_is_a_protocol_error() -> None:
     async def endless(peer: Peer) -> None:
         await peer.head()
         peer.send(b"HTTP/1.1 200 OK\r\n")
@@ -402,7 +406,7 @@ async def test_an_endless_answer_to_connect() -> None:
 
 @pytest.mark.parametrize("closing", [False, True])
 @on_both_loops
-async def test_giving_up_while_the_proxy_connects(closing: bool) -> None:
+async def test_cancelling_while_the_proxy_connects_closes_the_connection(closing: bool) -> None:
     asked = asyncio.Event()
 
     async def silent(peer: Peer) -> None:
@@ -426,7 +430,7 @@ async def test_giving_up_while_the_proxy_connects(closing: bool) -> None:
 
 
 @on_both_loops
-async def test_cancelling_at_any_moment_leaves_nothing() -> None:
+async def test_cancelling_at_any_moment_leaks_nothing() -> None:
     proxy = ConnectProxy()
     async with (
         serving(tls=certified("127.0.0.1")) as target,
@@ -443,7 +447,7 @@ async def test_cancelling_at_any_moment_leaves_nothing() -> None:
 
 
 @on_both_loops
-async def test_tls_that_fails_inside_of_a_tunnel() -> None:
+async def test_a_tls_failure_inside_a_tunnel_names_the_target() -> None:
     async def plain(peer: Peer) -> None:
         await peer.some()
         peer.send(b"HTTP/1.1 400 Bad Request\r\n\r\n")
@@ -492,7 +496,7 @@ async def test_failures_behind_a_tunnel_name_target_and_proxy() -> None:
 
 
 @on_both_loops
-async def test_a_target_that_speaks_first_through_a_tunnel() -> None:
+async def test_a_target_that_speaks_first_through_a_tunnel_is_a_protocol_error() -> None:
     async def banner(peer: Peer) -> None:
         peer.send(b"220 mail.example ESMTP\r\n")
         await peer.gone()
@@ -507,7 +511,7 @@ async def test_a_target_that_speaks_first_through_a_tunnel() -> None:
 
 
 @on_both_loops
-async def test_the_guard_is_asked_about_what_can_be_known_and_never_about_the_proxy() -> None:
+async def test_the_guard_checks_the_target_and_never_the_proxy() -> None:
     proxy = ConnectProxy(names={"hook.example": "127.0.0.1"})
     rules = Rules()
     async with (
@@ -542,7 +546,7 @@ async def test_no_spelling_of_a_blocked_address_reaches_the_proxy(host: str) -> 
 
 
 @on_both_loops
-async def test_a_new_rule_holds_for_tunnels_that_are_open() -> None:
+async def test_a_new_rule_applies_to_tunnels_that_are_open() -> None:
     rules = Rules()
     async with (
         serving() as target,

@@ -78,7 +78,7 @@ async def test_redirects_are_bounded() -> None:
 
 
 @on_both_loops
-async def test_a_redirect_to_a_place_that_does_not_answer_is_told_of() -> None:
+async def test_a_redirect_to_an_unreachable_host_is_recorded() -> None:
     gone = f"http://127.0.0.1:{REFUSED}/gone"
     async with serving(holding(to(gone, 307))) as server, calling() as client:
         outcome = await client.call(request(server.url(), redirects=3))
@@ -91,7 +91,7 @@ async def test_a_redirect_to_a_place_that_does_not_answer_is_told_of() -> None:
 
 @pytest.mark.parametrize("location", ["", "ftp://x/", "http://u:secret@x/", "http://[/"])
 @on_both_loops
-async def test_a_redirect_to_nowhere(location: str) -> None:
+async def test_a_redirect_with_an_invalid_location_fails_the_call(location: str) -> None:
     async with serving(holding(to(location))) as server, calling() as client:
         outcome = await client.call(request(server.url(), redirects=3))
         failed(outcome, "redirect", str(server.port), written=True)
@@ -100,7 +100,7 @@ async def test_a_redirect_to_nowhere(location: str) -> None:
 
 
 @on_both_loops
-async def test_a_redirect_without_a_location() -> None:
+async def test_a_redirect_without_a_location_fails_the_call() -> None:
     answer = b"HTTP/1.1 302 Moved\r\nContent-Length: 0\r\n\r\n"
     async with serving(holding(answer)) as server, calling() as client:
         outcome = await client.call(request(server.url(), redirects=3))
@@ -108,7 +108,7 @@ async def test_a_redirect_without_a_location() -> None:
 
 
 @on_both_loops
-async def test_other_3xx_answers_are_results() -> None:
+async def test_other_3xx_responses_are_results() -> None:
     answer = b"HTTP/1.1 300 Choose\r\nLocation: /x\r\nContent-Length: 0\r\n\r\n"
     async with serving(holding(answer)) as server, calling() as client:
         answered(await client.call(request(server.url(), redirects=3)), 300)

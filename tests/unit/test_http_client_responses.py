@@ -1,4 +1,4 @@
-"""Calls to servers that answer well, oddly, badly or not at all."""
+"""Valid, unusual, invalid and missing responses."""
 
 import asyncio
 import time
@@ -26,7 +26,7 @@ HEAD = b"HTTP/1.1 200 OK\r\n"
 
 
 @on_both_loops
-async def test_a_call_sends_the_request_and_brings_the_answer() -> None:
+async def test_a_call_sends_the_request_and_returns_the_response() -> None:
     answer = (
         b"HTTP/1.1 503 Busy\r\nContent-Type: text/plain; charset=latin-1\r\nRetry-After: 7\r\n"
         b"Location: /caf\xc3\xa9\r\nContent-Length: 4\r\n\r\ncaf\xe9"
@@ -69,7 +69,7 @@ async def test_a_second_call_has_no_connect_phase() -> None:
 
 
 @on_both_loops
-async def test_ipv6_literals() -> None:
+async def test_an_ipv6_literal_is_bracketed_in_the_host_header() -> None:
     async with serving(host="::1") as server, calling() as client:
         answered(await client.call(request(server.url())))
         assert server.seen[0].header("Host") == f"[::1]:{server.port}"
@@ -89,7 +89,7 @@ async def test_ipv6_literals() -> None:
     ],
 )
 @on_both_loops
-async def test_an_answer_and_whether_its_connection_is_used_again(
+async def test_the_response_decides_whether_its_connection_is_reused(
     answer: bytes, excerpt: str, reused: bool
 ) -> None:
     async with serving(holding(answer, OK)) as server, calling() as client:
@@ -101,7 +101,7 @@ async def test_an_answer_and_whether_its_connection_is_used_again(
 
 
 @on_both_loops
-async def test_answers_without_a_body() -> None:
+async def test_responses_without_a_body_keep_the_connection() -> None:
     answers = [
         b"HTTP/1.1 204 None\r\n\r\n",
         b"HTTP/1.1 304 Same\r\nContent-Length: 5\r\n\r\n",
@@ -118,7 +118,7 @@ async def test_answers_without_a_body() -> None:
 
 
 @on_both_loops
-async def test_an_answer_without_a_length_ends_with_the_connection() -> None:
+async def test_a_response_without_a_length_ends_with_the_connection() -> None:
     async def half_closing(peer: Peer) -> None:
         await peer.request()
         peer.send(HEAD + b"\r\nall of it")
@@ -153,7 +153,7 @@ async def test_the_excerpt_is_cut_and_the_rest_is_read() -> None:
     ],
 )
 @on_both_loops
-async def test_after_as_much_of_a_body_as_is_asked_for_only_the_status_counts(
+async def test_beyond_the_body_limit_only_the_status_counts(
     answer: bytes, then: Callable[[Peer], None]
 ) -> None:
     """Whether the rest is cut off, is garbage, or does not come in time."""
@@ -196,7 +196,7 @@ async def test_after_as_much_of_a_body_as_is_asked_for_only_the_status_counts(
     ],
 )
 @on_both_loops
-async def test_an_answer_that_is_none(
+async def test_an_invalid_response_fails_the_call(
     answer: bytes, kind: str, words: str, status: int | None
 ) -> None:
     async with serving(answering(answer)) as server, calling() as client:
@@ -218,7 +218,7 @@ async def test_an_answer_that_is_none(
     ],
 )
 @on_both_loops
-async def test_a_reset(answer: bytes, words: str) -> None:
+async def test_a_reset_is_a_connection_error(answer: bytes, words: str) -> None:
     told = asyncio.Event()
 
     async def resetting(peer: Peer) -> None:
@@ -269,7 +269,7 @@ def forever(*, first: bytes, then: bytes) -> Script:
     ],
 )
 @on_both_loops
-async def test_what_never_comes_to_a_body_or_an_end(
+async def test_endless_response_framing_is_a_protocol_error(
     first: bytes, then: bytes, status: int | None
 ) -> None:
     async with serving(forever(first=first, then=then)) as server, calling() as client:
@@ -289,7 +289,7 @@ async def test_what_never_comes_to_a_body_or_an_end(
     ],
 )
 @on_both_loops
-async def test_no_framing_makes_more_be_read_than_the_bound(head: bytes, piece: bytes) -> None:
+async def test_no_framing_bypasses_the_read_limit(head: bytes, piece: bytes) -> None:
     async with serving(forever(first=head, then=piece)) as server, calling() as client:
         outcome = answered(await client.call(request(server.url(), max_body=50_000, excerpt=10)))
         assert (outcome.excerpt, outcome.truncated) == ("x" * 10, True)
@@ -337,7 +337,9 @@ async def test_a_half_closed_socket_is_not_waited_on(answer: bytes, words: str) 
     ],
 )
 @on_both_loops
-async def test_lengths_that_lie(answer: bytes, kind: str | None, status: int | None) -> None:
+async def test_a_wrong_content_length_closes_the_connection(
+    answer: bytes, kind: str | None, status: int | None
+) -> None:
     async with serving(answering(answer)) as server, calling() as client:
         outcome = await client.call(request(server.url()))
         assert (outcome.error_kind, outcome.status) == (kind, status), outcome.error
@@ -385,7 +387,7 @@ async def test_a_drip_of_bytes_does_not_move_the_deadline() -> None:
 
 
 @on_both_loops
-async def test_an_early_answer_before_the_body_is_sent() -> None:
+async def test_a_response_before_the_body_is_sent_is_accepted() -> None:
     async def early(peer: Peer) -> None:
         await peer.head()
         peer.send(b"HTTP/1.1 413 Too Large\r\nContent-Length: 3\r\n\r\nno!")
@@ -400,7 +402,7 @@ async def test_an_early_answer_before_the_body_is_sent() -> None:
 
 
 @on_both_loops
-async def test_an_early_answer_of_a_peer_that_then_closes() -> None:
+async def test_an_early_response_is_accepted_although_the_peer_closes() -> None:
     """The rest of the request meets a reset, but the answer was there before it."""
 
     async def early(peer: Peer) -> None:
@@ -436,7 +438,7 @@ async def test_a_large_body_arrives_whole() -> None:
     ],
 )
 @on_both_loops
-async def test_what_could_smuggle_is_refused_before_anything_is_sent(
+async def test_request_smuggling_is_refused_before_anything_is_sent(
     changes: dict[str, object],
 ) -> None:
     async with serving() as server, calling() as client:

@@ -1,4 +1,4 @@
-"""TLS: whom the client believes, and what it says when it does not."""
+"""Certificate verification and TLS errors."""
 
 import asyncio
 import socket
@@ -43,7 +43,7 @@ def named(server: HostileServer, host: str) -> str:
 
 
 @on_both_loops
-async def test_a_certificate_for_a_name_and_for_an_address() -> None:
+async def test_a_certificate_for_a_name_and_for_an_address_is_accepted() -> None:
     context = certified("hook.example", "127.0.0.1")
     async with serving(tls=context) as server, calling(resolver=Local()) as client:
         for url in (named(server, "hook.example"), server.url(), named(server, "hook.example.")):
@@ -57,7 +57,7 @@ async def test_a_certificate_for_a_name_and_for_an_address() -> None:
 
 
 @on_both_loops
-async def test_the_name_is_sent_and_http_1_1_agreed_on() -> None:
+async def test_the_handshake_sends_sni_and_negotiates_http_1_1() -> None:
     names = []
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     authority().issue_cert("hook.example", "127.0.0.1").configure_cert(context)
@@ -77,7 +77,7 @@ async def test_the_name_is_sent_and_http_1_1_agreed_on() -> None:
 
 
 @on_both_loops
-async def test_a_certificate_for_another_host() -> None:
+async def test_a_certificate_for_another_host_is_rejected() -> None:
     context = certified("other.example")
     async with serving(tls=context) as server, calling(resolver=Local()) as client:
         outcome = await client.call(request(named(server, "hook.example")))
@@ -88,14 +88,14 @@ async def test_a_certificate_for_another_host() -> None:
 
 
 @on_both_loops
-async def test_an_expired_certificate() -> None:
+async def test_an_expired_certificate_is_rejected() -> None:
     async with serving(tls=certified("127.0.0.1", expired=True)) as server, calling() as client:
         outcome = await client.call(request(server.url()))
         failed(outcome, "tls", "expired", "renew it", str(server.port), written=False)
 
 
 @on_both_loops
-async def test_a_certificate_of_an_unknown_authority() -> None:
+async def test_a_certificate_of_an_unknown_authority_is_rejected() -> None:
     context = certified("127.0.0.1", ca=trustme.CA())
     async with serving(tls=context) as server, calling() as client:
         outcome = await client.call(request(server.url()))
@@ -103,7 +103,7 @@ async def test_a_certificate_of_an_unknown_authority() -> None:
 
 
 @on_both_loops
-async def test_a_self_signed_certificate() -> None:
+async def test_a_self_signed_certificate_is_rejected() -> None:
     async with serving(tls=self_signed()) as server, calling() as client:
         outcome = await client.call(request(server.url()))
         failed(outcome, "tls", "self-signed", "trust store", written=False)
@@ -126,7 +126,7 @@ def self_signed() -> ssl.SSLContext:
     [(40, "handshake failure"), (70, "protocol version"), (112, "unrecognized name")],
 )
 @on_both_loops
-async def test_an_alert(alert: int, words: str) -> None:
+async def test_a_tls_alert_is_explained_in_the_error(alert: int, words: str) -> None:
     async def alerting(peer: Peer) -> None:
         await peer.some()
         peer.send(b"\x15\x03\x03\x00\x02\x02" + bytes([alert]))
@@ -187,7 +187,7 @@ def with_one_old_cipher() -> ssl.SSLContext:
     ],
 )
 @on_both_loops
-async def test_a_server_that_wants_what_the_client_does_not_have(
+async def test_unmet_server_requirements_are_a_tls_error(
     context: Callable[[], ssl.SSLContext], words: str, written: bool
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listening:
@@ -201,7 +201,7 @@ async def test_a_server_that_wants_what_the_client_does_not_have(
 
 
 @on_both_loops
-async def test_a_certificate_that_is_not_valid_yet() -> None:
+async def test_a_certificate_that_is_not_valid_yet_is_rejected() -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     later = datetime.now(UTC) + timedelta(days=2)
     authority().issue_cert(
@@ -214,7 +214,7 @@ async def test_a_certificate_that_is_not_valid_yet() -> None:
 
 @pytest.mark.parametrize("record", [b"\x17\x03\x03\x00\x20" + b"x" * 32, b"plain text", b"\x00"])
 @on_both_loops
-async def test_garbage_where_tls_records_are_due(record: bytes) -> None:
+async def test_invalid_tls_records_fail_the_call(record: bytes) -> None:
     """A peer, or somebody between, that writes past the encryption."""
 
     def wrapping(listening: socket.socket) -> None:
@@ -239,7 +239,7 @@ async def test_garbage_where_tls_records_are_due(record: bytes) -> None:
 
 
 @on_both_loops
-async def test_plain_http_on_the_port() -> None:
+async def test_https_to_a_plain_port_suggests_http() -> None:
     async def plain(peer: Peer) -> None:
         await peer.some()
         peer.send(b"HTTP/1.1 400 Bad Request\r\n\r\n")
@@ -250,7 +250,7 @@ async def test_plain_http_on_the_port() -> None:
 
 
 @on_both_loops
-async def test_tls_on_a_port_called_with_plain_http() -> None:
+async def test_plain_http_to_a_tls_port_fails() -> None:
     async with serving(tls=certified("127.0.0.1")) as server, calling() as client:
         outcome = await client.call(request(f"http://127.0.0.1:{server.port}/"))
         assert outcome.error_kind in {"protocol", "connection"}
@@ -259,7 +259,7 @@ async def test_tls_on_a_port_called_with_plain_http() -> None:
 
 @pytest.mark.parametrize("reset", [False, True])
 @on_both_loops
-async def test_a_connection_that_ends_in_the_handshake(reset: bool) -> None:
+async def test_a_connection_that_ends_in_the_handshake_fails_the_call(reset: bool) -> None:
     async def ending(peer: Peer) -> None:
         await peer.some()
         if reset:
@@ -273,7 +273,7 @@ async def test_a_connection_that_ends_in_the_handshake(reset: bool) -> None:
 
 
 @on_both_loops
-async def test_a_handshake_that_never_ends() -> None:
+async def test_a_handshake_that_never_ends_times_out() -> None:
     async with serving(holding()) as server, calling() as client:
         outcome = await timed_out(
             lambda seconds: client.call(
@@ -288,7 +288,7 @@ async def test_a_handshake_that_never_ends() -> None:
 
 
 @on_both_loops
-async def test_cancelling_in_the_handshake() -> None:
+async def test_cancelling_in_the_handshake_closes_the_connection() -> None:
     reached = asyncio.Event()
 
     async def silent(peer: Peer) -> None:
@@ -306,7 +306,7 @@ async def test_cancelling_in_the_handshake() -> None:
 
 
 @on_both_loops
-async def test_closing_the_client_in_the_handshake() -> None:
+async def test_closing_the_client_in_the_handshake_cancels_the_call() -> None:
     reached = asyncio.Event()
 
     async def silent(peer: Peer) -> None:
@@ -323,7 +323,7 @@ async def test_closing_the_client_in_the_handshake() -> None:
 
 
 @on_both_loops
-async def test_answers_over_tls_that_end_early_or_without_a_length() -> None:
+async def test_a_close_over_tls_completes_only_a_response_without_a_length() -> None:
     endings = [
         answering(b"HTTP/1.1 200 OK\r\n\r\nall"),
         answering(b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nabc"),
@@ -346,7 +346,7 @@ async def test_answers_over_tls_that_end_early_or_without_a_length() -> None:
 
 
 @on_both_loops
-async def test_a_large_body_over_tls_and_an_early_answer() -> None:
+async def test_large_bodies_and_early_responses_work_over_tls() -> None:
     async def early(peer: Peer) -> None:
         await peer.head()
         peer.send(b"HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n")
@@ -398,7 +398,7 @@ async def test_a_resumed_session_does_not_outlive_trust_in_the_name() -> None:
         failed(outcome, "tls", "two.example", written=False)
 
 
-def test_the_system_context_verifies() -> None:
+def test_the_system_context_verifies_certificates() -> None:
     context = system_context()
     assert context.verify_mode == ssl.CERT_REQUIRED
     assert context.check_hostname

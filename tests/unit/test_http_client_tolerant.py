@@ -1,4 +1,4 @@
-"""Answers that are not quite HTTP/1.1: what curl takes counts, and ends its connection."""
+"""Nonstandard responses that curl accepts are accepted, and close their connection."""
 
 import pytest
 from hostile_server import OK, answered, calling, holding, on_both_loops, request, serving
@@ -45,7 +45,7 @@ UNTIDY = {
 
 @pytest.mark.parametrize("answer", UNTIDY.values(), ids=UNTIDY)
 @on_both_loops
-async def test_it_counts_and_ends_its_connection(answer: bytes) -> None:
+async def test_a_nonstandard_response_is_accepted_and_closes_its_connection(answer: bytes) -> None:
     """Else a server that means another end of it could answer the next call, too."""
     forged = b"HTTP/1.1 500 Forged\r\nContent-Length: 0\r\n\r\n"
     async with serving(holding(answer, forged), holding(OK)) as server, calling() as client:
@@ -58,7 +58,9 @@ async def test_it_counts_and_ends_its_connection(answer: bytes) -> None:
 
 @pytest.mark.parametrize("answer", UNTIDY.values(), ids=UNTIDY)
 @pytest.mark.parametrize("step", [1, 2, 7, 1_000])
-def test_it_is_the_same_however_it_arrives(answer: bytes, step: int) -> None:
+def test_a_nonstandard_response_parses_the_same_however_it_is_split(
+    answer: bytes, step: int
+) -> None:
     known = HeaderCache()
     for _ in range(2):
         reader = ResponseReader(known)
@@ -72,14 +74,14 @@ def test_it_is_the_same_however_it_arrives(answer: bytes, step: int) -> None:
         assert len(known) == 0
 
 
-def test_what_follows_it_is_noticed() -> None:
+def test_bytes_after_a_nonstandard_response_are_detected() -> None:
     reader = ResponseReader()
     reader.begin(to_head=False, max_body=100, excerpt=100)
     assert reader.feed(b"HTTP/1.1 200 OK\nContent-Length: 2\n\nok" + OK)
     assert (reader.body, reader.surplus, reader.keep_alive) == (b"ok", True, False)
 
 
-def test_a_length_beyond_all_bounds_is_none() -> None:
+def test_an_absurd_content_length_is_ignored() -> None:
     reader = ResponseReader()
     reader.begin(to_head=False, max_body=100, excerpt=100)
     assert not reader.feed(HEAD + b"Content-Length: " + b"9" * 5_000 + b"\r\n\r\nok")
@@ -87,7 +89,7 @@ def test_a_length_beyond_all_bounds_is_none() -> None:
     assert reader.body == b"ok"
 
 
-def test_an_answer_to_head_and_one_without_a_body() -> None:
+def test_head_and_204_responses_have_no_body_despite_a_length() -> None:
     for to_head, start in ((True, b"HTTP/1.1 200 OK\n"), (False, b"HTTP/1.1 204 None\n")):
         reader = ResponseReader()
         reader.begin(to_head=to_head, max_body=100, excerpt=100)
@@ -96,14 +98,14 @@ def test_an_answer_to_head_and_one_without_a_body() -> None:
 
 
 @pytest.mark.parametrize("start", [b"SSH-2.0", CHUNKED + b"x", CHUNKED + b"2 \r\nokk"])
-def test_what_will_not_become_an_answer_is_not_waited_for(start: bytes) -> None:
+def test_an_invalid_start_of_a_response_fails_at_once(start: bytes) -> None:
     reader = ResponseReader()
     reader.begin(to_head=False, max_body=100, excerpt=100)
     with pytest.raises(CallFailed, match="not valid HTTP"):
         reader.feed(start)
 
 
-def test_any_number_of_headers() -> None:
+def test_thousands_of_headers_are_accepted() -> None:
     reader = ResponseReader()
     reader.begin(to_head=False, max_body=100, excerpt=100)
     assert reader.feed(HEAD + b"X: y\r\n" * 5_000 + LENGTH + b"\r\nok")

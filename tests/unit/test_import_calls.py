@@ -1,4 +1,4 @@
-"""``curl`` and ``wget`` lines become calls that say what the real programs say."""
+"""Imported ``curl`` and ``wget`` lines send the same requests as the real programs."""
 
 import os
 import subprocess
@@ -83,7 +83,7 @@ def receiving() -> Iterator[tuple[str, list[dict[str, Any]]]]:
         "sh -c 'curl -s HOST/a >/dev/null'",
     ],
 )
-def test_a_call_is_what_the_program_sends(command: str) -> None:
+def test_an_imported_call_equals_the_request_of_the_real_program(command: str) -> None:
     with receiving() as (address, seen):
         line = command.replace("HOST", address)
         variables = {"WORD": "it", "OPTIONS_URL": f"{address}/set"}
@@ -143,13 +143,13 @@ def test_a_call_is_what_the_program_sends(command: str) -> None:
         ("wget -i list.txt", "-i has no equivalent"),
     ],
 )
-def test_what_is_more_than_a_call_is_reported(command: str, reason: str) -> None:
+def test_a_command_that_does_more_than_a_call_is_reported(command: str, reason: str) -> None:
     with pytest.raises(Untranslatable) as found:
         parse_script_call(command, {})
     assert str(found.value) == reason
 
 
-def test_other_commands_are_no_calls() -> None:
+def test_other_commands_are_not_imported_as_calls() -> None:
     for command in ("/opt/backup.sh", "cd /srv; ./run", ""):
         assert parse_script_call(command, {}) is None
 

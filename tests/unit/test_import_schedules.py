@@ -44,7 +44,7 @@ def fires(*schedules: dict[str, str], count: int, zone: str = "UTC") -> list[str
         ("at(2026-03-01T09:30:00)", ["Sun 01 Mar 09:30"]),
     ],
 )
-def test_expressions_of_aws(expression: str, times: list[str]) -> None:
+def test_aws_expressions_keep_their_fire_times(expression: str, times: list[str]) -> None:
     assert fires(convert_aws_schedule(expression, "UTC"), count=len(times)) == times
 
 
@@ -56,7 +56,9 @@ def test_expressions_of_aws(expression: str, times: list[str]) -> None:
         ("every day", "must be cron"),
     ],
 )
-def test_what_ours_cannot_say_exactly_is_refused(expression: str, reason: str) -> None:
+def test_an_expression_without_an_exact_equivalent_is_rejected(
+    expression: str, reason: str
+) -> None:
     with pytest.raises(Untranslatable, match=reason):
         convert_aws_schedule(expression, "UTC")
 
@@ -81,7 +83,9 @@ def test_what_ours_cannot_say_exactly_is_refused(expression: str, reason: str) -
         ("0 0 * * 6/2", ["Sat 03 Jan 00:00", "Sat 10 Jan 00:00"]),
     ],
 )
-def test_expressions_of_kubernetes_and_dkron(expression: str, times: list[str]) -> None:
+def test_kubernetes_and_dkron_expressions_keep_their_fire_times(
+    expression: str, times: list[str]
+) -> None:
     assert fires(convert_go_cron(expression, "UTC"), count=len(times)) == times
 
 
@@ -115,7 +119,7 @@ def test_expressions_of_kubernetes_and_dkron(expression: str, times: list[str]) 
         ("1st wed 12:00", ["Wed 07 Jan 12:00", "Wed 04 Feb 12:00"]),
     ],
 )
-def test_the_english_of_app_engine(text: str, times: list[str]) -> None:
+def test_app_engine_schedules_keep_their_fire_times(text: str, times: list[str]) -> None:
     schedules, _ = convert_groc_schedule(text)
     assert fires(*schedules, count=len(times)) == times
 
@@ -133,6 +137,6 @@ def test_the_english_of_app_engine(text: str, times: list[str]) -> None:
         ("", "neither 'every N hours"),
     ],
 )
-def test_english_that_says_nothing_is_refused(text: str, reason: str) -> None:
+def test_an_invalid_app_engine_schedule_is_rejected(text: str, reason: str) -> None:
     with pytest.raises(Untranslatable, match=reason):
         convert_groc_schedule(text)

@@ -27,7 +27,7 @@ CHRISTMAS_EVE = 1_798_135_200_000
         ("2028-02-29T00:00:00Z", 1_835_395_200_000),
     ],
 )
-def test_reads_rfc_3339(text: str, instant: int) -> None:
+def test_rfc_3339_instants_are_parsed(text: str, instant: int) -> None:
     assert parse_instant(text) == instant
 
 
@@ -54,7 +54,7 @@ def test_reads_rfc_3339(text: str, instant: int) -> None:
         ("2026-12-24T18:00:00." + "1" * 100 + "Z", "too long"),
     ],
 )
-def test_refuses_what_is_not_an_instant_and_says_what_is(text: str, reason: str) -> None:
+def test_an_invalid_instant_is_rejected_with_the_accepted_form(text: str, reason: str) -> None:
     with pytest.raises(ValueError, match=reason):
         parse_instant(text)
 
@@ -69,19 +69,19 @@ def test_refuses_what_is_not_an_instant_and_says_what_is(text: str, reason: str)
         (MAX_INSTANT, "9999-12-31T23:59:59.999Z"),
     ],
 )
-def test_writes_milliseconds_only_where_there_are_any(instant: int, text: str) -> None:
+def test_milliseconds_are_written_only_if_nonzero(instant: int, text: str) -> None:
     assert format_instant(instant) == text
 
 
 @pytest.mark.parametrize("instant", [-1, MAX_INSTANT + 1, 10**30, -(10**30)])
-def test_refuses_to_write_what_is_out_of_range(instant: int) -> None:
+def test_formatting_rejects_an_instant_out_of_range(instant: int) -> None:
     with pytest.raises(ValueError, match="1970 to 9999"):
         format_instant(instant)
 
 
 @given(st.integers(0, MAX_INSTANT))
 @examples(300)
-def test_what_is_written_is_read_back_and_agrees_with_datetime(instant: int) -> None:
+def test_a_formatted_instant_is_read_back_and_agrees_with_datetime(instant: int) -> None:
     text = format_instant(instant)
     assert parse_instant(text) == instant
     expected = datetime(1970, 1, 1, tzinfo=UTC) + timedelta(milliseconds=instant)
@@ -114,6 +114,6 @@ def test_full_seconds_are_read_back(second: int) -> None:
         "2026-12-24T23:59:00ZZ",
     ],
 )
-def test_what_looks_plain_is_looked_at_all_the_same(text: str) -> None:
+def test_a_well_formed_but_impossible_instant_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match=r"instant|exist|range"):
         parse_instant(text)

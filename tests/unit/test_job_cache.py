@@ -1,4 +1,4 @@
-"""The memory of decoded jobs: what is in use stays, as long as there is room for it."""
+"""The cache of decoded jobs keeps those in use, within its limit."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -46,7 +46,7 @@ def load(cache: JobCache, table: Jobs, some: Sequence[Job]) -> list[str]:
     return table.read
 
 
-def test_what_fits_stays_in_whatever_order_it_is_used() -> None:
+def test_jobs_that_fit_stay_cached_in_any_order_of_use() -> None:
     some = [job(f"job-{number}") for number in range(10)]
     table, cache = Jobs(*some), JobCache(10)
     cache.put(some)
@@ -54,7 +54,7 @@ def test_what_fits_stays_in_whatever_order_it_is_used() -> None:
         assert load(cache, table, order) == []
 
 
-def test_what_is_not_used_makes_room_for_what_is_new() -> None:
+def test_unused_jobs_are_evicted_for_new_ones() -> None:
     gone, some = ([job(f"{word}-{n}") for n in range(10)] for word in ("gone", "new"))
     table, cache = Jobs(*gone, *some), JobCache(10)
     cache.put(gone)
@@ -63,7 +63,7 @@ def test_what_is_not_used_makes_room_for_what_is_new() -> None:
     assert load(cache, table, gone[:3]) == [one.id for one in gone[:3]]
 
 
-def test_what_was_used_since_outlives_what_was_not() -> None:
+def test_recently_used_jobs_are_evicted_last() -> None:
     some = [job(f"job-{number}") for number in range(10)]
     late = [job(f"late-{number}") for number in range(4)]
     table, cache = Jobs(*some, *late), JobCache(10)
@@ -82,7 +82,7 @@ def test_the_jobs_that_were_claimed_last_stay_until_their_results_are_stored() -
         assert all(cache.peek(recent.id) for recent in some[max(0, number - 8) : number])
 
 
-def test_it_holds_no_more_than_it_may() -> None:
+def test_the_cache_stays_within_its_limit() -> None:
     some = [job(f"job-{number}") for number in range(100)]
     table, cache = Jobs(*some), JobCache(10)
     for one in some:

@@ -30,7 +30,7 @@ async def test_a_key_in_regular_use_is_accepted_throughout(scraper):
 
 
 @pytest.mark.parametrize("reason", ["unused", "expired", "revoked here", "revoked elsewhere"])
-async def test_other_keys_are_not(scraper, reason):
+async def test_unused_expired_and_revoked_keys_are_not_accepted(scraper, reason):
     if reason == "unused":
         scraper.seconds += 600
     elif reason == "expired":

@@ -81,7 +81,7 @@ def test_whatever_is_logged_becomes_a_line_of_json(value: object) -> None:
     assert "value" in json.loads(json_line(NOW, "info", "x", {"value": value}))
 
 
-def test_a_console_line_is_for_people() -> None:
+def test_a_console_line_is_human_readable() -> None:
     fields = {
         "job": "hello",
         "execution_id": "e-1",
@@ -97,7 +97,7 @@ def test_a_console_line_is_for_people() -> None:
     )
 
 
-def test_a_console_line_cannot_be_forged_or_steer_the_terminal() -> None:
+def test_a_console_line_cannot_be_forged_or_control_the_terminal() -> None:
     line = console_line(
         NOW, "info", "x\n12:00:00 fake", {"error": "a\x1b[2J\nb", "raw": ["\x1b"]}, colours=False
     ).decode()
@@ -105,7 +105,7 @@ def test_a_console_line_cannot_be_forged_or_steer_the_terminal() -> None:
     assert "\x1b" not in line
 
 
-def test_colours_are_only_there_where_they_are_wanted() -> None:
+def test_colours_are_used_only_if_enabled() -> None:
     assert b"\x1b[" in console_line(NOW, "error", "x", {"a": 1}, colours=True)
     assert b"\x1b[" not in console_line(NOW, "error", "x", {"a": 1}, colours=False)
 
@@ -144,7 +144,7 @@ def test_an_exception_is_logged_with_its_traceback(configure: Configure) -> None
     assert line["exception"].endswith("RuntimeError: boom")
 
 
-def test_libraries_take_the_same_path(configure: Configure) -> None:
+def test_library_logs_use_the_same_output(configure: Configure) -> None:
     stream = configure()
     logging.getLogger("asyncio").warning("Executing %s took %.1f s", "x", 1.5)
     logging.getLogger("uvicorn.error").error("bad")
@@ -165,7 +165,7 @@ def test_libraries_take_the_same_path(configure: Configure) -> None:
     assert lines[2]["event"] == "%d arguments"
 
 
-def test_debug_lets_libraries_inform_but_not_print_every_statement(configure: Configure) -> None:
+def test_debug_shows_library_info_but_not_every_statement(configure: Configure) -> None:
     stream = configure(level="debug")
     logging.getLogger("lib").info("hello")
     logging.getLogger("sqlalchemy.engine").info("SELECT 1")
@@ -214,7 +214,7 @@ def _lines(file: Path) -> list[str]:
     return file.read_text().splitlines()
 
 
-def test_without_old_files_the_file_begins_anew(tmp_path: Path) -> None:
+def test_without_old_files_the_file_begins_again(tmp_path: Path) -> None:
     sink = FileSink(tmp_path / "x.log", max_bytes=30, count=0)
     for number in range(9):
         sink.write([b"line number %d\n" % number])
@@ -231,7 +231,7 @@ def test_a_log_is_continued_after_a_restart(tmp_path: Path) -> None:
     assert (tmp_path / "x.log").read_bytes() == b"0\n1\n"
 
 
-def test_a_log_file_that_cannot_be_opened_is_told_at_once(tmp_path: Path) -> None:
+def test_a_log_file_that_cannot_be_opened_is_reported_at_once(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(InvalidInput, match="cannot open") as caught:
         configure_logging(
@@ -276,7 +276,7 @@ def test_lines_that_a_full_disk_did_not_take_are_counted() -> None:
     assert sink.lines == [b"lost 3: No space left on device\n", b"after\n"]
 
 
-def test_of_lines_that_come_together_as_many_are_taken_as_there_is_room_for(
+def test_a_batch_of_lines_is_written_as_far_as_it_fits(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(log_writer, "MAX_WAITING", 50)
@@ -295,7 +295,7 @@ def test_of_lines_that_come_together_as_many_are_taken_as_there_is_room_for(
 
 
 @pytest.mark.needs("linux")
-def test_a_full_disk_harms_nobody() -> None:
+def test_a_full_disk_raises_no_error() -> None:
     sink = FileSink(Path("/dev/full"), max_bytes=1_000_000, count=1)
     writer = LogWriter(sink, name="test", notice=notice)
     writer.put(b"x\n")
@@ -322,7 +322,7 @@ def test_a_line_that_was_torn_by_a_full_disk_does_not_spoil_the_next(
     assert path.read_bytes() == b"fir\nsecond line\n"
 
 
-def test_nobody_waits_for_a_reader_that_does_not_read(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_stalled_reader_does_not_block_logging(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(log_writer, "MAX_WAITING", 50)
     reading, writing = os.pipe()
     with os.fdopen(writing, "w") as stream:

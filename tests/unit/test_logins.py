@@ -32,7 +32,7 @@ def test_each_server_has_its_key() -> None:
     assert saved_key("http://b:2") == "two"
 
 
-def test_only_their_owner_reads_them(home: Path) -> None:
+def test_saved_keys_are_readable_only_by_their_owner(home: Path) -> None:
     path = save_key("http://a:1", "one")
     assert path == logins_file() == home / "config" / "tocsin" / "logins.json"
     path.chmod(0o644)

@@ -28,7 +28,7 @@ from tocsin.services.jobs.definitions import JobDefaults, read_definition
      "X-Auth", "DB_PASSWD", "DB_PASS", "X-Functions-Key", "deployKey", "GITHUB_PAT", "jwt",
      "appkey", "LICENSEKEY", "SSH_KEY_B64", "ENCRYPTION_KEY_V2"],
 )  # fmt: skip
-def test_names_that_tell(name: str) -> None:
+def test_values_of_sensitive_names_are_masked(name: str) -> None:
     assert mask_sensitive({name: "x"}) == {name: MASK}
     assert may_contain_credentials(json.dumps({name: "x"}))
     assert mask_credentials(f"GET /a?b=1&{name}=x") == f"GET /a?b=1&{name}=***"
@@ -55,12 +55,12 @@ def test_names_that_tell(name: str) -> None:
         "path",
     ],
 )
-def test_names_that_do_not(name: str) -> None:
+def test_values_of_ordinary_names_are_not_masked(name: str) -> None:
     assert mask_sensitive({name: "x"}) == {name: "x"}
 
 
 @pytest.mark.parametrize("value", [None, "", True, "{{ secret.TOKEN }}", "Bearer {{ secret.A }}"])
-def test_what_is_no_secret_stays(value: Any) -> None:
+def test_non_secret_values_are_unchanged(value: Any) -> None:
     assert mask_sensitive({"token": value}) == {"token": value}
 
 
@@ -82,7 +82,7 @@ def test_what_is_no_secret_stays(value: Any) -> None:
         {"url": "https://a.test/", "body": {"private": "hidden", "accessKey": "hidden"}},
     ],
 )
-def test_the_short_way_shows_what_the_long_one_does(target: dict[str, Any]) -> None:
+def test_fast_and_full_masking_give_the_same_result(target: dict[str, Any]) -> None:
     data = {"schedule": {"every": "1h"}, "target": target}
     spec = read_definition(data, defaults=JobDefaults(), now=NOW).spec
     text = spec_text(spec)
@@ -102,7 +102,7 @@ def test_numbers_are_masked_too() -> None:
     assert mask_sensitive({"password": 1234}) == {"password": MASK}
 
 
-def test_parameters_of_urls() -> None:
+def test_sensitive_url_parameters_are_masked() -> None:
     url = "https://a.test/x?page=2&api_key=hidden&token=&sig=a%3Db"
     shown = masked_definition({"target": {"url": url}})["target"]["url"]
     assert shown == f"https://a.test/x?page=2&api_key={MASK}&token=&sig={MASK}"
@@ -121,7 +121,7 @@ def test_parameters_of_urls() -> None:
         "https://a.test/x#<a8Xk2LmQ0pR7sT4uV9wY1zB3>",
     ],
 )
-def test_what_looks_random_in_a_url_is_masked(url: str) -> None:
+def test_a_random_looking_token_in_a_url_is_masked(url: str) -> None:
     written = url.replace("<", "").replace(">", "")
     shown = masked_definition({"target": {"url": written}})["target"]["url"]
     assert shown == re.sub("<.*?>", MASK, url)
@@ -140,12 +140,12 @@ def test_what_looks_random_in_a_url_is_masked(url: str) -> None:
         "SendTheReportToEverybody",
     ],
 )
-def test_what_people_name_things_stays(path: str) -> None:
+def test_readable_names_in_a_url_are_not_masked(path: str) -> None:
     url = f"https://a8x2b9c4d.internal.test:8443/{path}"
     assert masked_definition({"target": {"url": url}})["target"]["url"] == url
 
 
-def test_only_what_differs_is_shown() -> None:
+def test_only_changed_fields_are_shown() -> None:
     before = {"a": 1, "b": 2, "target": {"url": "u", "headers": {"Authorization": "old"}}}
     after = {"a": 1, "b": 3, "target": {"url": "u", "headers": {"Authorization": "new"}}, "c": 4}
     hidden = {"url": "u", "headers": {"Authorization": MASK}}
@@ -155,7 +155,7 @@ def test_only_what_differs_is_shown() -> None:
     )
 
 
-def test_what_is_large_is_told_by_its_size() -> None:
+def test_a_large_value_is_shown_as_its_size() -> None:
     big = {"rows": ["x" * 100] * 1_000}
     shown = masked_definition({"target": {"url": "u", "body": big}, "metadata": big, "tags": []})
     assert len(str(shown)) < MAX_AUDIT_BYTES
@@ -165,7 +165,7 @@ def test_what_is_large_is_told_by_its_size() -> None:
     assert text["target"]["body_text"] == "(5,000 characters)"
 
 
-def test_the_definition_itself_is_left_alone() -> None:
+def test_masking_does_not_modify_the_definition() -> None:
     given = {"target": {"url": "u", "headers": {"Authorization": "x"}, "body": {"token": "y"}}}
     masked_definition(given)
     assert given == {

@@ -1,4 +1,4 @@
-"""What follows for a monitor from changes by hand, and of the clock."""
+"""How edits, pauses and clock changes affect a monitor."""
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every
 from tests.support.monitors import Watching
@@ -10,7 +10,7 @@ NIGHTLY = cron("0 2 * * *")
 DUE = NOW + 2 * HOUR
 
 
-def test_a_paused_monitor_hears_nothing_and_misses_nothing() -> None:
+def test_a_paused_monitor_ignores_reports_and_misses_nothing() -> None:
     one = Watching(NIGHTLY).fail(NOW).pause(NOW + HOUR)
     assert (one.health, one.signs) == (Health.PAUSED, [SignalKind.DOWN, SignalKind.SET_ASIDE])
     assert one.look(DUE + 9 * DAY).fail(DUE + 9 * DAY).health is Health.PAUSED
@@ -29,7 +29,7 @@ def test_a_resumed_monitor_is_unknown_until_it_reports() -> None:
     assert one.succeed(NOW + DAY + 1).health is Health.UP
 
 
-def test_a_schedule_that_is_corrected_after_a_miss_takes_the_miss_back() -> None:
+def test_a_schedule_that_is_corrected_after_a_miss_clears_the_miss() -> None:
     one = (
         Watching(NIGHTLY)
         .succeed(NOW)
@@ -40,7 +40,7 @@ def test_a_schedule_that_is_corrected_after_a_miss_takes_the_miss_back() -> None
     assert one.look(NOW + 10 * HOUR).health is Health.DOWN
 
 
-def test_a_schedule_that_is_corrected_before_the_first_report_is_told_of_anew() -> None:
+def test_a_schedule_that_is_corrected_before_the_first_report_alerts_again() -> None:
     one = Watching(NIGHTLY).look(DUE + HOUR).revise(DUE + HOUR, schedule=cron("0 9 * * *"))
     assert one.signs == [SignalKind.DOWN, SignalKind.SET_ASIDE]
     assert one.look(NOW + 10 * HOUR).signs == [
@@ -61,7 +61,7 @@ def test_another_description_changes_nothing_but_the_description() -> None:
     assert one.revise(DUE + HOUR, description="Imports").state == before
 
 
-def test_what_a_clock_that_was_ahead_has_made_is_taken_back() -> None:
+def test_a_clock_rewind_undoes_premature_state_changes() -> None:
     one = Watching(NIGHTLY).succeed(NOW).look(NOW + 9 * DAY).set_back(NOW + HOUR)
     assert (one.health, one.signs[-2:]) == (Health.UNKNOWN, [SignalKind.DOWN, SignalKind.SET_ASIDE])
     assert one.state.due_at == DUE
@@ -73,7 +73,7 @@ def test_a_report_counts_whatever_the_clock_said_before() -> None:
     assert one.health is Health.DOWN
 
 
-def test_a_miss_below_its_number_is_taken_back_with_the_clock() -> None:
+def test_a_clock_rewind_clears_misses_below_the_threshold() -> None:
     one = Watching(every(DAY), misses=3).succeed(NOW).look(NOW + 2 * DAY + HOUR)
     assert one.state.misses == 2
     assert one.set_back(NOW + MINUTE).state.due_at == NOW + DAY + MINUTE

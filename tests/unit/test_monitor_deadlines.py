@@ -1,4 +1,4 @@
-"""What follows for a monitor from silence."""
+"""How missing reports affect a monitor."""
 
 import pytest
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
@@ -39,7 +39,7 @@ def test_the_grace_is_a_tenth_of_the_interval(schedule: Schedule, grace: int) ->
         ("2026-10-26T01:30:00Z", 0),
     ],
 )
-def test_there_is_an_hour_more_where_the_clocks_change(due: str, more: int) -> None:
+def test_the_grace_is_an_hour_longer_across_a_clock_change(due: str, more: int) -> None:
     spec = MonitorSpec(schedule=cron("30 2 * * *", "Europe/Berlin"), grace=MINUTE)
     instant = parse_instant(due)
     assert spec.schedule is not None
@@ -47,7 +47,7 @@ def test_there_is_an_hour_more_where_the_clocks_change(due: str, more: int) -> N
     assert report_deadline(spec, instant) == instant + MINUTE + more
 
 
-def test_who_is_silent_until_its_grace_is_over_is_down() -> None:
+def test_a_monitor_silent_past_its_grace_is_down() -> None:
     one = Watching(NIGHTLY).succeed(NOW)
     assert one.look(DUE + HOUR - 1).health is Health.UP
     one.look(DUE + HOUR + 700)
@@ -63,7 +63,7 @@ def test_who_is_silent_until_its_grace_is_over_is_down() -> None:
 @pytest.mark.parametrize(
     ("schedule", "missed"), [(NIGHTLY, 3), (every(HOUR), 71), (every(MINUTE), 71 * 60 + 59)]
 )
-def test_misses_are_counted_on_while_it_is_down(schedule: Schedule, missed: int) -> None:
+def test_misses_keep_counting_while_a_monitor_is_down(schedule: Schedule, missed: int) -> None:
     one = Watching(schedule).succeed(NOW)
     for hour in range(1, 73):
         one.look(NOW + hour * HOUR)
@@ -73,7 +73,7 @@ def test_misses_are_counted_on_while_it_is_down(schedule: Schedule, missed: int)
     assert one.state.check_at > NOW + 72 * HOUR + 5 * MINUTE, "not at each of its minutes"
 
 
-def test_what_is_down_misses_nothing_in_an_outage_of_tocsin() -> None:
+def test_a_down_monitor_misses_nothing_in_an_outage_of_tocsin() -> None:
     one = Watching(NIGHTLY).fail(NOW).look(DUE + 2 * HOUR, outage(DUE - HOUR, DUE + 2 * HOUR))
     assert (one.health, one.state.trouble, one.signs) == (
         Health.DOWN,
@@ -82,27 +82,27 @@ def test_what_is_down_misses_nothing_in_an_outage_of_tocsin() -> None:
     )
 
 
-def test_a_run_that_died_while_it_was_down_does_not_spoil_the_recovery() -> None:
+def test_a_run_that_died_while_the_monitor_was_down_does_not_spoil_the_recovery() -> None:
     one = Watching(NIGHTLY, longest_run=HOUR).fail(NOW).start(DUE, "killed").look(DUE + HOUR)
     assert one.state.trouble is Trouble.FAILED
     one.start(DUE + DAY, "good").succeed(DUE + DAY + MINUTE, "good")
     assert one.look(DUE + DAY + HOUR).health is Health.UP
 
 
-def test_of_two_stale_runs_both_have_to_be_heard_again() -> None:
+def test_recovery_needs_a_heartbeat_from_every_stale_run() -> None:
     one = Watching().beat(NOW, "a").beat(NOW + MINUTE, "b").look(NOW + HOUR)
     assert one.beat(NOW + HOUR, "a").health is Health.DOWN
     assert one.beat(NOW + HOUR + 1, "b").health is Health.UP
 
 
-def test_as_many_misses_in_a_row_as_it_says_bring_it_down() -> None:
+def test_a_monitor_is_down_at_its_threshold_of_consecutive_misses() -> None:
     one = Watching(every(HOUR), misses=3).succeed(NOW).look(NOW + 3 * HOUR)
     assert (one.health, one.state.misses) == (Health.UP, 2)
     assert one.succeed(NOW + 3 * HOUR).look(NOW + 6 * HOUR).health is Health.UP
     assert one.look(NOW + 7 * HOUR).signals[0].count == 3
 
 
-def test_who_never_reported_is_told_of_once() -> None:
+def test_a_monitor_that_never_reported_alerts_once() -> None:
     one = Watching(NIGHTLY).look(DUE + HOUR)
     assert (one.health, one.signals[0].trouble) == (Health.NEW, Trouble.NEVER_REPORTED)
     assert one.look(DUE + 30 * DAY).signs == [SignalKind.DOWN]
@@ -126,7 +126,7 @@ def test_nothing_is_missed_without_a_schedule() -> None:
         (None, 7 * MINUTE, 7 * MINUTE),
     ],
 )
-def test_a_run_that_never_ends_takes_too_long(
+def test_a_run_that_never_ends_is_an_overrun(
     schedule: Schedule | None, longest: int | None, limit: int
 ) -> None:
     one = Watching(schedule, longest_run=longest).start(NOW)
@@ -135,19 +135,19 @@ def test_a_run_that_never_ends_takes_too_long(
     assert (one.health, one.state.trouble) == (Health.DOWN, Trouble.OVERRUN)
 
 
-def test_a_run_that_took_too_long_proves_by_its_success_that_all_is_well() -> None:
+def test_the_success_of_an_overrun_recovers_the_monitor() -> None:
     one = Watching(longest_run=HOUR).start(NOW, "a").look(NOW + HOUR)
     assert one.beat(NOW + 2 * HOUR, "a").health is Health.DOWN
     assert one.succeed(NOW + 3 * HOUR, "a").health is Health.UP
 
 
-def test_a_run_that_took_too_long_is_told_of_once() -> None:
+def test_an_overrun_alerts_once() -> None:
     one = Watching(longest_run=HOUR).start(NOW, "a").look(NOW + HOUR)
     one.beat(NOW + 2 * HOUR, "a").succeed(NOW + 3 * HOUR, "b").look(NOW + 4 * HOUR)
     assert (one.health, one.signs) == (Health.UP, [SignalKind.DOWN, SignalKind.UP])
 
 
-def test_a_run_may_outlast_what_is_due_meanwhile_where_its_longest_run_says_so() -> None:
+def test_a_run_within_longest_run_may_outlast_the_next_due_time() -> None:
     """``flock -n`` skips a fire while the one before runs."""
     hourly = cron("0 * * * *")
     one = Watching(hourly, longest_run=3 * HOUR).start(NOW).look(NOW + 2 * HOUR + 30 * MINUTE)
@@ -164,7 +164,7 @@ def test_an_older_run_that_hangs_hides_no_miss() -> None:
     assert one.look(NOW + 2 * HOUR + 6 * MINUTE).state.trouble is Trouble.MISSED
 
 
-def test_who_stops_to_send_heartbeats_is_stale_until_the_next_one() -> None:
+def test_a_run_whose_heartbeats_stop_is_stale_until_the_next_one() -> None:
     one = Watching().start(NOW, "a").beat(NOW + MINUTE, "a")
     assert one.look(NOW + 11 * MINUTE - 1).health is Health.UP
     one.look(NOW + 11 * MINUTE)
@@ -185,7 +185,7 @@ def test_a_heartbeat_does_not_end_a_failure() -> None:
 # --- outages of Tocsin
 
 
-def test_who_was_due_in_an_outage_is_waited_for_and_then_all_are_told_of_at_once() -> None:
+def test_monitors_due_in_an_outage_get_extra_time_and_then_alert_together() -> None:
     one = Watching(NIGHTLY).succeed(NOW)
     out = outage(DUE - HOUR, DUE + 3 * HOUR)
     one.look(DUE + 3 * HOUR, out)
@@ -201,14 +201,14 @@ def test_who_was_due_in_an_outage_is_waited_for_and_then_all_are_told_of_at_once
     ]
 
 
-def test_the_next_report_ends_the_doubt_after_an_outage() -> None:
+def test_the_next_report_ends_the_unknown_state_after_an_outage() -> None:
     out = outage(DUE - 10 * SECOND, DUE + 30 * SECOND)
     one = Watching(NIGHTLY).succeed(NOW).look(DUE + HOUR, out)
     assert one.health is Health.UNKNOWN
     assert (one.start(DUE + HOUR + MINUTE).health, one.signs) == (Health.UP, [])
 
 
-def test_a_sign_that_came_a_little_early_may_have_been_lost_too() -> None:
+def test_an_outage_just_before_the_due_time_makes_the_health_unknown() -> None:
     out = outage(DUE - MINUTE, DUE - 5 * SECOND)
     assert Watching(NIGHTLY).succeed(NOW).look(DUE + HOUR, out).health is Health.UNKNOWN
 
@@ -223,7 +223,7 @@ def test_a_run_that_may_have_ended_in_an_outage_is_not_said_to_overrun() -> None
     assert one.look(NOW + HOUR, outage(NOW + MINUTE, NOW + 9 * MINUTE)).health is Health.UNKNOWN
 
 
-def test_a_second_outage_does_not_make_anybody_forget_who_was_told() -> None:
+def test_a_second_outage_does_not_lose_the_recovery_signal() -> None:
     first, second = outage(DUE - HOUR, DUE + HOUR), outage(DUE + DAY, DUE + DAY + HOUR)
     one = Watching(NIGHTLY).succeed(NOW).look(DUE + HOUR, first).look(DUE + 2 * HOUR, first)
     assert one.signs == [SignalKind.DOWN]
@@ -251,7 +251,7 @@ def test_a_monitor_has_its_own_times_instead_of_the_defaults() -> None:
         (5 * MINUTE, 299, Health.DOWN),
     ],
 )
-def test_a_monitor_says_how_long_an_outage_is(
+def test_a_monitor_sets_its_own_outage_threshold(
     own: int | None, seconds: int, health: Health
 ) -> None:
     one = Watching(NIGHTLY, outage_after=own).succeed(NOW)

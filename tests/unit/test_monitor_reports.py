@@ -1,4 +1,4 @@
-"""What follows for a monitor from reports."""
+"""How reports affect a monitor."""
 
 import pytest
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, cron, every
@@ -13,13 +13,13 @@ NIGHTLY = cron("0 2 * * *")
 DUE = NOW + 2 * HOUR
 
 
-def test_the_first_report_ends_new() -> None:
+def test_the_first_report_ends_the_new_state() -> None:
     for said in (ReportStatus.STARTED, ReportStatus.SUCCEEDED, ReportStatus.HEARTBEAT):
         assert Watching(NIGHTLY).hear(said, NOW + HOUR).health is Health.UP
     assert Watching(NIGHTLY).fail(NOW + HOUR).health is Health.DOWN
 
 
-def test_a_failure_is_told_and_so_is_the_success_that_follows() -> None:
+def test_a_failure_and_the_following_success_are_both_signalled() -> None:
     one = Watching(NIGHTLY).fail(DUE, exit_status=3)
     assert (one.health, one.state.trouble, one.state.error) == (
         Health.DOWN,
@@ -32,7 +32,7 @@ def test_a_failure_is_told_and_so_is_the_success_that_follows() -> None:
     assert one.signs == [SignalKind.DOWN, SignalKind.DOWN, SignalKind.UP]
 
 
-def test_as_many_failures_in_a_row_as_it_says_bring_it_down() -> None:
+def test_a_monitor_is_down_at_its_threshold_of_consecutive_failures() -> None:
     one = Watching(failures=3).fail(NOW + 1).fail(NOW + 2)
     assert (one.health, one.signs) == (Health.UP, [])
     one.succeed(NOW + 3).fail(NOW + 4).fail(NOW + 5).fail(NOW + 6)
@@ -46,14 +46,14 @@ def test_tonights_start_does_not_hide_yesterdays_failure() -> None:
     assert one.succeed(DUE + DAY + HOUR).health is Health.UP
 
 
-def test_only_a_run_that_began_after_the_failure_proves_that_all_is_well() -> None:
+def test_only_a_run_that_began_after_the_failure_recovers_the_monitor() -> None:
     one = Watching().start(NOW + 1, "a").start(NOW + 2, "b").fail(NOW + 3, "b")
     assert one.succeed(NOW + 4, "a").health is Health.DOWN
     assert one.start(NOW + 5, "c").succeed(NOW + 6, "c").health is Health.UP
 
 
 @pytest.mark.parametrize("said", [ReportStatus.STARTED, ReportStatus.SUCCEEDED])
-def test_a_late_sign_ends_late(said: ReportStatus) -> None:
+def test_a_late_report_returns_a_late_monitor_to_up(said: ReportStatus) -> None:
     one = Watching(NIGHTLY).succeed(NOW)
     assert one.state.health_at(DUE + 1) is Health.LATE
     one.hear(said, DUE + 10 * MINUTE)
@@ -79,7 +79,7 @@ def test_a_success_may_come_a_little_early(schedule: object, early: int, counts:
     assert (one.state.due_at != due) is counts
 
 
-def test_an_interval_counts_from_the_last_sign() -> None:
+def test_an_interval_counts_from_the_last_report() -> None:
     one = Watching(every(HOUR)).succeed(NOW + 7 * MINUTE)
     assert one.state.due_at == NOW + HOUR + 7 * MINUTE
 
@@ -92,7 +92,7 @@ def test_nothing_is_due_before_the_schedule_begins() -> None:
 # --- what changes nothing
 
 
-def test_a_log_changes_nothing() -> None:
+def test_a_log_report_changes_nothing() -> None:
     one = Watching(NIGHTLY).fail(DUE)
     before = one.state
     assert one.hear(ReportStatus.LOG, DUE + MINUTE).state is before
@@ -105,7 +105,7 @@ def test_a_resent_or_overtaken_report_of_an_ended_run_changes_nothing() -> None:
     assert one.beat(DUE + HOUR, "a").state is before
 
 
-def test_what_is_older_than_the_newest_report_changes_nothing() -> None:
+def test_a_report_older_than_the_newest_changes_nothing() -> None:
     one = Watching(NIGHTLY).fail(DUE + HOUR, client_time=DUE + MINUTE)
     one.succeed(DUE + HOUR, client_time=DUE)
     assert one.health is Health.DOWN
@@ -131,13 +131,13 @@ def test_clocks_of_nodes_may_differ_a_little() -> None:
     assert one.health is Health.UP
 
 
-def test_a_start_that_is_sent_twice_owes_no_heartbeats() -> None:
+def test_a_start_that_is_sent_twice_requires_no_heartbeats() -> None:
     """``curl --retry`` sends it again where the answer was lost."""
     one = Watching(longest_run=10 * HOUR).start(NOW, "a").start(NOW + 20 * SECOND, "a")
     assert one.look(NOW + HOUR).health is Health.UP
 
 
-def test_a_program_whose_clock_is_behind_ends_its_run_all_the_same() -> None:
+def test_a_program_whose_clock_is_behind_still_ends_its_run() -> None:
     one = Watching(longest_run=HOUR).fail(NOW).start(NOW + MINUTE).beat(NOW + 2 * MINUTE)
     one.succeed(NOW + 3 * MINUTE, client_time=NOW + 5 * SECOND)
     assert (one.health, one.state.runs, one.state.duration) == (Health.UP, (), 2 * MINUTE)
@@ -146,7 +146,7 @@ def test_a_program_whose_clock_is_behind_ends_its_run_all_the_same() -> None:
 # --- runs
 
 
-def test_runs_overlap() -> None:
+def test_overlapping_runs_are_tracked_separately() -> None:
     one = Watching(longest_run=HOUR).start(NOW, "a").start(NOW + MINUTE, "b")
     one.succeed(NOW + 2 * MINUTE, "b")
     assert [run.id for run in one.state.runs] == ["a"]
@@ -159,7 +159,7 @@ def test_an_older_run_that_ends_last_makes_nothing_due_earlier() -> None:
     assert one.state.due_at == NOW + 115 * MINUTE
 
 
-def test_heartbeats_whose_start_was_lost_stand_for_it() -> None:
+def test_a_heartbeat_replaces_a_lost_start() -> None:
     one = Watching(NIGHTLY).succeed(NOW).beat(DUE + MINUTE, "a")
     assert one.state.due_at == DUE + DAY
     assert [run.id for run in one.state.runs] == ["a"]

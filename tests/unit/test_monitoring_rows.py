@@ -11,7 +11,7 @@ from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Run
 from tocsin.store.sql.monitoring_rows import MONITOR_STATE, report_from_row, report_row
 
 
-def test_a_state() -> None:
+def test_a_monitor_state_keeps_its_stored_format() -> None:
     watch = MonitorState(
         health=Health.DOWN,
         since=1,
@@ -33,12 +33,12 @@ def test_a_state() -> None:
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", "{}", '{"since":1,"health":"fine"}'])
-def test_a_damaged_state(text: str) -> None:
+def test_a_damaged_state_raises_store_corrupt(text: str) -> None:
     with pytest.raises(StoreCorrupt, match="a stored MonitorState cannot be read"):
         MONITOR_STATE.load(text)
 
 
-def test_a_report() -> None:
+def test_a_report_keeps_its_stored_format() -> None:
     report = Report(
         id="r", status=ReportStatus.FAILED, at=5, client_time=4, run="a", exit_status=0, source="s"
     )

@@ -35,7 +35,7 @@ def project(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_the_readme_has_no_links_that_lead_nowhere(project: Path) -> None:
+def test_the_readme_has_no_broken_links(project: Path) -> None:
     readme = described(project)["readme"]
     assert readme["content-type"] == "text/markdown"
     assert LINKS.findall(readme["text"]) == []

@@ -46,7 +46,7 @@ class Installed(Tocsin):
 
 @pytest.mark.exhaustive
 @pytest.mark.needs("ui")
-def test_the_archives_hold_the_program_with_its_pages(
+def test_the_archives_hold_the_program_with_its_web_ui(
     tmp_path: Path, old_node: dict[str, str]
 ) -> None:
     python = ("--quiet", "--python", sys.executable)

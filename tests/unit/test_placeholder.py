@@ -43,7 +43,7 @@ def test_each_name_stands_for_its_value(name: str) -> None:
         ('{"a":{"b":{{ attempt }}}}', '{"a":{"b":2}}'),
     ],
 )
-def test_rendering(text: str, rendered: str) -> None:
+def test_a_template_renders_its_values(text: str, rendered: str) -> None:
     assert Template.parse(text).render(VALUES) == rendered
 
 
@@ -68,7 +68,7 @@ def test_text_without_placeholders_is_constant() -> None:
         ("{{{ attempt }}}", "without its }}"),
     ],
 )
-def test_what_cannot_be_is_refused(text: str, hint: str) -> None:
+def test_an_invalid_template_is_rejected(text: str, hint: str) -> None:
     with pytest.raises(ValueError, match="has ") as caught:
         Template.parse(text)
     assert hint in str(caught.value)
@@ -105,12 +105,12 @@ class TestUrl:
             "https:/{{ job_name }}/",
         ],
     )
-    def test_where_the_call_goes_is_fixed(self, url: str) -> None:
+    def test_the_origin_of_a_url_cannot_contain_placeholders(self, url: str) -> None:
         with pytest.raises(ValueError, match="before its path"):
             Template.parse_url(url)
 
     @pytest.mark.parametrize("url", ["https://h/{{ attempt }}", "https://h?{{ attempt }}"])
-    def test_path_and_query_may_hold_them(self, url: str) -> None:
+    def test_path_and_query_may_contain_placeholders(self, url: str) -> None:
         assert Template.parse_url(url).render(VALUES).endswith("2")
 
 
@@ -124,7 +124,7 @@ class TestEncode:
 
 
 class TestJson:
-    def test_strings_at_every_depth(self) -> None:
+    def test_json_strings_are_rendered_at_every_depth(self) -> None:
         template = JsonTemplate.parse(
             {"a": ["x", {"b": "{{ attempt }}"}], "{{ attempt }}": 1, "n": None, "t": True}
         )
@@ -145,7 +145,7 @@ class TestJson:
         assert template.is_constant
         assert template.render(VALUES) is template.render(VALUES)
 
-    def test_escapes_are_written_out(self) -> None:
+    def test_escaped_braces_render_as_literal_braces(self) -> None:
         template = JsonTemplate.parse({"a": "{{{{ x }}", "b": ["{{{{"]})
         assert template.is_constant
         assert template.render({}) == {"a": "{{ x }}", "b": ["{{"]}
@@ -171,7 +171,7 @@ def test_a_secret_of_a_url_is_encoded_and_cannot_be_its_host() -> None:
         Template.parse_url("https://{{ secret.HOST }}/")
 
     @pytest.mark.parametrize("text", ["", "{", "{{", "{{{", "{{{{{ attempt }}", "a {{ attempt }}"])
-    def test_what_is_meant_literally_renders_to_itself(self, text: str) -> None:
+    def test_escaped_text_renders_to_itself(self, text: str) -> None:
         value = [text, {"{{": text, "n": 1}, None, True]
         assert JsonTemplate.parse(escape_placeholders(value)).render({}) == value
         assert Template.parse(str(escape_placeholders(text))).render({}) == text

@@ -175,7 +175,7 @@ def test_a_schedule_that_is_over_has_no_first_timer() -> None:
         ({"delivery": DeliveryMode.AT_MOST_ONCE}, True),
     ],
 )
-def test_jobs_that_must_know_the_present_are_claimed_at_their_instant(
+def test_jobs_that_need_current_state_are_claimed_at_their_instant(
     fields: dict[str, Any], exact: bool
 ) -> None:
     of = job(schedule=every(MINUTE), **fields)
@@ -346,7 +346,7 @@ def overlapping(overlap: Overlap, *, misfire: MisfirePolicy = MisfirePolicy.ALL)
         ),
     ],
 )
-def test_admission_by_overlap_and_what_is_live(
+def test_admission_depends_on_overlap_policy_and_live_executions(
     overlap: Overlap, live: LiveCounts, admission: OverlapDecision
 ) -> None:
     assert apply_overlap_policy(overlap, live) == admission
@@ -426,7 +426,7 @@ def test_a_range_ends_where_a_fire_time_has_its_execution_already() -> None:
     assert ranges[1][0] == 3_000
 
 
-def test_what_has_its_execution_already_is_live_only_if_it_lives() -> None:
+def test_an_already_planned_fire_time_does_not_count_as_live() -> None:
     planned = plan(
         overlapping(Overlap.SKIP), NOW + 3_000, LiveCounts(planned=frozenset({NOW, NOW + 2_000}))
     )
@@ -434,7 +434,7 @@ def test_what_has_its_execution_already_is_live_only_if_it_lives() -> None:
     assert skips(planned.executions) == [(3_000, 3_000, 1, Reason.OVERLAP)]
 
 
-def test_skips_for_different_reasons_are_told_apart() -> None:
+def test_skips_for_different_reasons_are_separate_rows() -> None:
     of = replace(missed(MisfirePolicy.SKIP))
     of = replace(of, spec=replace(of.spec, overlap=Overlap.SKIP))
     planned = plan(of, NOW + 9_000, BUSY)
@@ -447,7 +447,7 @@ def test_skips_for_different_reasons_are_told_apart() -> None:
 # --- room ---------------------------------------------------------------------------------------
 
 
-def test_what_finds_no_room_is_left_pending_the_oldest_go_first() -> None:
+def test_fires_beyond_capacity_stay_pending_and_the_oldest_go_first() -> None:
     planned = plan(job(schedule=every(SECOND)), NOW, ahead=3_000, room=2)
     assert [(row.state, row.owner) for row in planned.executions] == [
         (State.CLAIMED, "inc-a"),
@@ -460,17 +460,17 @@ def test_what_finds_no_room_is_left_pending_the_oldest_go_first() -> None:
     ]
 
 
-def test_what_waits_in_a_queue_or_is_skipped_takes_no_room() -> None:
+def test_queued_and_skipped_fires_use_no_capacity() -> None:
     planned = plan(overlapping(Overlap.QUEUE), NOW + 14_000, room=1)
     assert [row.state for row in planned.executions].count(State.CLAIMED) == 1
 
 
-def test_what_waits_for_room_is_live_for_the_overlap_policy() -> None:
+def test_a_fire_waiting_for_capacity_is_live_for_the_overlap_policy() -> None:
     planned = plan(overlapping(Overlap.SKIP), NOW + 1_000, room=0)
     assert [row.state for row in planned.executions] == [State.PENDING, State.SKIPPED]
 
 
-def test_a_plan_is_made_of_its_arguments_alone() -> None:
+def test_a_plan_depends_on_its_arguments_alone() -> None:
     of = log_job("echo", cron("*/7 * * * * *", jitter=5_000), overlap=Overlap.QUEUE)
     at_window = ClaimWindow(now=NOW + DAY, until=NOW + DAY, owner="inc-b", capacity=3)
     assert plan_fires(of, first(of), BUSY, at_window) == plan_fires(of, first(of), BUSY, at_window)

@@ -32,7 +32,7 @@ def role(number: int, directory: str = "/nowhere", *, of: int = 3) -> ProcessRol
 # --- roles and commands -------------------------------------------------------------------------
 
 
-def test_a_role_is_told_once() -> None:
+def test_the_process_role_is_read_once_from_the_environment() -> None:
     environment = role(2).environment({"PATH": "/bin"})
     assert pop_process_role(environment) == role(2)
     assert environment == {"PATH": "/bin"}
@@ -66,7 +66,7 @@ def directory() -> Iterator[str]:
         yield made
 
 
-async def test_news_and_metrics_between_siblings(directory: str) -> None:
+async def test_siblings_exchange_events_and_metrics(directory: str) -> None:
     heard: dict[int, list[bytes]] = {1: [], 2: []}
     siblings = {number: SiblingTransport(role(number, directory)) for number in heard}
     await siblings[1].open(receive=heard[1].append, metrics=lambda: b"of 1")
@@ -143,7 +143,7 @@ class Host:
 SLEEP = 'line.send(b"1")\ntime.sleep(600)'
 
 
-async def test_one_that_is_killed_is_replaced(tmp_path: Path) -> None:
+async def test_a_child_that_is_killed_is_replaced(tmp_path: Path) -> None:
     host = Host(tmp_path / "starts", SLEEP)
     running = asyncio.create_task(host.supervisor.run(lambda: None))
     await host.starts_are(2)
@@ -156,14 +156,14 @@ async def test_one_that_is_killed_is_replaced(tmp_path: Path) -> None:
     assert host.listener.fileno() == -1
 
 
-async def test_one_that_cannot_start_ends_all(tmp_path: Path) -> None:
+async def test_a_child_that_cannot_start_stops_all_processes(tmp_path: Path) -> None:
     host = Host(tmp_path / "starts", "if role['number'] == 2: sys.exit(1)\n" + SLEEP)
     assert await asyncio.wait_for(host.supervisor.run(lambda: None), WAIT_TIMEOUT) == 1
     assert {number for number, *_ in host.starts()} <= {"1", "2"}
     assert len(host.starts()) <= 2
 
 
-async def test_the_same_exit_code_after_a_start_is_no_reason(
+async def test_a_child_that_exits_after_starting_is_restarted(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(supervisor_module, "FIRST_PAUSE", 0.01)
@@ -174,7 +174,7 @@ async def test_the_same_exit_code_after_a_start_is_no_reason(
     assert await asyncio.wait_for(running, WAIT_TIMEOUT) == 0
 
 
-async def test_one_that_does_not_stop_is_killed(tmp_path: Path) -> None:
+async def test_a_child_that_does_not_stop_is_killed(tmp_path: Path) -> None:
     host = Host(tmp_path / "starts", SLEEP, deaf=True)
     running = asyncio.create_task(host.supervisor.run(lambda: None))
     await host.starts_are(2)
@@ -183,7 +183,7 @@ async def test_one_that_does_not_stop_is_killed(tmp_path: Path) -> None:
         assert await clock.run(running) == 0
 
 
-def test_the_pause_grows_and_is_bounded() -> None:
+def test_the_restart_delay_grows_and_is_bounded() -> None:
     pauses = [supervisor_module._restart_delay(count) for count in (2, 3, 100)]
     assert pauses == [0.8, 1.6, supervisor_module.MAX_PAUSE]
 

@@ -16,7 +16,9 @@ from tocsin.domain.proxy import ProxyRules, parse_proxy, tunnel_target
         ("http://u:p@proxy:3128", "proxy", 3128, False, "the proxy proxy:3128"),
     ],
 )
-def test_a_proxy_is_read(text: str, host: str, port: int, literal: bool, place: str | None) -> None:
+def test_a_proxy_url_is_parsed(
+    text: str, host: str, port: int, literal: bool, place: str | None
+) -> None:
     proxy = parse_proxy(text)
     assert (proxy.host, proxy.port, proxy.literal) == (host, port, literal)
     assert place is None or proxy.label == place
@@ -68,7 +70,7 @@ def test_credentials_become_a_header_that_nothing_shows(credentials: str, header
         ("ops:geheim@proxy:3128", "no scheme"),
     ],
 )
-def test_what_is_no_proxy_is_refused_without_repeating_it(text: str, words: str) -> None:
+def test_an_invalid_proxy_is_refused_without_repeating_it(text: str, words: str) -> None:
     with pytest.raises(ValueError, match=words) as refused:
         parse_proxy(text)
     assert "geheim" not in str(refused.value)
@@ -110,7 +112,7 @@ ENTRIES += "port.example:8080,Bücher.example,dot.example.,198.51.100.1:80"
         ("other.example", 443, False),
     ],
 )
-def test_which_calls_leave_directly(host: str, port: int, direct: bool) -> None:
+def test_excluded_hosts_bypass_the_proxy(host: str, port: int, direct: bool) -> None:
     rules = ProxyRules.parse("http://proxy:3128", ENTRIES)
     assert (rules.proxy_for(host, port) is None) is direct
     assert ProxyRules.parse("http://proxy:3128", "*").proxy_for(host, port) is None
@@ -124,7 +126,7 @@ def test_which_calls_leave_directly(host: str, port: int, direct: bool) -> None:
     ["http://example.com", "10.0.0.1/8", "a b", "example.com:", "example.com:x", "[::1", "a..b",
      "*.", "foo*", "10.0.0.0/33", "/", "example.com:70000"],
 )  # fmt: skip
-def test_an_exception_that_is_none_is_named(entry: str) -> None:
+def test_an_invalid_exclusion_is_named(entry: str) -> None:
     with pytest.raises(ValueError, match=r"neither|not a network") as refused:
         ProxyRules.parse(None, f"good.example,{entry}")
     assert repr(entry) in str(refused.value)

@@ -60,7 +60,7 @@ def test_six_fields_follow_the_clock_where_it_skips_and_repeats() -> None:
     ]
 
 
-def test_a_weekly_job_that_moves_is_told_once_with_its_fires() -> None:
+def test_a_weekly_job_that_moves_is_reported_once_with_its_fires() -> None:
     assert said(cron("0 9 * * MON", BERLIN), cron("0 10 * * MON", BERLIN)) == [
         "billing moves every Monday from 09:00 to 10:00: 52 runs (Europe/Berlin)"
     ]
@@ -73,7 +73,7 @@ def test_a_change_that_removes_three_fires_names_their_days() -> None:
     ]
 
 
-def test_a_job_that_ends_is_told_with_its_last_fire() -> None:
+def test_a_job_that_ends_is_reported_with_its_last_fire() -> None:
     before = cron("0 4 * * *", BERLIN)
     after = replace(before, ends_at=parse_instant("2027-06-30T12:00:00Z"))
     assert said(before, after, "cleanup") == [
@@ -147,13 +147,13 @@ def test_a_job_that_ends_is_told_with_its_last_fire() -> None:
         ),
     ],
 )
-def test_a_change_is_told_by_what_its_days_have_in_common(
+def test_a_change_is_described_by_what_its_days_have_in_common(
     before: Schedule | None, after: Schedule | None, text: str
 ) -> None:
     assert said(before, after) == [text]
 
 
-def test_another_zone_is_told_by_the_stretches_between_changes_of_the_clocks() -> None:
+def test_a_zone_change_is_reported_per_period_between_clock_changes() -> None:
     assert said(cron("0 3 * * *"), cron("0 3 * * *", BERLIN)) == [
         "billing moves every day from 04:00 to 03:00, until 27 March and from 31 October on: "
         "148 runs (Europe/Berlin)",
@@ -179,7 +179,7 @@ def test_another_way_to_write_the_same_fires_is_no_change(
     assert not [one for one in found.findings if one.kind is not Kind.CLOCKS]
 
 
-def test_what_is_said_of_many_jobs_is_said_once() -> None:
+def test_a_finding_shared_by_many_jobs_is_reported_once() -> None:
     old, new = cron("0 9 * * *"), cron("0 10 * * *")
     names = [f"job-{number}" for number in range(40)]
     (found,) = played(
@@ -191,7 +191,7 @@ def test_what_is_said_of_many_jobs_is_said_once() -> None:
     assert sorted(found.jobs) == sorted(names)
 
 
-def test_however_much_changes_the_answer_stays_short() -> None:
+def test_the_report_stays_short_however_much_changes() -> None:
     changes = [
         ProposedChange(
             before=None, after=job(f"job-{number}", cron(f"{number % 60} {number // 60} * * *"))
@@ -209,7 +209,7 @@ def at_midnight(number: int, host: str = "api.example.com", **fields: object) ->
     return job(f"job-{number:03}", replace(schedule, **fields), target=target)  # type: ignore[arg-type]
 
 
-def test_a_crowd_is_told_with_its_minute_and_those_in_it() -> None:
+def test_a_crowd_is_reported_with_its_minute_and_jobs() -> None:
     jobs = [at_midnight(number) for number in range(200)]
     (crowd,) = [
         one
@@ -227,7 +227,7 @@ def test_a_crowd_is_told_with_its_minute_and_those_in_it() -> None:
     assert format_instant(crowd.at or 0) == "2027-01-01T00:00:00Z"
 
 
-def test_a_jitter_takes_a_crowd_apart() -> None:
+def test_jitter_spreads_a_crowd() -> None:
     jobs = [at_midnight(number, jitter=10 * MINUTE) for number in range(500)]
     changes = [ProposedChange(before=None, after=one) for one in jobs]
     assert [one.fires for one in played(*changes, crowd=40).findings if one.host] == [50]
@@ -303,7 +303,7 @@ def test_an_outage_can_be_replayed_with_another_policy() -> None:
     assert outage(one, policy=MisfirePolicy.ALL) == {"a": (1, 2, 3 * HOUR)}
 
 
-def test_frequent_jobs_of_an_outage_are_counted_whatever_one_plan_looks_at() -> None:
+def test_frequent_jobs_of_an_outage_are_counted_beyond_the_limit_of_one_plan() -> None:
     assert outage(job("a", every(1_000, anchor=SINCE))) == {"a": (6, 10_794, 6_000)}
 
 

@@ -1,4 +1,4 @@
-"""What answers hold and requests must not is known as such, so that its message says why."""
+"""Response-only fields are declared read-only, so that errors can explain them."""
 
 from typing import Any
 
@@ -17,7 +17,7 @@ from tocsin.services.monitors import schemas as monitors
         (MonitorOut, monitors.MonitorIn, monitors.READ_ONLY),
     ],
 )
-def test_each_field_that_only_answers_have_is_read_only(
+def test_each_response_only_field_is_read_only(
     answer: Any, request_shape: Any, read_only: frozenset[str]
 ) -> None:
     assert set(answer.__annotations__) - set(request_shape.__annotations__) == read_only

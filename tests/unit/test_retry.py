@@ -91,11 +91,13 @@ def test_retry_after_may_exceed_the_maximum_but_not_an_hour() -> None:
         (ErrorKind.HTTP_STATUS, None, False),
     ],
 )
-def test_what_is_retried_by_default(kind: ErrorKind, status: int | None, again: bool) -> None:
+def test_the_default_policy_retries_transient_failures(
+    kind: ErrorKind, status: int | None, again: bool
+) -> None:
     assert RetryPolicy().retries(kind, status) is again
 
 
-def test_what_is_retried_can_be_chosen() -> None:
+def test_retried_failures_can_be_chosen() -> None:
     policy = RetryPolicy(on=("tls", "404", "500-502"))
     assert policy.retries("tls", None)
     assert policy.retries("http_status", 404)
@@ -109,7 +111,7 @@ def test_a_status_counts_only_where_the_status_is_the_error() -> None:
     assert not RetryPolicy(on=("5xx",)).retries("timeout", 503)
 
 
-def test_nothing_can_be_retried() -> None:
+def test_an_empty_retry_list_retries_nothing() -> None:
     assert not RetryPolicy(on=()).retries("connection", None)
 
 

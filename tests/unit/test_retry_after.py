@@ -1,4 +1,4 @@
-"""The wait that an answer asks for, whatever a target may write there."""
+"""Parsing the Retry-After header."""
 
 import time
 
@@ -21,7 +21,7 @@ AT = parse_instant("2026-12-24T18:00:00Z")
         ("Thu, 24 Dec 2026 17:59:59 GMT", 0),
     ],
 )
-def test_seconds_or_a_date(value: str, wait: int) -> None:
+def test_retry_after_accepts_seconds_or_a_date(value: str, wait: int) -> None:
     assert parse_retry_after(value, AT) == wait
 
 
@@ -35,7 +35,7 @@ def test_seconds_or_a_date(value: str, wait: int) -> None:
         "Thu, 24 Dec 2026 18:00:07 -0000",
     ],
 )
-def test_each_form_of_a_date_is_gmt_wherever_the_node_stands(
+def test_each_form_of_a_date_is_gmt_in_any_local_time_zone(
     value: str, zone: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as there:
@@ -62,5 +62,5 @@ def test_each_form_of_a_date_is_gmt_wherever_the_node_stands(
         "9" * 20 + " Dec 2026",
     ],
 )
-def test_what_is_neither_asks_for_nothing(value: str) -> None:
+def test_an_invalid_retry_after_is_ignored(value: str) -> None:
     assert parse_retry_after(value, NOW) is None

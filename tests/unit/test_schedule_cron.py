@@ -63,7 +63,9 @@ def fires(expression: str, zone: str, after: str, count: int) -> list[str]:
         ("@Annually", "2026-01-01T00:00:00Z", "2027-01-01T00:00:00Z"),
     ],
 )
-def test_next_fire_time_in_utc(expression: str, after: str, expected: str) -> None:
+def test_an_expression_gives_its_next_fire_time_in_utc(
+    expression: str, after: str, expected: str
+) -> None:
     found = cron_times(expression, "UTC").next_after(parse_instant(after))
     assert found is not None
     assert format_instant(found) == expected
@@ -153,7 +155,7 @@ def test_next_fire_time_in_utc(expression: str, after: str, expected: str) -> No
         ("0," * 128 + "0 * * * *", ["is 265 characters long; at most 256 are accepted"]),
     ],
 )
-def test_says_which_field_is_wrong_and_what_is_accepted(
+def test_an_error_names_the_field_and_its_accepted_values(
     expression: str, reasons: list[str]
 ) -> None:
     with pytest.raises(CronSyntaxError) as caught:
@@ -162,7 +164,7 @@ def test_says_which_field_is_wrong_and_what_is_accepted(
 
 
 @pytest.mark.parametrize("expression", ["", " ", "@", "* * * * * * *", "a b c d e", "\0 * * * *"])
-def test_refuses_garbage(expression: str) -> None:
+def test_a_malformed_expression_is_rejected(expression: str) -> None:
     with pytest.raises(CronSyntaxError):
         parse_cron(expression)
 
@@ -170,7 +172,7 @@ def test_refuses_garbage(expression: str) -> None:
 @pytest.mark.parametrize(
     "expression", ["0 0 30 2 *", "0 0 31 2,4,6,9,11 *", "0 0 */20 * MON#2", "0 0 */20 2 MON#2"]
 )
-def test_dates_that_never_come_are_found_out(expression: str) -> None:
+def test_impossible_dates_are_detected(expression: str) -> None:
     with pytest.raises(NeverFiresError):
         parse_cron(expression)
 
@@ -201,7 +203,7 @@ class TestClockChangeForward:
             "2026-03-29T03:45:00+02:00",
         ]
 
-    def test_steps_of_minutes_or_hours_go_with_the_clock(self) -> None:
+    def test_steps_of_minutes_or_hours_follow_the_clock(self) -> None:
         assert fires("*/30 * * * *", self.zone, "2026-03-29T00:00:00Z", 3) == [
             "2026-03-29T01:30:00+01:00",
             "2026-03-29T03:00:00+02:00",
@@ -227,13 +229,13 @@ class TestClockChangeBack:
             "2026-10-26T02:30:00+01:00",
         ]
 
-    def test_it_is_not_late_when_asked_within_the_repetition(self) -> None:
+    def test_a_time_of_day_does_not_fire_again_within_the_repeated_hour(self) -> None:
         # cronsim answers 02:30+02:00 here, which lies before the question.
         assert fires("30 2 * * *", self.zone, "2026-10-25T01:10:00Z", 1) == [
             "2026-10-26T02:30:00+01:00"
         ]
 
-    def test_steps_of_minutes_or_hours_go_with_the_clock(self) -> None:
+    def test_steps_of_minutes_or_hours_follow_the_clock(self) -> None:
         assert fires("*/30 * * * *", self.zone, "2026-10-25T00:00:00Z", 4) == [
             "2026-10-25T02:30:00+02:00",
             "2026-10-25T02:00:00+01:00",
@@ -250,7 +252,7 @@ class TestClockChangeBack:
 
 
 class TestOddZones:
-    def test_lord_howe_changes_by_half_an_hour(self) -> None:
+    def test_fire_times_follow_the_half_hour_change_of_lord_howe(self) -> None:
         zone = "Australia/Lord_Howe"
         assert fires("15 2 * * *", zone, "2026-10-03T12:00:00Z", 2) == [
             "2026-10-04T02:30:00+11:00",
@@ -263,7 +265,7 @@ class TestOddZones:
         # cronsim begins at 08:30 that day.
         assert fires("* 8 * * *", zone, "2026-04-04T12:00:00Z", 1) == ["2026-04-05T08:00:00+10:30"]
 
-    def test_samoa_skipped_a_day(self) -> None:
+    def test_fire_times_follow_the_skipped_day_of_samoa(self) -> None:
         assert fires("0 12 * * *", "Pacific/Apia", "2011-12-29T12:00:00Z", 3) == [
             "2011-12-29T12:00:00-10:00",
             "2011-12-31T00:00:00+14:00",
@@ -274,7 +276,7 @@ class TestOddZones:
             "2011-12-31T00:00:00+14:00",
         ]
 
-    def test_midnight_can_be_skipped(self) -> None:
+    def test_a_skipped_midnight_fires_at_the_change(self) -> None:
         # Cairo, 2026-04-24: 00:00 to 01:00 does not exist.
         assert fires("0 0 * * *", "Africa/Cairo", "2026-04-23T12:00:00Z", 2) == [
             "2026-04-24T01:00:00+03:00",
@@ -284,7 +286,7 @@ class TestOddZones:
             "2027-04-24T00:00:00+02:00"
         ]
 
-    def test_kathmandu_moved_by_a_quarter_of_an_hour(self) -> None:
+    def test_fire_times_follow_the_quarter_hour_change_of_kathmandu(self) -> None:
         assert fires("*/5 * * * *", "Asia/Kathmandu", "1985-12-31T18:25:00Z", 2) == [
             "1986-01-01T00:15:00+05:45",
             "1986-01-01T00:20:00+05:45",
@@ -316,7 +318,7 @@ class TestTheEndsOfTime:
         ]
 
 
-def test_what_is_remembered_never_shows() -> None:
+def test_caching_does_not_change_fire_times() -> None:
     """Jobs that share an expression ask in any order and get what a fresh object says."""
     times = CronTimes(parse_cron("*/10 2 * * *"), zone_offsets("Europe/Berlin"))
     start = parse_instant("2026-03-27T00:00:00Z")

@@ -110,7 +110,7 @@ def test_an_exact_translation_fires_when_the_other_scheduler_does(
         ),
     ],
 )
-def test_what_is_no_cron_expression_here(
+def test_some_expressions_translate_to_other_schedule_kinds(
     expression: str, schedule: dict[str, str], next_fires: list[str]
 ) -> None:
     (reading,) = translate_dialects(expression, timezone="Europe/Berlin")
@@ -161,7 +161,7 @@ def test_days_that_are_counted_in_two_ways_have_two_readings(
         ("0 0 9 ? * MON 2027,2029", "0 9 * * MON", "range of years"),
     ],
 )
-def test_what_has_no_exact_translation_says_why_and_what_comes_closest(
+def test_an_inexact_translation_gives_the_reason_and_the_closest_schedule(
     expression: str, closest: str, reason: str
 ) -> None:
     (reading,) = translate_dialects(expression, timezone="UTC")
@@ -245,5 +245,5 @@ def test_a_date_that_never_comes_has_no_translation() -> None:
         "hello",
     ],
 )
-def test_what_is_of_no_dialect(expression: str) -> None:
+def test_an_unknown_dialect_has_no_translation(expression: str) -> None:
     assert translate_dialects(expression, timezone="UTC") == ()

@@ -21,12 +21,12 @@ def test_the_page_has_examples() -> None:
 
 
 @pytest.mark.parametrize("written", JSON)
-def test_what_is_shown_is_accepted(written: str) -> None:
+def test_documented_schedules_are_accepted(written: str) -> None:
     parse_schedule(json.loads(written), now=0)
 
 
 @pytest.mark.parametrize(("written", "listed"), EXAMPLES)
-def test_fire_times(written: str, listed: str) -> None:
+def test_documented_fire_times_are_correct(written: str, listed: str) -> None:
     schedule = parse_schedule(json.loads(written), now=0)
     expected = listed.split()
     fires = schedule.preview_local(parse_instant(expected[0]) - 1, len(expected))
@@ -34,12 +34,12 @@ def test_fire_times(written: str, listed: str) -> None:
 
 
 @pytest.mark.parametrize(("expression", "words"), WORDS)
-def test_descriptions(expression: str, words: str) -> None:
+def test_documented_descriptions_are_correct(expression: str, words: str) -> None:
     assert parse_schedule({"cron": expression}, now=0).describe() == f"{words}, UTC"
 
 
 @pytest.mark.parametrize(("expression", "spring", "autumn"), CHANGES)
-def test_clock_changes(expression: str, spring: str, autumn: str) -> None:
+def test_documented_clock_changes_are_correct(expression: str, spring: str, autumn: str) -> None:
     schedule = parse_schedule({"cron": expression, "timezone": "Europe/Berlin"}, now=0)
     names = {"+01:00": "CET", "+02:00": "CEST"}
     for day, listed in (("2026-03-29", spring), ("2026-10-25", autumn)):

@@ -44,11 +44,11 @@ def cron(expression: str) -> Schedule:
         ("0 0 L,1 * *", DAY),
     ],
 )
-def test_gaps(expression: str, gap: Millis) -> None:
+def test_the_shortest_gap_of_a_cron_expression_is_computed(expression: str, gap: Millis) -> None:
     assert cron(expression).shortest_gap() == gap
 
 
-def test_the_gap_of_others() -> None:
+def test_the_gap_is_the_interval_or_none_for_a_one_off() -> None:
     assert Schedule(kind=Every(interval=90_000, anchor=START)).shortest_gap() == 90_000
     assert Schedule(kind=At(instant=START)).shortest_gap() is None
 
@@ -61,7 +61,9 @@ def values(low: int, high: int) -> st.SearchStrategy[str]:
 
 @given(values(0, 59), values(0, 59), values(0, 23), st.sampled_from(["*", "1", "1,2", "MON-FRI"]))
 @examples(60)
-def test_the_gap_is_that_of_fires(second: str, minute: str, hour: str, weekday: str) -> None:
+def test_the_shortest_gap_matches_the_actual_fire_times(
+    second: str, minute: str, hour: str, weekday: str
+) -> None:
     """By what the schedule itself does from a Sunday to the Saturday after the next."""
     schedule = cron(f"{second} {minute} {hour} * * {weekday}")
     gap = schedule.shortest_gap()
@@ -82,7 +84,7 @@ def test_the_gap_is_that_of_fires(second: str, minute: str, hour: str, weekday: 
         {"every": "59s"},
     ],
 )
-def test_a_gap_is_described_by_its_own_words(schedule: dict[str, Any]) -> None:
+def test_a_too_short_gap_names_the_schedule_field(schedule: dict[str, Any]) -> None:
     from tocsin.domain.errors import InvalidInput
     from tocsin.services.jobs.frequency import require_min_interval
 

@@ -1,4 +1,4 @@
-"""What a schedule answers: the next fire, its due instant, its grace, and words for people."""
+"""A schedule's next fire time, jitter, grace and description."""
 
 import subprocess
 import sys
@@ -22,18 +22,18 @@ def every(interval: Millis, anchor: Millis = NOW) -> Schedule:
 
 
 class TestEvery:
-    def test_counts_from_the_anchor_without_drift(self) -> None:
+    def test_an_interval_counts_from_the_anchor_without_drift(self) -> None:
         schedule = every(15_000)
         assert schedule.next_after(NOW) == NOW + 15_000
         assert schedule.next_after(NOW + 14_999) == NOW + 15_000
         assert schedule.next_after(NOW + 15_001) == NOW + 30_000
         assert schedule.next_after(NOW + 1_000_000 * 15_000) == NOW + 1_000_001 * 15_000
 
-    def test_begins_at_an_anchor_in_the_future(self) -> None:
+    def test_an_interval_begins_at_an_anchor_in_the_future(self) -> None:
         assert every(15_000).next_after(NOW - 100_000) == NOW
         assert every(15_000).next_after(-(10**40)) == NOW
 
-    def test_ends_with_the_year_9999(self) -> None:
+    def test_an_interval_ends_with_the_year_9999(self) -> None:
         assert every(MINUTE).next_after(MAX_INSTANT - 1) is None
         assert every(MINUTE).next_after(10**40) is None
 
@@ -49,7 +49,7 @@ class TestEvery:
 
 
 class TestAt:
-    def test_fires_once(self) -> None:
+    def test_a_one_off_schedule_fires_once(self) -> None:
         schedule = Schedule(kind=At(instant=NOW))
         assert schedule.next_after(NOW - 1) == NOW
         assert schedule.next_after(NOW) is None
@@ -59,7 +59,7 @@ class TestAt:
 class TestBounds:
     bounded = replace(every(MINUTE), starts_at=NOW + 5 * MINUTE, ends_at=NOW + 7 * MINUTE)
 
-    def test_both_are_included(self) -> None:
+    def test_start_and_end_are_inclusive(self) -> None:
         assert self.bounded.preview(0, 10) == [
             NOW + 5 * MINUTE,
             NOW + 6 * MINUTE,
@@ -70,11 +70,11 @@ class TestBounds:
         schedule = replace(every(MINUTE), starts_at=NOW + 5 * MINUTE + 1)
         assert schedule.next_after(NOW) == NOW + 6 * MINUTE
 
-    def test_an_end_between_two_fire_times(self) -> None:
+    def test_an_end_between_two_fire_times_stops_at_the_earlier(self) -> None:
         schedule = replace(every(MINUTE), ends_at=NOW + 7 * MINUTE - 1)
         assert schedule.next_after(NOW + 6 * MINUTE) is None
 
-    def test_they_hold_for_cron_and_at(self) -> None:
+    def test_bounds_apply_to_cron_and_at(self) -> None:
         daily = replace(
             cron("0 2 * * *"),
             starts_at=parse_instant("2026-06-05T02:00:00Z"),
@@ -87,7 +87,7 @@ class TestBounds:
         assert Schedule(kind=At(instant=NOW), starts_at=NOW + 1).next_after(0) is None
         assert Schedule(kind=At(instant=NOW), ends_at=NOW - 1).next_after(0) is None
 
-    def test_they_may_have_milliseconds(self) -> None:
+    def test_bounds_may_have_milliseconds(self) -> None:
         schedule = replace(cron("* * * * * *"), starts_at=NOW + 1, ends_at=NOW + 1_999)
         assert schedule.preview(NOW - 5_000, 5) == [NOW + 1_000]
 
@@ -96,7 +96,7 @@ class TestJitter:
     def test_without_jitter_a_fire_is_due_at_its_fire_time(self) -> None:
         assert cron("not even read").due(NOW, "job") == NOW
 
-    def test_it_is_the_same_after_a_restart(self) -> None:
+    def test_jitter_is_the_same_after_a_restart(self) -> None:
         # Known values: to change them moves fires that are already planned.
         schedule = replace(every(MINUTE), jitter=30_000)
         assert [schedule.due(NOW + i * MINUTE, "job") - NOW - i * MINUTE for i in range(4)] == [
@@ -106,7 +106,7 @@ class TestJitter:
             16_859,
         ]
 
-    def test_it_is_the_same_in_another_process(self) -> None:
+    def test_jitter_is_the_same_in_another_process(self) -> None:
         program = (
             "from tocsin.domain.schedule import *\n"
             f"s = Schedule(kind=Every(interval=60000, anchor={NOW}), jitter=30000)\n"
@@ -121,20 +121,20 @@ class TestJitter:
         )
         assert int(found.stdout) == replace(every(MINUTE), jitter=30_000).due(NOW, "job")
 
-    def test_it_stays_below_the_gap_to_the_next_fire(self) -> None:
+    def test_jitter_stays_below_the_gap_to_the_next_fire(self) -> None:
         schedule = replace(every(1_000), jitter=86_400_000)
         delays = [schedule.due(NOW + i * 1_000, "job") - NOW - i * 1_000 for i in range(500)]
         assert 0 <= min(delays) < 20
         assert 980 < max(delays) < 1_000
 
-    def test_it_spreads_the_jobs(self) -> None:
+    def test_jitter_spreads_the_jobs(self) -> None:
         schedule = replace(cron("@hourly"), jitter=10_000)
         delays = [schedule.due(NOW, f"job-{i}") - NOW for i in range(2_000)]
         tenths = [sum(1 for d in delays if d // 1_000 == i) for i in range(10)]
         assert sum(tenths) == 2_000
         assert all(140 < count < 260 for count in tenths)
 
-    def test_where_nothing_follows_it_is_bounded_by_itself(self) -> None:
+    def test_jitter_of_a_last_fire_is_bounded_by_its_setting(self) -> None:
         schedule = Schedule(kind=At(instant=NOW), jitter=5_000)
         assert NOW <= schedule.due(NOW, "job") < NOW + 5_000
 
@@ -145,10 +145,10 @@ class TestIntervalAndGrace:
         assert cron("0 2 * * *").interval_at(parse_instant("2026-06-01T02:00:00Z")) == 86_400_000
         assert Schedule(kind=At(instant=NOW)).interval_at(NOW) is None
 
-    def test_an_end_does_not_change_it(self) -> None:
+    def test_an_end_does_not_change_the_interval(self) -> None:
         assert replace(every(MINUTE), ends_at=NOW).interval_at(NOW) == MINUTE
 
-    def test_it_sees_the_clocks_change(self) -> None:
+    def test_the_interval_reflects_a_clock_change(self) -> None:
         schedule = cron("0 0 * * *", "Europe/Berlin")
         assert schedule.interval_at(parse_instant("2026-03-28T23:00:00Z")) == 23 * 3_600_000
 
@@ -170,11 +170,11 @@ class TestIntervalAndGrace:
 
 
 class TestPreview:
-    def test_has_as_many_as_asked_for(self) -> None:
+    def test_a_preview_has_the_requested_number_of_fires(self) -> None:
         assert every(MINUTE).preview(NOW, 3) == [NOW + MINUTE, NOW + 2 * MINUTE, NOW + 3 * MINUTE]
         assert every(MINUTE).preview(NOW, 0) == []
 
-    def test_shows_local_times_and_where_the_clocks_change(self) -> None:
+    def test_a_preview_shows_local_times_and_where_the_clocks_change(self) -> None:
         schedule = cron("30 2 * * *", "Europe/Berlin")
         assert schedule.preview_local(parse_instant("2026-03-28T00:00:00Z"), 3) == [
             LocalFire(
@@ -194,12 +194,12 @@ class TestPreview:
             ),
         ]
 
-    def test_keeps_milliseconds(self) -> None:
+    def test_a_preview_keeps_milliseconds(self) -> None:
         schedule = Schedule(kind=At(instant=NOW + 7), timezone="Asia/Kathmandu")
         (fire,) = schedule.preview_local(NOW, 5)
         assert fire.local == "2026-06-01T17:45:00.007+05:45"
 
-    def test_does_not_run_over_the_year_9999(self) -> None:
+    def test_a_preview_does_not_run_over_the_year_9999(self) -> None:
         schedule = Schedule(kind=At(instant=MAX_INSTANT), timezone="Pacific/Kiritimati")
         (fire,) = schedule.preview_local(-5, 5)
         assert fire.local == "9999-12-31T23:59:59.999Z"
@@ -278,7 +278,7 @@ class TestDescribe:
             ("@yearly", "At 00:00 on the 1st of January"),
         ],
     )
-    def test_cron(self, expression: str, words: str) -> None:
+    def test_a_cron_expression_is_described_in_words(self, expression: str, words: str) -> None:
         assert cron(expression).describe() == f"{words}, UTC"
 
     @pytest.mark.parametrize(
@@ -311,14 +311,14 @@ class TestDescribe:
             ("0 9-17 * * *", "Every hour from 09:00 to 17:00", "Every hour from 09:00 to 17:00"),
         ],
     )
-    def test_cron_where_the_clocks_change(
+    def test_a_cron_description_allows_for_clock_changes(
         self, expression: str, in_utc: str, in_berlin: str
     ) -> None:
         assert cron(expression).describe() == f"{in_utc}, UTC"
         berlin = replace(cron(expression), timezone="Europe/Berlin")
         assert berlin.describe() == f"{in_berlin}, Europe/Berlin"
 
-    def test_a_zone_that_this_machine_does_not_know_has_words_all_the_same(self) -> None:
+    def test_a_schedule_with_an_unknown_zone_is_still_described(self) -> None:
         unknown = replace(cron("0 2 * * *"), timezone="Moon/Tranquility")
         assert unknown.describe() == "At 02:00 every day, Moon/Tranquility"
 
@@ -357,5 +357,7 @@ class TestDescribe:
             ),
         ],
     )
-    def test_all_kinds(self, data: dict[str, object], words: str) -> None:
+    def test_every_schedule_kind_is_described_in_words(
+        self, data: dict[str, object], words: str
+    ) -> None:
         assert parse_schedule(data, now=NOW).describe() == words

@@ -23,7 +23,7 @@ def only_problem(data: Any, **options: Any) -> tuple[str, str, str]:
 
 
 class TestKinds:
-    def test_cron(self) -> None:
+    def test_a_cron_expression_is_parsed_and_trimmed(self) -> None:
         assert parse_schedule({"cron": " 0  2 * * * "}, now=NOW) == Schedule(
             kind=Cron(expression="0 2 * * *")
         )
@@ -32,16 +32,16 @@ class TestKinds:
         schedule = parse_schedule({"every": "15m"}, now=NOW)
         assert schedule == Schedule(kind=Every(interval=900_000, anchor=NOW))
 
-    def test_every_with_an_anchor(self) -> None:
+    def test_every_accepts_an_anchor(self) -> None:
         schedule = parse_schedule({"every": 90, "anchor": "2026-01-01T00:00:00Z"}, now=NOW)
         anchor = parse_instant("2026-01-01T00:00:00Z")
         assert schedule.kind == Every(interval=90_000, anchor=anchor)
 
-    def test_at(self) -> None:
+    def test_at_is_parsed_as_an_instant(self) -> None:
         schedule = parse_schedule({"at": "2026-12-24T18:00:00Z"}, now=NOW)
         assert schedule.kind == At(instant=parse_instant("2026-12-24T18:00:00Z"))
 
-    def test_everything_at_once(self) -> None:
+    def test_all_schedule_fields_are_parsed_together(self) -> None:
         schedule = parse_schedule(
             {
                 "cron": "@daily",
@@ -73,13 +73,13 @@ class TestKinds:
         }
         assert parse_schedule(data, now=NOW) == parse_schedule({"every": "1h"}, now=NOW)
 
-    def test_what_an_answer_adds_may_be_sent_back(self) -> None:
+    def test_response_only_fields_may_be_sent_back(self) -> None:
         data = {"every": "1h", "description": "Every hour"}
         assert parse_schedule(data, now=NOW) == parse_schedule({"every": "1h"}, now=NOW)
 
 
 class TestRefusals:
-    def test_exactly_one_kind(self) -> None:
+    def test_exactly_one_kind_is_required(self) -> None:
         assert only_problem({}) == (
             "",
             "one_of",
@@ -96,7 +96,7 @@ class TestRefusals:
             parse_schedule({}, now=NOW)
         assert [p.field for p in caught.value.with_prefix("schedule").problems] == ["schedule"]
 
-    def test_all_problems_are_told_at_once(self) -> None:
+    def test_all_problems_are_reported_at_once(self) -> None:
         found = problems(
             {
                 "cron": "75 25 * * *",
@@ -130,7 +130,7 @@ class TestRefusals:
             ),
         ],
     )
-    def test_an_unknown_field(self, name: str, hint: str) -> None:
+    def test_an_unknown_field_is_rejected_with_a_hint(self, name: str, hint: str) -> None:
         assert only_problem({"at": "2027-01-01T00:00:00Z", name: 1}) == (
             name,
             "unknown_field",
@@ -186,7 +186,7 @@ class TestRefusals:
             ("IST", "did you mean Asia/Kolkata or Asia/Jerusalem?"),
         ],
     )
-    def test_what_people_write_instead_of_a_zone(self, name: str, hint: str) -> None:
+    def test_a_common_misnomer_of_a_zone_gets_a_hint(self, name: str, hint: str) -> None:
         _, _, message = only_problem({"every": "1h", "timezone": name})
         assert hint in message
 
@@ -214,7 +214,7 @@ class TestRefusals:
             "UTC+2",
         ],
     )
-    def test_what_is_no_zone(self, name: str) -> None:
+    def test_an_invalid_zone_is_rejected(self, name: str) -> None:
         field, code, _ = only_problem({"every": "1h", "timezone": name})
         assert (field, code) == ("timezone", "unknown_timezone")
 
@@ -284,7 +284,7 @@ class TestRefusals:
             ),
         ],
     )
-    def test_a_single_mistake(
+    def test_an_invalid_field_is_reported_with_its_code_and_message(
         self, data: dict[str, object], field: str, code: str, message: str
     ) -> None:
         found_field, found_code, found_message = only_problem(data)
@@ -292,7 +292,7 @@ class TestRefusals:
         assert message in found_message
 
     @pytest.mark.parametrize("data", [None, "every 5 minutes", 5, ["every"]])
-    def test_not_an_object(self, data: Any) -> None:
+    def test_a_schedule_must_be_an_object(self, data: Any) -> None:
         field, _, message = only_problem(data)
         assert (field, message) == ("", 'must be an object such as {"every": "15m"}')
 
@@ -339,7 +339,7 @@ class TestOtherSchedulers:
         assert found[:2] == ("cron", "invalid")
         assert found[2].startswith(message)
 
-    def test_years_that_have_passed_are_told(self) -> None:
+    def test_years_that_have_passed_are_reported(self) -> None:
         _, _, message = only_problem({"cron": "0 0 9 1 1 ? 2020"})
         assert message.endswith(
             '"ends_at": "2020-12-31T23:59:59+00:00"} (all its runs have passed)'
@@ -353,7 +353,7 @@ class TestOtherSchedulers:
 
 
 class TestAtGrace:
-    def test_a_little_late_is_accepted(self) -> None:
+    def test_an_instant_just_past_is_accepted(self) -> None:
         assert parse_schedule({"at": "2026-06-01T11:59:00Z"}, now=NOW)
 
     def test_the_grace_can_be_set(self) -> None:
@@ -412,7 +412,7 @@ class TestJson:
             "jitter": "0s",
         }
 
-    def test_an_answer_can_be_sent_back(self) -> None:
+    def test_a_response_can_be_sent_back(self) -> None:
         schedule = parse_schedule({"every": "1h", "starts_at": "2027-01-01T00:00:00Z"}, now=NOW)
         assert parse_schedule(schedule.to_json(), now=NOW + 1_000) == schedule
 
@@ -420,7 +420,7 @@ class TestJson:
         schedule = Schedule(kind=At(instant=0), starts_at=5, ends_at=1)
         assert schedule_from_json(schedule.to_json()) == schedule
 
-    def test_a_stored_zone_that_this_machine_does_not_know(self) -> None:
+    def test_an_unknown_stored_zone_asks_for_a_tzdata_update(self) -> None:
         schedule = Schedule(kind=Cron(expression="@daily"), timezone="Moon/Tranquility")
         with pytest.raises(ValueError, match="update the tzdata package"):
             schedule.next_after(NOW)

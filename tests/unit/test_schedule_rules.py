@@ -1,4 +1,4 @@
-"""Which edition of the time zone database is gone by."""
+"""Which edition of the time zone database is used."""
 
 import tracemalloc
 from datetime import datetime
@@ -53,7 +53,7 @@ def test_the_newer_edition_wins(
     assert hours.total_seconds() == 3_600 * (1 if by_package else 9)
 
 
-def test_other_systems_tell_their_version_in_another_file(tmp_path: Path) -> None:
+def test_the_system_version_is_also_read_from_an_alternative_file(tmp_path: Path) -> None:
     place = edition(tmp_path / "system", "2027a", "Asia/Tokyo", file="+VERSION")
     assert newest_rules([place], str(tmp_path)).version == "2027a"
 
@@ -74,7 +74,7 @@ def test_an_edition_comes_back_whole_from_its_text() -> None:
 
 
 @pytest.mark.parametrize("name", ["../../../etc/passwd", "/etc/passwd", "Europe", "No/Where", ""])
-def test_what_is_no_zone_is_not_read(name: str) -> None:
+def test_files_that_are_not_zones_are_not_read(name: str) -> None:
     with pytest.raises(KeyError):
         local_rules().read_tzif(name)
 

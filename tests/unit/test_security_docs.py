@@ -1,4 +1,4 @@
-"""What docs/operations/security.md names is there."""
+"""The tests, settings and actions in docs/operations/security.md exist."""
 
 import re
 from pathlib import Path
@@ -10,7 +10,7 @@ ROOT = Path(__file__).parents[2]
 PAGE = (ROOT / "docs/operations/security.md").read_text()
 
 
-def test_the_tests_that_show_it_exist() -> None:
+def test_the_cited_tests_exist() -> None:
     shown = (ROOT / "tests/security/README.md").read_text()
     folder, found = "", []
     for name in re.findall(r"`([\w/*]*test_[\w*]+\.py)`", shown):
@@ -21,7 +21,7 @@ def test_the_tests_that_show_it_exist() -> None:
     assert len(found) > 20
 
 
-def test_the_settings_that_it_names_exist() -> None:
+def test_the_cited_settings_exist() -> None:
     names = {name.lower() for name in re.findall(r"`?TOCSIN_([A-Z_]+)", PAGE)}
     assert names - {"key"} <= set(Settings.model_fields)
 

@@ -1,4 +1,4 @@
-"""The server of the API: it looks seldom, and ends when it is told to."""
+"""The API server ticks rarely, but stops at once."""
 
 import asyncio
 from typing import Any
@@ -15,7 +15,7 @@ async def nothing(*_: Any) -> None:
     """An application that nobody asks."""
 
 
-async def test_the_server_ends_at_once_however_seldom_it_looks(
+async def test_the_server_stops_at_once_despite_a_long_tick(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(server_module, "TICK", 3_600.0)
@@ -28,7 +28,7 @@ async def test_the_server_ends_at_once_however_seldom_it_looks(
         await ticking
 
 
-async def test_the_date_of_answers_is_kept_right(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_the_date_header_stays_current(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server_module, "TICK", 0.0)
     server = Server(uvicorn.Config(nothing), max_connections=10)
     ticking = asyncio.create_task(server.main_loop())

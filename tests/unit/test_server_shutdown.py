@@ -13,7 +13,7 @@ from tocsin.node.replication.servers import not_ready_app
 
 # Before the third turn uvloop has not handed the socket over, and drops it by itself.
 @pytest.mark.parametrize("turns", range(3, 8))
-def test_no_connection_is_left_half_taken(turns: int, caplog: pytest.LogCaptureFixture) -> None:
+def test_no_connection_is_left_half_accepted(turns: int, caplog: pytest.LogCaptureFixture) -> None:
     config = Config(not_ready_app, ws="none", lifespan="off", timeout_graceful_shutdown=30)
     config.load()
     server = Server(config, max_connections=10)

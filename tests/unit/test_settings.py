@@ -49,7 +49,7 @@ def test_an_option_wins_over_its_variable_and_that_over_the_default(
 @pytest.mark.parametrize(
     ("text", "ms"), [("60s", 60_000), ("1h30m", 5_400_000), ("P1D", 86_400_000), ("90", 90_000)]
 )
-def test_durations_are_read_as_people_write_them(
+def test_durations_are_parsed_with_units(
     text: str, ms: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("TOCSIN_RETENTION", text)
@@ -88,7 +88,7 @@ def test_an_invalid_size_is_rejected_with_units_and_range(text):
     ]
 
 
-def test_settings_never_change() -> None:
+def test_settings_are_immutable() -> None:
     with pytest.raises(ValidationError):
         Settings().port = 1  # type: ignore[misc]
 
@@ -231,7 +231,7 @@ def test_an_empty_variable_counts_as_unset(monkeypatch: pytest.MonkeyPatch) -> N
         ),
     ],
 )
-def test_what_would_let_others_in_is_refused(given: dict[str, str], expected: str) -> None:
+def test_insecure_settings_are_rejected(given: dict[str, str], expected: str) -> None:
     assert problems(**given) == [expected]
 
 
@@ -250,7 +250,7 @@ def test_a_misspelt_variable_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None
     ]
 
 
-def test_the_catalogue_has_every_setting_under_the_heading_it_stands_under() -> None:
+def test_the_catalogue_lists_every_setting_under_its_heading() -> None:
     node = Path(__file__).parents[2] / "src/tocsin/node"
     files = ("settings.py", "sso_settings.py", "external_secret_settings.py", "runner_settings.py")
     text = "".join((node / file).read_text() for file in files)
@@ -268,7 +268,7 @@ def test_every_setting_is_described_by_a_sentence() -> None:
         assert setting.variable == f"TOCSIN_{setting.name.upper()}"
 
 
-def test_defaults_are_written_as_people_would_write_them() -> None:
+def test_defaults_are_shown_in_readable_units() -> None:
     shown = {setting.name: setting.formatted_default for setting in settings_catalogue()}
     assert shown["retention"] == "30d"
     assert shown["max_response"] == "1048576 (1 MiB)"
@@ -293,14 +293,14 @@ def test_the_kind_of_each_setting_is_known() -> None:
     assert kinds["default_retry_factor"] is SettingKind.NUMBER
 
 
-def test_where_a_value_comes_from(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_source_of_each_value_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     port = next(setting for setting in settings_catalogue() if setting.name == "port")
     assert get_setting_source(port) == "default"
     monkeypatch.setenv("TOCSIN_PORT", "1")
     assert get_setting_source(port) == "TOCSIN_PORT"
 
 
-def test_sizes() -> None:
+def test_sizes_are_formatted_in_binary_units() -> None:
     assert [format_binary_size(size) for size in (0, 1_000, 1_024, 3 << 20, 1 << 30)] == [
         "0",
         "1000",

@@ -1,4 +1,4 @@
-"""What follows from the end of an attempt, known or not."""
+"""The state of an execution after an attempt ends or is lost."""
 
 from dataclasses import replace
 from typing import Any
@@ -38,7 +38,7 @@ def lost(number: int) -> Attempt:
 # --- settle -------------------------------------------------------------------------------------
 
 
-def test_a_call_that_went_well_ends_the_execution() -> None:
+def test_a_successful_call_ends_the_execution() -> None:
     of = job()
     done = settle_attempt(claimed(of), attempt(), of.spec, now=LATER, request_written=True)
     assert (done.state, done.reason, done.finished_at) == (State.SUCCEEDED, None, LATER)
@@ -47,7 +47,7 @@ def test_a_call_that_went_well_ends_the_execution() -> None:
     assert done.owner == "inc-a"
 
 
-def test_a_failed_call_waits_for_its_retry_and_belongs_to_nobody() -> None:
+def test_a_failed_call_waits_for_its_retry_and_has_no_owner() -> None:
     of = job(retry=RETRIES)
     again = settle_attempt(claimed(of), failed_attempt(), of.spec, now=LATER, request_written=True)
     assert (again.state, again.available_at) == (State.PENDING, LATER + 1_000)
@@ -134,14 +134,14 @@ def rescued(of: Job, before: Execution, *, now: int = LATER) -> Execution:
     return rescue_execution(before, of, node="node-b", now=now)
 
 
-def test_what_was_not_due_yet_cannot_have_started_and_just_goes_back() -> None:
+def test_a_rescued_claim_that_was_not_due_returns_to_pending() -> None:
     of = job()
     after = rescued(of, claimed(of), now=NOW - 1)
     assert (after.state, after.available_at, after.owner) == (State.PENDING, NOW, None)
     assert after.attempts == ()
 
 
-def test_what_was_due_may_have_started_and_counts_as_a_lost_attempt() -> None:
+def test_a_rescued_claim_that_was_due_counts_as_a_lost_attempt() -> None:
     of = job()
     after = rescued(of, claimed(of))
     assert (after.state, after.available_at, after.owner) == (State.PENDING, LATER, None)
@@ -150,7 +150,7 @@ def test_what_was_due_may_have_started_and_counts_as_a_lost_attempt() -> None:
     assert (attempt_.started_at, attempt_.duration_ms) == (NOW, 40.0)
 
 
-def test_a_retry_that_was_not_due_yet_just_goes_back() -> None:
+def test_a_retry_that_was_not_due_yet_returns_to_pending() -> None:
     of = job()
     before = claimed(of, failed_attempt(), available_at=LATER + 1)
     after = rescued(of, before)
@@ -171,7 +171,7 @@ def test_at_most_once_may_have_started_whatever_the_clock_says_now() -> None:
     assert rescued(of, claimed(of), now=NOW - 1).state is State.FAILED
 
 
-def test_five_losses_in_a_row_are_the_end() -> None:
+def test_five_losses_in_a_row_end_the_execution() -> None:
     of = job()
     before = claimed(of, *(lost(n) for n in range(1, MAX_LOST_IN_A_ROW)))
     after = rescued(of, before)
@@ -179,7 +179,7 @@ def test_five_losses_in_a_row_are_the_end() -> None:
     assert len(after.attempts) == MAX_LOST_IN_A_ROW == 5
 
 
-def test_losses_with_an_answer_in_between_are_not_in_a_row() -> None:
+def test_losses_with_a_response_in_between_are_not_in_a_row() -> None:
     of = job()
     before = claimed(of, lost(1), lost(2), lost(3), failed_attempt(4), lost(5))
     assert rescued(of, before).state is State.PENDING
@@ -194,7 +194,7 @@ def test_losses_with_an_answer_in_between_are_not_in_a_row() -> None:
     ],
 )
 @pytest.mark.parametrize(("now", "attempts"), [(NOW - 1, 0), (LATER, 1)])
-def test_a_rescue_ends_what_its_job_no_longer_wants(
+def test_a_rescue_ends_an_execution_that_its_job_no_longer_wants(
     status: JobStatus, reason: Reason, now: int, attempts: int
 ) -> None:
     of = job(status=status)
@@ -203,7 +203,7 @@ def test_a_rescue_ends_what_its_job_no_longer_wants(
     assert len(after.attempts) == attempts
 
 
-def test_a_rescue_ends_what_has_no_job_any_more() -> None:
+def test_a_rescue_ends_an_execution_without_a_job() -> None:
     after = rescue_execution(claimed(job()), None, node="node-b", now=LATER)
     assert (after.state, after.reason) == (State.CANCELLED, Reason.DELETED)
 
@@ -221,7 +221,7 @@ def test_a_rescue_ends_what_has_no_job_any_more() -> None:
         (JobStatus.DELETED, Reason.DELETED, Reason.DELETED),
     ],
 )
-def test_what_must_not_start_by_the_status_of_its_job(
+def test_the_job_status_decides_which_executions_must_not_start(
     status: JobStatus, by_schedule: Reason | None, by_hand: Reason | None
 ) -> None:
     of = job(status=status)
@@ -235,7 +235,7 @@ def test_nothing_starts_without_a_job() -> None:
     assert cancellation_reason(triggered(job()), None) is Reason.DELETED
 
 
-def test_waiting_belongs_to_nobody_and_keeps_the_rest() -> None:
+def test_mark_pending_clears_the_owner_and_keeps_other_fields() -> None:
     before = claimed(job(), failed_attempt())
     after = mark_pending(before, LATER)
     assert after == replace(before, state=State.PENDING, owner=None, available_at=LATER)

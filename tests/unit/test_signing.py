@@ -30,27 +30,27 @@ def headers(signature: str, at: int) -> dict[str, str]:
     return {"webhook-id": ID, "webhook-timestamp": str(at), "webhook-signature": signature}
 
 
-def test_the_official_library_accepts_it() -> None:
+def test_the_official_library_accepts_the_signature() -> None:
     value, at = new_signing_key(), now_s()
     signature = Signer([value]).sign(ID, at, BODY)
     assert Webhook(value).verify(BODY, headers(signature, at)) == json.loads(BODY)
 
 
-def test_it_is_what_the_official_library_would_sign() -> None:
+def test_the_signature_equals_that_of_the_official_library() -> None:
     value, at = new_signing_key(), now_s()
     other = Webhook(value).sign(ID, datetime.fromtimestamp(at, UTC), BODY.decode())
     assert Signer([value]).sign(ID, at, BODY) == other
 
 
 @given(key=st.binary(max_size=200), contents=st.lists(st.binary(max_size=300), max_size=3))
-def test_a_code_is_that_of_the_standard_library(key: bytes, contents: list[bytes]) -> None:
+def test_the_hmac_equals_that_of_the_standard_library(key: bytes, contents: list[bytes]) -> None:
     begun = init_hmac(key)
     for content in contents:
         assert compute_hmac(begun, content) == hmac.digest(key, content, "sha256")
 
 
 @pytest.mark.parametrize("change", ["id", "timestamp", "body", "key", "signature", "old", "future"])
-def test_what_was_altered_or_is_replayed_is_refused(change: str) -> None:
+def test_an_altered_or_replayed_request_is_rejected(change: str) -> None:
     value, at = new_signing_key(), now_s()
     signed_at = at - 3_600 if change == "old" else at + 3_600 if change == "future" else at
     signature = Signer([value]).sign(ID, signed_at, BODY)
@@ -71,7 +71,7 @@ def test_what_was_altered_or_is_replayed_is_refused(change: str) -> None:
         Webhook(value).verify(body, sent)
 
 
-def test_during_a_change_either_key_verifies() -> None:
+def test_during_a_rotation_either_key_verifies() -> None:
     new, old, at = new_signing_key(), new_signing_key(), now_s()
     signature = Signer([new, old]).sign(ID, at, BODY)
     assert signature.count("v1,") == 2
@@ -82,7 +82,7 @@ def test_during_a_change_either_key_verifies() -> None:
 
 
 @pytest.mark.parametrize("value", ["x", "whsec_", "whsec_QUJD", "whsec_!!", "WHSEC_" + "A" * 44])
-def test_what_is_no_key_is_refused_without_being_shown(value: str) -> None:
+def test_an_invalid_key_is_refused_without_being_shown(value: str) -> None:
     with pytest.raises(ValueError, match="must be a signing key") as caught:
         decode_signing_key(value)
     assert value not in str(caught.value) or value in {"x", "whsec_"}
@@ -123,7 +123,7 @@ async def test_calls_are_signed_with_the_key_of_their_namespace() -> None:
     assert lab.signers.get("default", None, lab.now) is first
 
 
-async def test_the_key_before_signs_until_its_overlap_ends() -> None:
+async def test_the_previous_key_signs_until_its_overlap_ends() -> None:
     lab = Lab()
     await lab.secrets.ensure_signing_key("default")
     await lab.secrets.rotate_signing_key("default", {"overlap": "1h"})

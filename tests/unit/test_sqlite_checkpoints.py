@@ -1,4 +1,4 @@
-"""Whose turn it is to copy the write-ahead log, with a library that can damage the file over it."""
+"""Checkpoints take turns, because concurrent ones can corrupt a file in some SQLite versions."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -42,13 +42,13 @@ def copied(one: ConnectionPool) -> int:
     return Path(one.path).stat().st_size // PAGE
 
 
-def test_the_log_is_copied_by_who_fills_it(two: tuple[ConnectionPool, ...]) -> None:
+def test_the_writer_that_fills_the_log_checkpoints_it(two: tuple[ConnectionPool, ...]) -> None:
     for number in range(1, 5):
         two[number % 2].write(fill)
         assert copied(two[0]) > 20 * number
 
 
-def test_who_has_the_turn_is_the_only_one_to_copy_the_log(two: tuple[ConnectionPool, ...]) -> None:
+def test_only_one_process_checkpoints_at_a_time(two: tuple[ConnectionPool, ...]) -> None:
     one, other = two
     assert one._checkpoint_lock is not None
     with closing(sqlite3.connect(one.path, isolation_level=None)) as driver:
@@ -74,5 +74,7 @@ def test_who_has_the_turn_is_the_only_one_to_copy_the_log(two: tuple[ConnectionP
         ((3, 53, 0), True),
     ],
 )
-def test_libraries_with_the_fault_are_known(version: tuple[int, ...], mended: bool) -> None:
+def test_sqlite_versions_with_the_checkpoint_bug_are_recognized(
+    version: tuple[int, ...], mended: bool
+) -> None:
     assert checkpoints.has_wal_reset_fix(version) is mended

@@ -83,7 +83,7 @@ async def test_a_directory_that_does_not_exist_is_named(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "content", [b"not a database" * 1_000, b"SQLite format 3\0" + b"\1" * 5_000]
 )
-async def test_a_file_that_is_no_database_is_said_so(tmp_path: Path, content: bytes) -> None:
+async def test_a_file_that_is_not_a_database_is_reported(tmp_path: Path, content: bytes) -> None:
     path = tmp_path / "tocsin.db"
     path.write_bytes(content)
     with pytest.raises(StoreCorrupt, match=rf"{path} is damaged, or is no SQLite database"):
@@ -93,7 +93,7 @@ async def test_a_file_that_is_no_database_is_said_so(tmp_path: Path, content: by
     assert path.read_bytes() == content
 
 
-async def test_damage_in_the_middle_is_said_when_it_is_met(path: Path) -> None:
+async def test_corruption_is_reported_when_it_is_read(path: Path) -> None:
     store = SqliteStore(path)
     await store.open()
     await create(store, *(job(f"job-{n}", description="x" * 500) for n in range(200)))
@@ -108,7 +108,7 @@ async def test_damage_in_the_middle_is_said_when_it_is_met(path: Path) -> None:
     await store.close()
 
 
-async def test_a_locked_file_is_worth_another_try(
+async def test_a_locked_file_is_a_retryable_error(
     path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("tocsin.store.sqlite.engine.BUSY_TIMEOUT", 20)
@@ -139,9 +139,7 @@ def no_room_beyond(size: int) -> Iterator[None]:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
 
 
-async def test_a_full_disk_stops_what_writes_until_there_is_room(
-    store: SqliteStore, path: Path
-) -> None:
+async def test_a_full_disk_stops_writes_until_there_is_room(store: SqliteStore, path: Path) -> None:
     await create(store, job("before"))
     wide = [job(f"wide-{n}", description="x" * 10_000) for n in range(200)]
     with no_room_beyond(path.with_name("tocsin.db-wal").stat().st_size + 100_000):
@@ -205,9 +203,7 @@ def sqlite_error(code: int, message: str = "the message") -> sqlite3.Operational
         (OverflowError("Python int too large to convert to SQLite INTEGER"), InvalidInput),
     ],
 )
-def test_each_error_of_the_driver_becomes_one_of_ours(
-    error: Exception, kind: type[TocsinError]
-) -> None:
+def test_each_driver_error_becomes_a_store_error(error: Exception, kind: type[TocsinError]) -> None:
     made = translate_error(error, "/var/lib/tocsin.db")
     assert type(made) is kind
     assert isinstance(made, InvalidInput) or "/var/lib/tocsin.db" in str(made)
@@ -218,7 +214,7 @@ def test_other_errors_are_left_as_they_are() -> None:
     assert translate_error(StoreFull("full"), "p") is None
 
 
-async def test_what_the_database_cannot_hold_is_the_callers_fault(store: SqliteStore) -> None:
+async def test_an_unstorable_value_is_a_caller_error(store: SqliteStore) -> None:
     with pytest.raises(InvalidInput):
         await create(store, replace(job("a"), created_at=2**70))
     with pytest.raises(InvalidInput):
@@ -229,7 +225,7 @@ async def test_what_the_database_cannot_hold_is_the_callers_fault(store: SqliteS
 # --- single rows --------------------------------------------------------------------------------
 
 
-async def test_a_definition_that_cannot_be_read_costs_only_its_own_job(
+async def test_a_definition_that_cannot_be_read_affects_only_its_own_job(
     store: SqliteStore, path: Path
 ) -> None:
     good, bad = job("good", every(MINUTE)), job("bad", every(MINUTE))

@@ -1,4 +1,4 @@
-"""A file that another program has locked: who waits for it, how long, and what they are told."""
+"""Waits and errors when another program has locked the file."""
 
 import asyncio
 import contextlib
@@ -21,7 +21,7 @@ def locked(path: Path) -> Iterator[None]:
         yield
 
 
-async def test_all_who_wait_are_told_at_once_and_the_next_ones_succeed(
+async def test_all_waiting_writers_fail_together_and_later_ones_succeed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     path = tmp_path / "tocsin.db"
@@ -72,7 +72,7 @@ class Contended:
         return (self._versions.pop(0),)
 
 
-def test_while_others_write_it_waits_longer_for_its_turn() -> None:
+def test_a_writer_waits_longer_while_others_make_progress() -> None:
     busy = Contended(1, 2, 3, 4)
     engine._begin_write_transaction(cast("sqlite3.Connection", busy))
     assert busy.begun

@@ -109,7 +109,7 @@ async def test_a_file_of_a_newer_program_is_left_alone(tmp_path: Path) -> None:
         await SqliteStore(path).open()
 
 
-async def test_a_file_of_an_older_program_is_told_to_be_migrated(
+async def test_a_file_of_an_older_program_requires_a_migration(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     path = tmp_path / "tocsin.db"

@@ -1,4 +1,4 @@
-"""Each statement goes the way it was meant to: by the intended index, without reading a table."""
+"""Each statement uses its intended index, without a table scan."""
 
 import re
 import shutil
@@ -175,7 +175,7 @@ def test_timers_and_retries_are_claimed_by_their_indexes(plans: Plans) -> None:
     assert sum("TEMP B-TREE" in line for line in lines) <= 1, lines
 
 
-def test_what_late_timers_come_to_again_is_found_job_by_job(plans: Plans) -> None:
+def test_planned_fires_of_late_timers_use_the_job_index(plans: Plans) -> None:
     since = {OLD.id: NOW, QUEUEING.id: NOW - 1_000}
     lines = plans.of(lambda conn: list(STATEMENTS.planned_fires(conn, since, until=NOW)))
     assert any(
@@ -190,7 +190,7 @@ def test_what_late_timers_come_to_again_is_found_job_by_job(plans: Plans) -> Non
     ids=["move", "end", "results", "successes"],
 )
 @pytest.mark.parametrize("count", [1, 25, 300])
-def test_a_batch_goes_to_each_of_its_rows(empty: Path, statement: str, count: int) -> None:
+def test_a_batch_finds_each_row_by_key(empty: Path, statement: str, count: int) -> None:
     lines: list[str] = []
 
     class Explained:
@@ -207,7 +207,7 @@ def test_a_batch_goes_to_each_of_its_rows(empty: Path, statement: str, count: in
     assert any(line.startswith(("SEARCH timers", "SEARCH executions")) for line in lines), lines
 
 
-def test_busy_lanes_are_passed_over_within_the_indexes(plans: Plans) -> None:
+def test_busy_lanes_are_skipped_within_the_indexes(plans: Plans) -> None:
     request = claim_request(NOW - 1_000_000, busy_lanes=frozenset({3, 4}))
     lines = plans.of(lambda conn: Within(conn, STATEMENTS).claim(request, plan_fires))
     uses(without_full_reads(lines), "timers_due", "executions_waiting")
@@ -252,7 +252,7 @@ def test_a_claim_and_its_record_write_by_key(plans: Plans) -> None:
     )
 
 
-def test_what_a_node_owns_is_found_by_owner(plans: Plans) -> None:
+def test_the_claims_of_a_node_are_found_by_owner(plans: Plans) -> None:
     cache = JobCache(10)
 
     plans.of(lambda conn: Within(conn, STATEMENTS, cache).claim(claim_request(NOW), plan_fires))
@@ -269,7 +269,7 @@ def test_what_a_node_owns_is_found_by_owner(plans: Plans) -> None:
     uses(without_full_reads(plans.of(work)), "executions_owned")
 
 
-def test_monitors_and_alerts_go_by_their_indexes(plans: Plans) -> None:
+def test_monitors_and_alerts_use_their_indexes(plans: Plans) -> None:
     plans.prepare(lambda conn: watch_work.prepare(Within(conn, STATEMENTS)))
     lines = without_full_reads(plans.of(lambda conn: watch_work.work(Within(conn, STATEMENTS))))
     uses(lines, "watches_look", "incidents_cause", "signals_subject")

@@ -53,7 +53,7 @@ async def claiming_at_a_gate(store: SqliteStore) -> tuple["asyncio.Task[ClaimRes
     return claiming, gate
 
 
-async def test_what_reads_does_not_wait_for_what_writes(store: SqliteStore) -> None:
+async def test_reads_do_not_wait_for_writes(store: SqliteStore) -> None:
     claiming, gate = await claiming_at_a_gate(store)
     view = await store.get_job("default", "job-0", now=NOW)
     assert view is not None
@@ -63,7 +63,7 @@ async def test_what_reads_does_not_wait_for_what_writes(store: SqliteStore) -> N
     assert len((await claiming).claims) == 1
 
 
-async def test_claims_at_their_instant_and_renewals_go_before_what_waits(
+async def test_exact_claims_and_renewals_precede_queued_writes(
     store: SqliteStore,
 ) -> None:
     claiming, gate = await claiming_at_a_gate(store)
@@ -86,7 +86,7 @@ async def test_claims_at_their_instant_and_renewals_go_before_what_waits(
     assert order == ["exact", "renewal", "user", "ahead"]
 
 
-async def test_a_write_that_nobody_waits_for_any_more_holds_up_no_other(
+async def test_an_abandoned_write_blocks_no_other(
     store: SqliteStore,
 ) -> None:
     claiming, gate = await claiming_at_a_gate(store)
@@ -99,7 +99,7 @@ async def test_a_write_that_nobody_waits_for_any_more_holds_up_no_other(
     await claiming
 
 
-async def test_what_writes_waits_its_turn(store: SqliteStore) -> None:
+async def test_writes_run_one_at_a_time(store: SqliteStore) -> None:
     claiming, gate = await claiming_at_a_gate(store)
     renewing = asyncio.create_task(store.renew("inc-a", now=NOW, ttl=1))
     renewed, _ = await asyncio.wait([renewing], timeout=0.05)
@@ -121,7 +121,7 @@ async def test_a_cancelled_caller_leaves_a_whole_transaction_behind(store: Sqlit
     assert [one.execution.fire_time for one in await store.owned_claims("inc-a")] == [NOW]
 
 
-async def test_what_a_cancelled_caller_had_not_begun_does_not_happen(store: SqliteStore) -> None:
+async def test_a_write_cancelled_before_it_starts_does_not_run(store: SqliteStore) -> None:
     claiming, gate = await claiming_at_a_gate(store)
     leaving = asyncio.create_task(store.leave("inc-a"))
     await asyncio.sleep(0)
@@ -131,7 +131,7 @@ async def test_what_a_cancelled_caller_had_not_begun_does_not_happen(store: Sqli
     assert [one.incarnation for one in await store.nodes()] == ["inc-a"]
 
 
-async def test_closing_waits_for_what_was_begun(tmp_path: Path) -> None:
+async def test_closing_waits_for_started_work(tmp_path: Path) -> None:
     path = tmp_path / "tocsin.db"
     migrate(str(path))
     store = SqliteStore(path)
@@ -155,7 +155,7 @@ async def test_many_callers_at_once_are_all_served(store: SqliteStore) -> None:
     await asyncio.gather(*(store.renew("inc-a", now=NOW + n, ttl=1) for n in range(50)))
 
 
-async def test_inline_nothing_is_suspended_and_nothing_is_left() -> None:
+async def test_the_inline_runner_never_suspends_and_starts_no_thread() -> None:
     store = SqliteStore(":memory:", runner=InlineRunner())
     # (Those of other tests may end meanwhile.)
     before = set(threading.enumerate())

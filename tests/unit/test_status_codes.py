@@ -18,13 +18,15 @@ from tocsin.domain.status_codes import StatusCodeSet
         ([], [], [200]),
     ],
 )
-def test_which_codes_a_rule_holds(tokens: list[str], inside: list[int], outside: list[int]) -> None:
+def test_a_rule_matches_the_codes_of_its_tokens(
+    tokens: list[str], inside: list[int], outside: list[int]
+) -> None:
     rule = StatusCodeSet(tokens)
     assert [code for code in inside if code not in rule] == []
     assert [code for code in outside if code in rule] == []
 
 
-def test_no_status_is_in_no_rule() -> None:
+def test_a_missing_status_matches_no_rule() -> None:
     assert None not in StatusCodeSet(["1xx", "2xx", "3xx", "4xx", "5xx"])
 
 
@@ -32,7 +34,7 @@ def test_no_status_is_in_no_rule() -> None:
     "token",
     ["", "xx", "6xx", "0xx", "20", "2000", "600", "200-", "-200", "200-600", "2xx-3xx", "ok"],
 )
-def test_anything_else_is_refused_with_what_is_accepted(token: str) -> None:
+def test_an_invalid_token_is_refused_with_what_is_accepted(token: str) -> None:
     with pytest.raises(ValueError, match=r"use a family \(2xx\), a code \(404\) or a range"):
         StatusCodeSet([token])
 

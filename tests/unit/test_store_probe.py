@@ -1,4 +1,4 @@
-"""The question whether the store can be written to: everybody may ask it, and it costs a write."""
+"""The probe that checks whether the store is writable."""
 
 import asyncio
 from typing import cast
@@ -39,7 +39,7 @@ def made() -> tuple[StoreProbe, Slow, Watch]:
     return StoreProbe(cast("Store", store), monotonic=watch), store, watch
 
 
-async def test_however_many_ask_the_store_is_written_to_once() -> None:
+async def test_concurrent_probes_share_one_write() -> None:
     pulse, store, watch = made()
     asking = [asyncio.create_task(pulse.check_writable()) for _ in range(100)]
     await asyncio.sleep(0)
@@ -54,7 +54,7 @@ async def test_however_many_ask_the_store_is_written_to_once() -> None:
     assert store.asked == 2
 
 
-async def test_what_is_wrong_is_told_and_found_out_to_be_right_again() -> None:
+async def test_the_probe_reports_a_failure_and_the_recovery() -> None:
     pulse, store, watch = made()
     store.let.set()
     store.problem = "it is on fire"

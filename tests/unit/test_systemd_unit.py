@@ -1,4 +1,4 @@
-"""The systemd unit is one, fits the program, and gives it time to stop."""
+"""The systemd unit is valid, matches the program, and gives it time to stop."""
 
 import configparser
 import subprocess
@@ -35,7 +35,7 @@ def test_systemd_finds_no_mistake_in_the_unit(tmp_path: Path) -> None:
     assert (found.returncode, found.stderr) == (0, "")
 
 
-def test_a_stopping_node_is_given_its_time(service: configparser.SectionProxy) -> None:
+def test_a_stopping_node_is_given_its_shutdown_grace(service: configparser.SectionProxy) -> None:
     given = int(service["TimeoutStopSec"]) * 1_000
     assert given > Settings.model_validate({}).shutdown_grace + LAST_RESULTS_AND_REQUESTS_MS
 
@@ -49,7 +49,7 @@ def test_the_database_is_in_the_folder_that_systemd_makes(
     assert database == f"sqlite:////var/lib/{service['StateDirectory']}/tocsin.db"
 
 
-def test_settings_that_are_not_valid_are_not_tried_again(
+def test_invalid_settings_cause_no_restart(
     service: configparser.SectionProxy, tmp_path: Path
 ) -> None:
     program = Path(sys.executable).parent / "tocsin"

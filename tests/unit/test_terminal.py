@@ -11,5 +11,5 @@ CASES = Path(__file__).parents[2] / "ui/src/execution/terminal.test.json"
 
 
 @pytest.mark.parametrize(("output", "shown"), json.loads(CASES.read_text()))
-def test_plain_text(output, shown):
+def test_terminal_output_is_converted_to_plain_text(output, shown):
     assert plain_text(output) == shown

@@ -1,4 +1,4 @@
-"""What explains a history."""
+"""Pause and silence periods on a timeline."""
 
 from dataclasses import replace
 
@@ -26,7 +26,7 @@ def told(*entries: AuditEntry, of: Job) -> list[tuple[Millis, Millis | None, str
 
 
 class TestPauses:
-    def test_from_the_pause_to_the_resumption(self) -> None:
+    def test_a_pause_period_lasts_until_the_resume(self) -> None:
         one = job("import")
         entries = [noted("pause", one, 10), noted("resume", one, 20, by="zoe")]
         assert told(*entries, of=one) == [(10, 20, "ana")]
@@ -35,11 +35,11 @@ class TestPauses:
         one = replace(job("import"), status=JobStatus.PAUSED)
         assert told(noted("pause", one, 10), of=one) == [(10, None, "ana")]
 
-    def test_a_deletion_ends_it_too(self) -> None:
+    def test_a_deletion_ends_a_pause_period(self) -> None:
         one = replace(job("import"), status=JobStatus.DELETED, updated_at=30)
         assert told(noted("pause", one, 10), of=one) == [(10, 30, "ana")]
 
-    def test_a_resumption_whose_pause_was_forgotten_is_passed_over(self) -> None:
+    def test_a_resume_without_a_recorded_pause_is_ignored(self) -> None:
         one = job("import")
         assert told(noted("resume", one, 20), of=one) == []
 
@@ -55,18 +55,18 @@ def held(
 
 
 class TestSilences:
-    def test_one_without_a_start_holds_from_its_creation_on(self) -> None:
+    def test_a_silence_without_a_start_applies_from_its_creation(self) -> None:
         assert held(Silence(name="a"), 0, 100, created_at=40) == [(40, None)]
         assert held(Silence(name="a", ends_at=30), 0, 100, created_at=20) == [(20, 30)]
 
-    def test_one_that_lies_elsewhere_is_left_out(self) -> None:
+    def test_a_silence_outside_the_range_is_left_out(self) -> None:
         silence = Silence(name="a", starts_at=10, ends_at=30)
         assert held(silence, 30, 100) == []
         assert held(silence, 0, 10) == []
         # It was over before anybody wrote it down.
         assert held(silence, 0, 100, created_at=50) == []
 
-    def test_each_night(self) -> None:
+    def test_a_nightly_silence_has_one_period_per_night(self) -> None:
         nights = Silence(
             name="a",
             recurring=parse_schedule({"cron": "0 22 * * *"}, now=NOW),
@@ -82,7 +82,7 @@ class TestSilences:
             (MIDNIGHT, first + 8 * HOUR)
         ]
 
-    def test_one_that_begins_again_before_its_end_goes_on(self) -> None:
+    def test_overlapping_recurrences_merge(self) -> None:
         always = Silence(
             name="a", recurring=parse_schedule({"cron": "0 * * * *"}, now=NOW), duration=2 * HOUR
         )
@@ -90,7 +90,7 @@ class TestSilences:
             (MIDNIGHT - HOUR, MIDNIGHT + 4 * HOUR)
         ]
 
-    def test_so_many_recurrences_at_most(self) -> None:
+    def test_the_number_of_recurrences_is_bounded(self) -> None:
         often = Silence(
             name="a", recurring=parse_schedule({"cron": "* * * * *"}, now=NOW), duration=1_000
         )

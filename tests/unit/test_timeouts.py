@@ -8,7 +8,7 @@ from tests.support.virtual_loop import VirtualLoop
 from tocsin.api.http.timeouts import SharedTimeout
 
 
-def test_each_task_has_its_own_ten_seconds() -> None:
+def test_each_task_has_its_own_timeout() -> None:
     timeouts = SharedTimeout(10)
 
     async def work(start: float, takes: float) -> tuple[float, bool]:
@@ -39,7 +39,7 @@ def test_each_task_has_its_own_ten_seconds() -> None:
         ]
 
 
-async def test_a_cancellation_from_outside_stays_one() -> None:
+async def test_an_outside_cancellation_does_not_become_a_timeout() -> None:
     async def work() -> None:
         with SharedTimeout(600):
             await asyncio.Event().wait()

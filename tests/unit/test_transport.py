@@ -35,7 +35,7 @@ def made() -> tuple[CoalescingTransport, Below]:
     return transport, below
 
 
-async def test_what_is_written_in_one_turn_leaves_together_at_its_end() -> None:
+async def test_writes_of_one_loop_iteration_are_sent_together() -> None:
     transport, below = made()
     transport.write(b"head ")
     transport.write(b"body")
@@ -47,7 +47,7 @@ async def test_what_is_written_in_one_turn_leaves_together_at_its_end() -> None:
     assert below.calls == [b"head body", b"another turn"]
 
 
-async def test_a_close_comes_after_what_was_written_and_an_abort_instead_of_it() -> None:
+async def test_close_flushes_pending_writes_and_abort_drops_them() -> None:
     transport, below = made()
     transport.write(b"last words")
     transport.close()
@@ -59,7 +59,7 @@ async def test_a_close_comes_after_what_was_written_and_an_abort_instead_of_it()
     assert below.calls == ["abort"]
 
 
-async def test_a_close_may_be_put_off_but_not_that_of_what_is_closed() -> None:
+async def test_close_is_delayed_only_while_the_connection_is_open() -> None:
     below = Below()
     transport = CoalescingTransport(
         cast("asyncio.Transport", below), asyncio.get_running_loop(), lingers=lambda: True
@@ -72,7 +72,7 @@ async def test_a_close_may_be_put_off_but_not_that_of_what_is_closed() -> None:
     assert below.calls == [b"last words", "close"]
 
 
-async def test_whoever_writes_without_a_pause_fills_no_memory_here() -> None:
+async def test_continuous_writes_keep_the_buffer_bounded() -> None:
     transport, below = made()
     piece = b"x" * 10_000
     for _ in range(20):
@@ -83,12 +83,12 @@ async def test_whoever_writes_without_a_pause_fills_no_memory_here() -> None:
     assert b"".join(below.calls) == piece * 20
 
 
-async def test_everything_else_is_that_of_the_transport() -> None:
+async def test_other_methods_are_delegated_to_the_transport() -> None:
     transport, _ = made()
     assert transport.get_extra_info("peername") == "the peername"
 
 
-async def test_what_is_held_for_who_has_left_meanwhile_is_dropped() -> None:
+async def test_pending_writes_are_dropped_after_a_disconnect() -> None:
     transport, below = made()
     transport.write(b"unheard")
     below.lost = True

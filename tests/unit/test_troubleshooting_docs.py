@@ -16,17 +16,17 @@ EVENTS = sorted(set(re.findall(r"`([a-z_]+\.[a-z_]+)`", SYMPTOMS)))
 MESSAGES = sorted(set(re.findall(r"\*([^*]+)\*", SYMPTOMS)))
 
 
-def test_the_page_has_both() -> None:
+def test_the_page_quotes_events_and_messages() -> None:
     assert len(EVENTS) > 10
     assert len(MESSAGES) > 10
 
 
 @pytest.mark.parametrize("event", EVENTS)
-def test_its_events_are_logged(event: str) -> None:
+def test_quoted_events_exist_in_the_source(event: str) -> None:
     assert f'"{event}"' in SOURCE
 
 
 @pytest.mark.parametrize("message", MESSAGES)
-def test_its_messages_are_said(message: str) -> None:
+def test_quoted_messages_exist_in_the_source(message: str) -> None:
     for part in message.split("…"):
         assert part.strip(" ,") in SENTENCES

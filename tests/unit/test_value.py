@@ -19,7 +19,7 @@ def test_a_value_is_replaced_and_not_changed() -> None:
         replace(one, nmae="b")  # type: ignore[call-arg]
 
 
-def test_what_ends_keeps_every_field_but_those_of_its_end() -> None:
+def test_ending_an_execution_keeps_its_other_fields() -> None:
     of = job("a")
     live = Execution(
         id=execution(of).id,
