@@ -1,6 +1,6 @@
 """Every registered kind of target, failing and waiting, on every surface that describes a run.
 
-A new kind joins through ``TARGETS`` and its request in ``tests/released/test_formats.py``. Its
+A new kind joins through ``TARGETS`` and its request in ``tests/released/examples.py``. Its
 transport is replaced by a recorded failure; list it in ``FAILURES`` to give it a typical one.
 """
 
